@@ -1,4 +1,5 @@
 import type { Member } from '../../../dist/api-types.d.ts';
+import { bindingTag } from '../../state/nodes/targets.ts';
 import { pairTexts } from './formats.ts';
 import { isOutbound, ownTags } from './member.ts';
 
@@ -79,9 +80,6 @@ export interface Matches {
 }
 
 const [alive, leaving] = [1, 2];
-
-/** Binds an instance of a job with `per_node` to the node with this name. */
-export const bindingTag = 'carillon_node';
 
 /**
  * Whether a node has all these tags. Every node also has the tag `node` with its name, which `GET /v1/members` doesn't

@@ -27,7 +27,9 @@ const recentRuns = 1_000;
 export default function RunPage() {
   const { name = '', execution = '' } = usePathNames();
   const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
-  const isShown = (entry: object): boolean => 'id' in entry && entry.id === execution;
+  // The ID of a run leads to its last attempt, because the lists begin with the latest one.
+  const isShown = (entry: object): boolean =>
+    'id' in entry && 'run' in entry && [entry.id, entry.run].includes(execution);
   const recent = useLiveQuery('GET /v1/executions', { job: name, _end: recentRuns }, { concerns });
   const loaded = recent.isPrevious ? undefined : recent.answer?.body.filter((entry) => 'id' in entry);
   const shown = loaded?.find(isShown);
