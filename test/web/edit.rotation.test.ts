@@ -65,7 +65,6 @@ describe('the job form', needsBrowser, () => {
         'What should happen?',
         'When?',
         'Where?',
-        'If a run is not done',
         'Who is notified?',
         'More settings',
       ]);
@@ -472,7 +471,7 @@ describe('the job form', needsBrowser, () => {
       await page.getByRole('alert').waitFor();
       await json.fill(JSON.stringify({ ...job, retries: 4, owner: undefined }));
       await select(page, 'Form');
-      await page.locator('summary').getByText('4 retries').last().waitFor();
+      await expect.poll(() => page.getByLabel('Retries', { exact: true }).inputValue()).toBe('4');
       expect(await page.locator('.diff p').allTextContents()).toEqual(['retries4', 'ownerData, removed']);
       // Another user changes the job before it is saved.
       await create({ name: 'edited', owner: 'Search', displayname: 'Theirs' });

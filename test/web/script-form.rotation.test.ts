@@ -35,7 +35,7 @@ describe('scripts in the job form', needsBrowser, () => {
       await page.getByText('Runs with /usr/bin/env python3').waitFor();
       expect(await commandIn(page).inputValue()).toBe(script);
       expect((await commandIn(page).boundingBox())?.height).toBeGreaterThan(400);
-      expect(await page.getByLabel('Retries', { exact: true }).isVisible()).toBe(false);
+      expect(await page.getByLabel('Retry interval').isVisible()).toBe(false);
       await commandIn(page).fill('cp a b\necho done');
       await page.getByText('begin it with the line #!/bin/sh -e').waitFor();
       await takePicture(page, 'script-note');

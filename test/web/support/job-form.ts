@@ -15,9 +15,7 @@ export const select = (page: Page, option: string): Promise<void> =>
 
 /** Enters a schedule as text. */
 export async function fillCron(page: Page, text: string): Promise<void> {
-  const field = page.getByRole('textbox', { name: 'Cron expression' });
-  if (!(await field.isVisible())) await page.getByText(/^Cron expression/).click();
-  await field.fill(text);
+  await page.getByRole('textbox', { name: 'Cron expression' }).fill(text);
 }
 
 /** Adds a value to a list of chips, for example with "Add tag". */

@@ -277,8 +277,6 @@ export function usePreview(draft: Draft, count: number): Preview | null {
     staleTime: 10_000,
     placeholderData: (before) => before,
   });
-  if (!isScheduled) return null;
-  // The server would complain about the expression into which the form has turned an incomplete time.
-  const gap = scheduleGap(spec);
-  return gap === null ? (data ?? null) : { times: [], leftOut: [], error: gap };
+  // The field says what is missing. The server would complain about the expression that the form has made of it.
+  return isScheduled && scheduleGap(spec) === null ? (data ?? null) : null;
 }
