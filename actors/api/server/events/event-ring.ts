@@ -231,9 +231,11 @@ export function changesBatch(changes: EncodedChanges, at: WallMs): EventBatch {
     count,
     bytes: FRAME_BYTES + sizeOf(text),
     events: () =>
-      decodeChanges(changes).flatMap((change, offset) => {
+      decodeChanges(changes).map((change, offset) => {
+        const id = { index, ordinal: ordinal + offset };
         const event = eventOfJob(change);
-        return event === null ? [] : serializeEvent({ index, ordinal: ordinal + offset }, event, at);
+        // Readers would stop for good at an empty position, so a change that is no event gets one without a topic.
+        return event === null ? { id, bit: 0, job: null, message: new Uint8Array() } : serializeEvent(id, event, at);
       }),
   };
 }
