@@ -295,3 +295,11 @@ describe('sending large output events', () => {
     for (const each of sockets) expect(each.kinds()).toEqual(['listening', 'output chunk']);
   });
 });
+
+it('a change of an instance is no event, and does not hold up later ones', () => {
+  socket.take();
+  told.change(deleted('backup@web1'));
+  told.change(deleted('report'));
+  told.pump();
+  expect(socket.take()).toMatchObject([{ type: 'deleted', job: 'report' }]);
+});
