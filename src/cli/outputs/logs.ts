@@ -6,7 +6,7 @@ import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { executionPath, executionsOf, idOf, isRunning, reportHttpStatus } from '../runs/execution-requests.ts';
-import { readJobNodes } from '../runs/job-nodes.ts';
+import { readJobNodes } from '../runs/node-requests.ts';
 import { describeRest } from './missing-output.ts';
 import { followOutput } from './output-follower.ts';
 import { OutputPrinter } from './output-printer.ts';

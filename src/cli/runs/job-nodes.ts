@@ -1,6 +1,5 @@
 import { visible } from '../../encoding/visible-text.ts';
-import type { Answer } from '../client/answer-types.ts';
-import { type ApiClient, objectIn } from '../client/api-client.ts';
+import { objectIn } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { wordOf } from '../crontabs/switch-steps.ts';
 import { type ApiOptions, showAnswer } from '../program/shared.ts';
@@ -9,8 +8,8 @@ import { type Cell, type Column, painter, renderTable, type StyleName } from '..
 import type { TimeFormat } from '../show/time-zone.ts';
 import { jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
+import { ALL_NODES, type JobNodes } from './node-requests.ts';
 
-export type JobNodes = Answer<'GET /v1/jobs/{job}/nodes'>;
 type Group = JobNodes['groups'][number];
 type JobNode = JobNodes['nodes'][number];
 
@@ -21,20 +20,8 @@ export interface NodeOptions extends ApiOptions {
   readonly node?: string;
 }
 
-/** More than the limit of agents, so that one request returns all nodes. */
-const ALL_NODES = '1000000';
-
 export const asksForNodes = ({ nodes, failing, withoutSuccess, node }: NodeOptions): boolean =>
   [nodes, failing, withoutSuccess, node].some((option) => option !== undefined);
-
-/** Returns the groups of a job's nodes. Null if it has no table of nodes, or if the server doesn't have this route. */
-export async function readJobNodes(client: ApiClient, job: string, hasRows = false): Promise<JobNodes | null> {
-  const path = jobPath(job, `/nodes?_end=${hasRows ? ALL_NODES : '0'}` as const);
-  const answer = await client.send({ method: 'GET', path, about: `job ${visible(job)}` });
-  if (answer.status !== 200) return null;
-  const nodes = objectIn(answer);
-  return nodes.per_node || nodes.totals?.nodes > 1 ? nodes : null;
-}
 
 const styles: Readonly<Record<Group['state'], StyleName>> = {
   failed: 'red',

@@ -15,7 +15,8 @@ import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
-import { asksForNodes, type NodeOptions, nodesText, readJobNodes, showNodes } from './job-nodes.ts';
+import { asksForNodes, type NodeOptions, nodesText, showNodes } from './job-nodes.ts';
+import { readJobNodes } from './node-requests.ts';
 import { showBriefly, showTop } from './top.ts';
 import { healthText, readUnrepeatedText } from './unrepeated.ts';
 
