@@ -1,4 +1,5 @@
 import type { Member } from '../../../dist/api-types.d.ts';
+import { bindingTag } from '../../state/nodes/targets.ts';
 import { pairTexts } from './formats.ts';
 import { isOutbound, ownTags } from './member.ts';
 
@@ -85,7 +86,7 @@ const [alive, leaving] = [1, 2];
  * return. An outbound agent must be selected by its name or by a tag that an admin gave it.
  */
 function hasTags({ Name, Tags: own }: Node, tags: Tags): boolean {
-  const all: Tags = { node: Name, ...own };
+  const all: Tags = { node: Name, ...own, [bindingTag]: Name };
   if (isOutbound({ Tags: own }) && Object.keys(tags).every((key) => ownTags.has(key))) return false;
   return Object.entries(tags).every(([key, value]) => all[key] === value);
 }

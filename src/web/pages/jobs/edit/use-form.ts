@@ -6,6 +6,7 @@ import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-n
 import { withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime } from '../../../components/due-times.tsx';
+import { scheduleGap } from '../../../format/schedule-text.ts';
 import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withTeamRecipients, withValue } from './draft.ts';
 import { commandField } from './fields.ts';
 import type { FormState, SavingQuery, Warning } from './form-state.ts';
@@ -276,5 +277,6 @@ export function usePreview(draft: Draft, count: number): Preview | null {
     staleTime: 10_000,
     placeholderData: (before) => before,
   });
-  return isScheduled ? (data ?? null) : null;
+  // The field says what is missing. The server would complain about the expression that the form has made of it.
+  return isScheduled && scheduleGap(spec) === null ? (data ?? null) : null;
 }

@@ -2,6 +2,7 @@ import type { ReactNode } from 'react';
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { interpreterOf } from '../../../../state/jobs/definition/script-config.ts';
+import { bindingTag } from '../../../../state/nodes/targets.ts';
 import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
@@ -27,7 +28,7 @@ import {
 
 /** Settings that other parts of the page show. */
 const shownElsewhere =
-  /^(?:name|displayname|schedule|timezone|parent_job|after|executor|tags|disabled|owner|owner_email|metadata)\b/;
+  /^(?:name|displayname|schedule|timezone|parent_job|after|executor|tags|disabled|owner|owner_email|metadata|per_node)\b/;
 
 /**
  * Shows all settings of the job, so that users who may not edit it can read them, too. The fields of the form define
@@ -46,10 +47,12 @@ export function Definition({ job }: { readonly job: Job }) {
     ([path]) => !shownElsewhere.test(path) && !known.some((one) => path === one || path.startsWith(`${one}.`)),
   );
   const mayRun = useAllows(job.name, 'run');
+  const placement = job.placement === 'parent' ? whereParentRan : <RunsOn tags={job.tags} />;
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const facts: readonly Fact[] = [
     ...main.map(factOf),
-    ['Run on', mayRun && (job.placement === 'parent' ? whereParentRan : <RunsOn key="nodes" tags={job.tags} />)],
+    ['Run on', mayRun && (job.tags?.[bindingTag] ?? placement)],
+    ['Independently', job.per_node === true && 'Each node has its own runs'],
     ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
     ...useGeneralRecipients(job),
     ['Metadata', job.metadata && <Tags tags={job.metadata} />],

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
-import { type ComponentProps, useDeferredValue, useState } from 'react';
-import { Link, useLocation, useParams, useSearchParams } from 'wouter';
+import { type ComponentProps, type ReactNode, useDeferredValue, useRef, useState } from 'react';
+import { Link, useLocation, useSearchParams } from 'wouter';
 import type { Execution, ListedJob } from '../../../../../dist/api-types.d.ts';
+import { bindingTag } from '../../../../state/nodes/targets.ts';
 import { type ApiError, request } from '../../../api/client.ts';
 import { allows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
@@ -13,10 +14,13 @@ import { Loading } from '../../../components/loading.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { Backfill } from '../../../components/past-times.tsx';
 import { needsValues, RunWith } from '../../../components/run-with.tsx';
+import { Segments } from '../../../components/segments.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
+import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
+import { withParameters } from '../../../format/address.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
-import { historyOf, jobPath, jobState } from '../../../format/job-state.ts';
+import { definingJob, historyOf, jobPath, jobState, stateCounts } from '../../../format/job-state.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { JobActivity } from '../../access/activity/job-activity.tsx';
 import { NotRepeated } from '../../reruns/not-repeated.tsx';
@@ -31,6 +35,10 @@ import { History } from './history.tsx';
 import { Inbound } from './inbound.tsx';
 import { Incident } from './incident.tsx';
 import { NextRuns } from './next-runs.tsx';
+import { NodeHistory } from './nodes/node-history.tsx';
+import { NodeTable } from './nodes/node-table.tsx';
+import { ShareBars, SharedRunTable, useSharedRuns } from './nodes/shared-runs.tsx';
+import { useJobNodes } from './nodes/use-nodes.ts';
 import { OutputPane } from './output.tsx';
 import { PastRuns } from './past-runs.tsx';
 import { PlannedRuns } from './planned-runs.tsx';
@@ -39,17 +47,21 @@ import { isExecution, isUnrun, isWaiting, Runs } from './runs.tsx';
 import { Warnings } from './warnings.tsx';
 
 const drawnRuns = 60;
-const fewRuns = 15;
+const fewRuns = 10;
 const unrunLaunches = 20;
 
 /** The page of a job. It shows whether the job works, what it is doing now, and when it will run next. */
 export default function JobPage() {
-  const { name = '' } = useParams();
+  const { name = '' } = usePathNames();
   useTitle(name);
   const { answer, isPrevious, error, renew } = useLiveQuery(
     'GET /v1/jobs/{job}',
     { health: true },
-    { path: { job: name }, concerns: ({ job, topic }) => job === name && topic !== 'execution', restMs: 500 },
+    {
+      path: { job: name },
+      concerns: ({ job, topic }) => job === definingJob(name) && topic !== 'execution',
+      restMs: 500,
+    },
   );
   const job = isPrevious ? undefined : answer?.body;
   if (error !== null && (job === undefined || error.status === 404)) {
@@ -67,13 +79,14 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   const [, navigate] = useLocation();
   const [isDeleting, setDeleting] = useState(false);
   const [isRenaming, setRenaming] = useState(false);
-  const { act, repeat, refused, forget } = useJobActions();
+  const { act, refused, forget } = useJobActions();
   const [parameters, setParameters] = useSearchParams();
-  const { runs, unrun, waiting, all, setAll, isLoaded, error } = useRuns(job, parameters.has('run'));
+  const nodes = useJobNodes(name, { _end: 0 }).answer?.body;
+  const hasNodes = job.per_node === true || (nodes?.totals.nodes ?? 0) > 1;
+  const loaded = useRuns(job, parameters.has('run'));
+  const { runs, unrun } = loaded;
   // During the first rendering, this is false, so that the heading and the output appear before the rest of the page.
   const isWhole = useDeferredValue(true, false);
-  const run = runs.find(({ id }) => id === parameters.get('run')) ?? runs[0];
-  const select = (id: string): void => setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
   const runWith = (): void => setParameters({ with: '' }, { replace: true });
   const backfill = (): void => setParameters({ backfill: '' }, { replace: true });
   const mayRun = useRefusal('runner', name) === null && allows(job, 'run');
@@ -85,17 +98,16 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   };
   useKeys({
     r: () => mayRun && start('run'),
-    e: () => mayChange && navigate(`${jobPath(name)}/edit`),
+    e: () => mayChange && navigate(`${jobPath(definingJob(name))}/edit`),
   });
-  const missed = unrun.filter((one) => one.state === 'missed');
-  const missedRuns = missed.map((one) => ({ ...one, state: one.blocked ? ('blocked' as const) : ('missed' as const) }));
+  // The button in the head, or the one for the failing nodes, repeats the same work.
+  const hasOtherRerun =
+    job.not_repeated === 1 && (job.undone_due_time !== undefined || (hasNodes && nodes?.totals.failed !== 0));
   const state = jobState({
     ...job,
-    missed_runs: missedRuns,
+    missed_runs: missedAmong(unrun),
     runs: runs.slice(0, 1).map((one) => ({ ...one, awaits_retry: one.next_attempt !== undefined })),
   });
-  const history = historyOf(runs, missedRuns, drawnRuns);
-  const shown = all ? runs : runs.slice(0, fewRuns);
   return (
     <>
       <JobHead
@@ -112,55 +124,20 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
       <Warnings job={job} />
       <NoNode job={job} />
       <Paused job={job} renew={renew} />
-      <Incident job={job} />
+      <Incident job={job} nodes={hasNodes ? nodes : undefined} />
       <PastRuns name={name} />
-      <NotRepeated scope={{ job: name }} className="panel" />
+      <NotRepeated scope={{ job: name }} className="panel" hasButton={!hasOtherRerun} />
       <div className="columns">
         <div className="stack">
           {(job.heartbeat ?? job.trigger) !== undefined && <Inbound job={job} />}
-          {!isLoaded &&
-            (error === null ? (
-              <Loading className="" />
-            ) : (
-              <Problem error={`Couldn't load the runs: ${error.message}`} />
-            ))}
-          {isLoaded && run === undefined && allows(job, 'run') && (
-            <p className="quiet">
-              {job.success_count + job.error_count > 0 ? 'No runs are stored.' : 'No run has started yet.'} The output
-              of a run appears here while it is active.
-            </p>
-          )}
-          {run !== undefined && <OutputPane key={run.id} execution={run} />}
-          {isWhole && history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
-          {isWhole && <Days job={name} />}
-          {isWhole && runs.length + unrun.length + waiting.length > 0 && (
-            <section>
-              <div className="section-head">
-                <h2>Runs</h2>
-                <span className="push" />
-                {runs.length > fewRuns && !all && (
-                  <button className="row-button link" type="button" onClick={() => setAll(true)}>
-                    Show all
-                  </button>
-                )}
-              </div>
-              <Runs
-                runs={shown}
-                unrun={unrun}
-                waiting={waiting}
-                selected={run?.id}
-                select={select}
-                runAgain={({ scheduled_at }) => void repeat({ job: name, scheduled_at }).then(renew)}
-              />
-            </section>
-          )}
+          {hasNodes ? <OnNodes job={job} unrun={unrun} /> : <OnOneNode job={job} loaded={loaded} isWhole={isWhole} />}
         </div>
         {isWhole && (
           <div className="stack">
             <NextRuns job={job} renew={renew} />
-            <PlannedRuns name={name} />
+            <PlannedRuns name={name} hasPast={runs.some((run) => run.started_by?.how === 'plan')} />
             <Definition job={job} />
-            <JobActivity name={name} />
+            <JobActivity name={definingJob(name)} />
           </div>
         )}
       </div>
@@ -173,6 +150,128 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
           onConfirm={() => void act('delete', [name]).then((isDone) => isDone && navigate('/jobs'))}
         />
       )}
+    </>
+  );
+}
+
+type LoadedRuns = ReturnType<typeof useRuns>;
+
+const missedAmong = (unrun: LoadedRuns['unrun']) =>
+  unrun
+    .filter((one) => one.state === 'missed')
+    .map((one) => ({ ...one, state: one.blocked ? ('blocked' as const) : ('missed' as const) }));
+
+const views = [
+  ['runs', 'Runs'],
+  ['days', 'Days'],
+] as const;
+
+interface HistoryProps {
+  readonly job: string;
+  /** Counts the runs that `children` draw. */
+  readonly summary: string;
+  readonly children: ReactNode;
+}
+
+/** The history of a job, either by runs or by days. */
+function HistoryViews({ job, summary, children }: HistoryProps) {
+  const [parameters, setParameters] = useSearchParams();
+  const view = parameters.has('day') || parameters.get('history') === 'days' ? 'days' : 'runs';
+  const show = (chosen: typeof view): void =>
+    setParameters(withParameters(parameters, { history: chosen === 'days' ? chosen : '', day: '' }), { replace: true });
+  return (
+    <section aria-label="History">
+      <div className="section-head flows">
+        <h2>History</h2>
+        <Segments label="History by" options={views} value={view} onSelect={show} />
+        <span className="push" />
+        {view === 'runs' && <span className="quiet one-line">{summary}</span>}
+      </div>
+      {view === 'runs' ? (
+        children
+      ) : (
+        <div className="stack">
+          <Days job={job} />
+        </div>
+      )}
+    </section>
+  );
+}
+
+interface OneNodeProps {
+  readonly job: ListedJob;
+  readonly loaded: LoadedRuns;
+  readonly isWhole: boolean;
+}
+
+/** The output and the history of a job that has few attempts in each run. */
+function OnOneNode({ job, loaded, isWhole }: OneNodeProps) {
+  const { runs, unrun, waiting, all, setAll, isLoaded, error } = loaded;
+  const [parameters, setParameters] = useSearchParams();
+  const run = runs.find(({ id }) => id === parameters.get('run')) ?? runs[0];
+  const pane = useRef<HTMLDivElement>(null);
+  const select = (id: string): void => {
+    setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
+    pane.current?.scrollIntoView({ block: 'nearest' });
+  };
+  // The history comes first, unless there is something to watch. The output doesn't move away when its run ends.
+  const [isOutputFirst, setOutputFirst] = useState(parameters.has('run'));
+  if (!isOutputFirst && runs[0]?.state === 'running') setOutputFirst(true);
+  const output = run !== undefined && (
+    <div key="output" ref={pane}>
+      <OutputPane key={run.id} execution={run} />
+    </div>
+  );
+  const history = historyOf(runs, missedAmong(unrun), drawnRuns);
+  return (
+    <>
+      {!isLoaded &&
+        (error === null ? <Loading className="" /> : <Problem error={`Couldn't load the runs: ${error.message}`} />)}
+      {isLoaded && run === undefined && allows(job, 'run') && (
+        <p className="quiet">
+          {job.success_count + job.error_count > 0 ? 'No runs are stored.' : 'No run has started yet.'} The output of a
+          run appears here while it is active.
+        </p>
+      )}
+      {isOutputFirst && output}
+      {isWhole && runs.length + unrun.length + waiting.length + job.success_count + job.error_count > 0 && (
+        <HistoryViews job={job.name} summary={stateCounts(history)}>
+          {history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
+          <Runs
+            runs={all ? runs : runs.slice(0, fewRuns)}
+            unrun={unrun}
+            waiting={waiting}
+            selected={run?.id}
+            select={select}
+          />
+          {runs.length > fewRuns && !all && (
+            <p className="foot">
+              <button className="row-button link" type="button" onClick={() => setAll(true)}>
+                Show all
+              </button>
+            </p>
+          )}
+        </HistoryViews>
+      )}
+      {!isOutputFirst && output}
+    </>
+  );
+}
+
+/** The nodes and the history of a job that runs on all of several nodes. With `per_node`, they share no runs. */
+function OnNodes({ job, unrun }: { readonly job: ListedJob; readonly unrun: LoadedRuns['unrun'] }) {
+  const { name, per_node: isPerNode = false } = job;
+  const node = useSearchParams()[0].get('node');
+  const runs = useSharedRuns(name, isPerNode || node !== null);
+  if (node !== null) return <NodeHistory key={node} job={name} node={node} />;
+  if (isPerNode) return <NodeTable job={name} />;
+  return (
+    <>
+      <HistoryViews job={name} summary="">
+        <ShareBars job={name} runs={runs} />
+      </HistoryViews>
+      <NodeTable job={name} />
+      <SharedRunTable job={name} runs={runs} unrun={unrun} />
     </>
   );
 }
@@ -222,17 +321,17 @@ function RunAgain({ execution, ...others }: AgainProps) {
  * Loads the stored executions, the runs that wait, and the due times that were missed or skipped. `isLinked`: whether the address contains
  * a run, which may be an older one.
  */
-function useRuns({ name, retention }: ListedJob, isLinked: boolean) {
+function useRuns({ name, retention, per_node: isOff = false }: ListedJob, isLinked: boolean) {
   const [all, setAll] = useState(false);
   const [needsAll] = useState(isLinked);
   const kept = retention?.count ?? executionsPerJob;
   const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
   const query = { job: name, _end: all || needsAll ? kept : drawnRuns };
-  const executions = useLiveQuery('GET /v1/executions', query, { concerns, restMs: 500 });
+  const executions = useLiveQuery('GET /v1/executions', query, { concerns, restMs: 500, isOff });
   const unrunQuery = { job: name, _end: unrunLaunches } as const;
-  const missed = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'missed' }, { concerns });
-  const skipped = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'skipped' }, { concerns });
-  const queued = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'waiting' }, { concerns });
+  const missed = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'missed' }, { concerns, isOff });
+  const skipped = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'skipped' }, { concerns, isOff });
+  const queued = useLiveQuery('GET /v1/executions', { ...unrunQuery, state: 'waiting' }, { concerns, isOff });
   const waiting = (queued.answer?.body ?? []).filter(isWaiting);
   const unrun = [...(missed.answer?.body ?? []), ...(skipped.answer?.body ?? [])].filter(isUnrun);
   const { answer, error } = executions;
@@ -273,9 +372,11 @@ function NoNode({ job: { tags, disabled } }: { readonly job: ListedJob }) {
   const [, navigate] = useLocation();
   const nodes = useTargets(tags ?? {});
   if (nodes === null || nodes.length > 0 || disabled || tags === null) return null;
+  const { [bindingTag]: node, ...wanted } = tags;
   return (
     <Notice title="No node for the next run." action={{ label: 'Show nodes', run: () => navigate('/nodes') }}>
-      No running node has the tags <span className="code">{pairTexts(tags).join(', ')}</span>.
+      {node === undefined ? 'No running node has' : `${node} is not running, or doesn't have`} the tags{' '}
+      <span className="code">{pairTexts(wanted).join(', ')}</span>.
     </Notice>
   );
 }
