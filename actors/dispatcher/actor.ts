@@ -39,6 +39,7 @@ import { dateOfRun, fillRunDates } from '../../src/state/runs/fill-run-dates.ts'
 import { placementOf } from '../../src/state/runs/launch-rules.ts';
 import type { AttachRefusal, BusyExecution, RefusedAttach } from '../../src/state/runs/node-messages.ts';
 import { dispatchedWork } from '../../src/state/runs/open-attempt.ts';
+import { planKeyOf } from '../../src/state/runs/purposes.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
 import { hasRunDates } from '../../src/state/runs/run-dates.ts';
 import { resolvePlaceholders } from '../../src/state/runs/run-placeholders.ts';
@@ -581,9 +582,15 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   }
 
   #sendStart({ node, start: given, ...command }: Extract<Effect, { type: 'start' }>): void {
-    const start = this.#inbound.complete(this.#withValues(this.#withParents(given)));
+    const start = this.#inbound.complete(this.#withValues(this.#withPlanKey(this.#withParents(given))));
     this.#context.send(this.#executor(node), { ...command, start, ...this.#receipts.forStamp(node, start.stamp) });
     this.#watch.executionSent(start.id);
+  }
+
+  #withPlanKey(start: ExecutionStart): ExecutionStart {
+    const run = start.cause === 'manual' ? this.#reader.get('runs', keyOfRun(start.job, start.runStamp)) : undefined;
+    const planKey = run && planKeyOf(run);
+    return planKey === undefined ? start : { ...start, planKey };
   }
 
   #withParents(start: ExecutionStart): ExecutionStart {

@@ -590,10 +590,10 @@ class ExecutorActor implements Actor<ExecutorCommand> {
 }
 
 function workOf(start: ExecutionStart, storedBytes: number): Work {
-  const { id, executor, params, parents, earlierStart, signing, webhookBody } = start;
+  const { id, executor, params, parents, earlierStart, signing, webhookBody, planKey } = start;
   const request: ExecutionRequest = {
     executionId: id,
-    run: { id: runId(start.runStamp), cause: start.cause },
+    run: { id: runId(start.runStamp), cause: start.cause, ...(planKey && { key: planKey }) },
     jobName: start.job,
     scheduledAtMs: start.scheduledAtMs,
     attempt: start.attempt,

@@ -41,6 +41,7 @@ const defaultBody = (request: ExecutionRequest, run: string, resultUrl: string |
   JSON.stringify({
     job: request.jobName,
     run,
+    key: request.run?.key,
     scheduled_at: new Date(request.scheduledAtMs).toISOString(),
     attempt: request.attempt,
     params: request.params ?? {},

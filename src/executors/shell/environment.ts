@@ -88,6 +88,7 @@ export function jobEnvironment(
   if (nodeKey !== '') environment.set(NODE_KEY_VARIABLE, nodeKey);
   environment.set('CARILLON_SCHEDULED_AT', new Date(request.scheduledAtMs).toISOString());
   environment.set('CARILLON_ATTEMPT', String(request.attempt));
+  if (request.run?.key !== undefined) environment.set('CARILLON_RUN_KEY', request.run.key);
   environment.set('ENV_JOB_NAME', request.jobName);
   return environment;
 }

@@ -20,8 +20,8 @@ export interface ExecutionRequest {
    * descendants of the process.
    */
   readonly executionId: string;
-  /** The same for all attempts of a run. Undefined if a processor plugin is called. */
-  readonly run?: { readonly id: string; readonly cause: Cause };
+  /** The same for all attempts of a run. Only a planned run has a `key`. Undefined if a processor plugin is called. */
+  readonly run?: { readonly id: string; readonly cause: Cause; readonly key?: string };
   readonly jobName: string;
   readonly scheduledAtMs: number;
   /** Number of this attempt, starting at 1. */

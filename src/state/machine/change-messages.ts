@@ -118,7 +118,14 @@ function encode(change: ObservedChange) {
     case 'executionDropped':
       return [change.type, change.job, change.id] as const;
     case 'launchBegan':
-      return [change.type, change.job, digits(change.runStamp), change.cause, change.scheduledAtMs] as const;
+      return [
+        change.type,
+        change.job,
+        digits(change.runStamp),
+        change.cause,
+        change.scheduledAtMs,
+        change.planKey ?? null,
+      ] as const;
     case 'launchEnded':
       return [
         change.type,
@@ -127,11 +134,12 @@ function encode(change: ObservedChange) {
         change.status,
         change.result,
         change.isCorrection === true,
+        change.planKey ?? null,
       ] as const;
     case 'launchNoted': {
       // The IDs of runs exceed the precision of JSON numbers.
       const { startedBy: _, ...note } = change.note;
-      return [change.type, note.job, note] as const;
+      return [change.type, note.job, note, change.planKey ?? null] as const;
     }
     case 'parentEnded':
       return [change.type, change.job, change.parent, digits(change.runStamp), change.status] as const;

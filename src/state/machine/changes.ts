@@ -173,6 +173,8 @@ export const startFields = record({
   keepsSlot: optional(flag),
   /** See `ExecutionRequest`. The dispatcher adds it when it sends the start message. */
   mayReturn: optional(flag),
+  /** See `planKeyOf`. The dispatcher adds it when it sends the start message. */
+  planKey: optional(text()),
 });
 
 export interface ExecutionStart extends Static<typeof startFields> {
@@ -322,6 +324,8 @@ export type Change =
       readonly scheduledAtMs: WallMs;
       /** Whether it is the run of a heartbeat, which may begin before the scheduler has launched its due time. */
       readonly isPinged?: true;
+      /** See `planKeyOf`. */
+      readonly planKey?: string;
     }
   /** A waiting attempt is only stored in the record of its planned run, until it is due. */
   | { readonly type: 'workSetAside'; readonly stamp: Stamp }
@@ -332,6 +336,8 @@ export type Change =
   | {
       readonly type: 'launchEnded';
       readonly job: JobName;
+      /** See `planKeyOf`. */
+      readonly planKey?: string;
       readonly runStamp: Stamp;
       readonly status: JobStatus;
       /** The status of the job before this run. */
@@ -354,7 +360,7 @@ export type Change =
       readonly dropped?: ExecutionRecord;
       readonly isReported?: true;
     }
-  | { readonly type: 'launchNoted'; readonly note: RunNote }
+  | { readonly type: 'launchNoted'; readonly note: RunNote; readonly planKey?: string }
   | { readonly type: 'problemChanged'; readonly id: string }
   /** Problems only store the latest events of each job. This change contains each one. */
   | { readonly type: 'jobEvent'; readonly event: JobEvent }

@@ -16,6 +16,8 @@ import { isCountingDelivery } from './unrepeated/latest-only.ts';
 
 /** One or several runs of a job that didn't start. */
 export interface Absence extends DueTimes {
+  /** The key of a planned run that didn't start. Only events contain it. */
+  readonly planKey?: string | undefined;
   readonly job: JobName;
   /** See `Run.absence`. */
   readonly kind: RunNote['kind'];
@@ -75,7 +77,7 @@ export function storeAbsence(ledger: Ledger, run: Run): void {
  * this stamp, if it still exists.
  */
 export function recordAbsence(ledger: Ledger, absence: Absence, out: Change[], into?: Stamp): Stamp {
-  const { job, toMs } = absence;
+  const { job, toMs, planKey } = absence;
   const earlier = into === undefined ? undefined : ledger.runs.absence({ job, runStamp: into });
   // A new stamp is used even for a run that has one, because all servers of a cluster must assign the same stamps.
   const allotted = earlier?.runStamp ?? ledger.allotStamp(wallNsOf(toMs));
@@ -83,7 +85,7 @@ export function recordAbsence(ledger: Ledger, absence: Absence, out: Change[], i
   if (earlier === undefined) storeAbsence(ledger, added);
   else ledger.runs.putAbsence(runOfAbsence(absence, added.runStamp, earlier));
   ledger.stats.add(statsOfRun(added));
-  out.push({ type: 'launchNoted', note: noteOf(added) });
+  out.push({ type: 'launchNoted', note: noteOf(added), ...(planKey && { planKey }) });
   return added.runStamp;
 }
 
@@ -173,5 +175,5 @@ export function recordUnstartedPlan(ledger: Ledger, run: Run, given: Reason, out
   const { job, scheduledAtMs, startedBy } = run;
   const reason = { ...given, request: 'plan', requestedMs: scheduledAtMs } as const;
   const absence = { ...skippedAt(job, scheduledAtMs, reason, 'manual'), isDue: true, startedBy };
-  recordAbsence(ledger, { ...absence, runStamp: run.runStamp || undefined }, out);
+  recordAbsence(ledger, { ...absence, runStamp: run.runStamp || undefined, planKey: run.plan?.id }, out);
 }

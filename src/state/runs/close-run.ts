@@ -17,7 +17,7 @@ import { isForFormerJob } from './ephemeral-jobs.ts';
 import { statsOfRun } from './history/minute-stats.ts';
 import { longestRowOf } from './job-health.ts';
 import { runLeftQueue } from './plan-queue.ts';
-import { isPart } from './purposes.ts';
+import { isPart, planKeyOf } from './purposes.ts';
 import type { EndedRun, Run, RunRef, RunResult } from './records.ts';
 import { hadNothingToDo, isRunResult, statusOfResult, withStop } from './run-results.ts';
 import { isTrialRun } from './runs.ts';
@@ -107,6 +107,7 @@ function endOfRun(job: JobRecord, run: Run, result: RunResult | null): Extract<C
   const isWanted = !hadNothingToDo(run) || hasNotificationFor(job.notify, 'start');
   const isReported =
     status === 'success' && run.startedBy?.how !== 'done' && isWanted && hasNotificationFor(job.notify, 'success');
+  const planKey = planKeyOf(run);
   return {
     type: 'launchEnded',
     job: job.name,
@@ -116,5 +117,6 @@ function endOfRun(job: JobRecord, run: Run, result: RunResult | null): Extract<C
     result,
     ...(hadNothingToDo(run) && { hadNothingToDo: true }),
     ...(isReported && { isReported }),
+    ...(planKey && { planKey }),
   };
 }

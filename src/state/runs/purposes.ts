@@ -38,6 +38,12 @@ export const forPlan = (forMs: WallMs, { id }: Pick<RunPlan, 'id'>): WholePurpos
   key: id,
 });
 
+/** Returns the key of the planned run whose work a run does, even if it is a rerun. Undefined for later steps of its chain. */
+export function planKeyOf({ purpose }: Pick<Run, 'purpose'>): string | undefined {
+  const isPlan = purpose !== undefined && sourceOf(purpose) === 'plan' && purpose.origin === undefined;
+  return isPlan ? purpose.key : undefined;
+}
+
 const DELIVERY_PREFIX = 'delivery ';
 
 /** A delivery may have to wait before it gets a run, so it has a stamp of its own. */

@@ -45,7 +45,7 @@ const ownValue = (values: StringMap, name: string): string | undefined =>
 
 /** Returns why a placeholder that begins with `run.` is invalid. Null if it is valid. */
 export const runPlaceholderError = ({ name, text }: Placeholder): string | null =>
-  name === 'scheduled_at' || hasRunFacts(text) ? null : (runDateError(text) ?? dateFormatError(text));
+  name === 'scheduled_at' || name === 'key' || hasRunFacts(text) ? null : (runDateError(text) ?? dateFormatError(text));
 
 /** What only the servers know. */
 export interface ClusterValues {
@@ -82,6 +82,7 @@ export function resolvePlaceholders(
   const values = used.flatMap((placeholder): [string, string][] => {
     const { kind, name, text } = placeholder;
     if (hasRunFacts(text)) return [[`${kind}.${name}`, fillRunFacts(text, factsOf(given))]];
+    if (kind === 'run' && name === 'key') return [['run.key', given.planKey ?? '']];
     const isDate = kind === 'run' && name !== 'scheduled_at' && runPlaceholderError(placeholder) === null;
     const value = isDate ? fillDates({ text }).text : kind === 'var' ? variable(name) : undefined;
     return value === undefined ? [] : [[`${kind}.${name}`, value]];

@@ -131,8 +131,9 @@ export function changeEvent(change: EncodedChange): EventContent {
       return { topic: 'job', type: 'renamed', job, details: { job, to } };
     }
     case 'launchBegan': {
-      const [, job, launch, cause, scheduledAtMs] = change;
-      return { topic: 'launch', type: 'began', job, details: { job, launch, cause, due: timeOf(scheduledAtMs) } };
+      const [, job, launch, cause, scheduledAtMs, key] = change;
+      const details = { job, launch, cause, due: timeOf(scheduledAtMs), key: key ?? undefined };
+      return { topic: 'launch', type: 'began', job, details };
     }
     case 'workOpened': {
       const [, job, launch, attempt, reason, dueAtMs, waitsFor] = change;
@@ -140,13 +141,13 @@ export function changeEvent(change: EncodedChange): EventContent {
       return { topic: 'launch', type: 'waits', job, details };
     }
     case 'launchEnded': {
-      const [, job, launch, status, result, isCorrection] = change;
-      const details = { job, launch, status, result: result ?? undefined };
+      const [, job, launch, status, result, isCorrection, key] = change;
+      const details = { job, launch, status, result: result ?? undefined, key: key ?? undefined };
       return { topic: 'launch', type: isCorrection ? 'corrected' : 'ended', job, details };
     }
     case 'launchNoted': {
-      const [, job, note] = change;
-      return { topic: 'launch', type: note.result, job, details: noteDetails(note) };
+      const [, job, note, key] = change;
+      return { topic: 'launch', type: note.result, job, details: { ...noteDetails(note), key: key ?? undefined } };
     }
     case 'parentEnded': {
       const [, job, parent, launch, status] = change;

@@ -72,6 +72,7 @@ function adviceFor(placeholder: Placeholder, executor: string): string {
   if (kind === 'run' && name === 'scheduled_at') return 'use the environment variable $CARILLON_SCHEDULED_AT instead';
   if (kind === 'job') return 'use the environment variable $CARILLON_JOB_NAME instead';
   if (kind === 'run' && name === 'attempt') return 'use the environment variable $CARILLON_ATTEMPT instead';
+  if (kind === 'run' && name === 'key') return 'use the environment variable $CARILLON_RUN_KEY instead';
   if (kind === 'run' && name === 'id') return `add RUN_ID=${text} to env, and use $RUN_ID instead`;
   const error = kind === 'run' ? runPlaceholderError(placeholder) : null;
   const param = kind === 'run' ? 'day' : paramName(name);

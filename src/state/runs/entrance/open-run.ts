@@ -13,7 +13,7 @@ import { checkRun } from '../check-run.ts';
 import { defaultInput, isExclusive } from '../launch-rules.ts';
 import { type Opening, openExecution, openOrQueue, openUnplacedWork } from '../open-attempt.ts';
 import { isPlanned } from '../plan-ledger.ts';
-import { forPlan, forRequest, isPart, partOf, wholeOf } from '../purposes.ts';
+import { forPlan, forRequest, isPart, partOf, planKeyOf, wholeOf } from '../purposes.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { nodesToRepeat } from './missing-parts.ts';
@@ -203,7 +203,8 @@ function storeRun(
   restartInterval(ledger, counted, nowMs, out);
   if (purpose !== undefined && job.dependentJobs !== null && ledger.followers > 0)
     parentBegan(ledger, job, purpose, nowMs);
-  out.push({ type: 'launchBegan', job: job.name, runStamp, cause, scheduledAtMs });
+  const planKey = planKeyOf(run);
+  out.push({ type: 'launchBegan', job: job.name, runStamp, cause, scheduledAtMs, ...(planKey && { planKey }) });
 }
 
 /** Undefined if `purposeOf` can derive it, so that most scheduled runs don't store it. */

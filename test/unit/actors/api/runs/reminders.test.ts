@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { changeEvent } from '../../../../../actors/api/server/events/event-texts.ts';
+import { jobName, logIndex, wallMs } from '../../../../../src/common/units.ts';
+import { decodeChanges, encodeChanges } from '../../../../../src/state/machine/change-messages.ts';
 import { resolvePlaceholders } from '../../../../../src/state/runs/run-placeholders.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
@@ -223,4 +225,16 @@ it.each([
       Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, text.replace('${run.date}', 'today')])),
   });
   expect(start.params).toEqual({ text: expected });
+});
+
+describe('the key of a planned run', () => {
+  it('is in the events of its run, and of its rerun', () => {
+    const world = afterFailure(['order-7']);
+    world.rerun();
+    world.pass(1_000);
+    const changes = [...world.state.changesOf('launchBegan'), ...world.state.changesOf('launchEnded')];
+    const events = encodeChanges(changes, [{ index: logIndex(1), end: changes.length }]).flatMap(decodeChanges);
+    expect(events.map(changeEvent).at(-1)).toMatchObject({ type: 'ended', details: { result: 'succeeded' } });
+    for (const event of events) expect(changeEvent(event).details).toMatchObject({ key: 'order-7' });
+  });
 });
