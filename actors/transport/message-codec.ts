@@ -3,6 +3,7 @@ import { DecodeError, decodePlain, encodePlain, type Plain } from '../../src/enc
 import { type Fields, type Shape, struct, wrong } from '../../src/encoding/shapes.ts';
 import type { Envelope } from '../../src/runtime/envelope.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
+import { hasPlaceholdersOff } from '../../src/state/jobs/executor-keys.ts';
 import { type ExecutionStart, startFields } from '../../src/state/machine/changes.ts';
 
 /**
@@ -183,12 +184,25 @@ const keyOf = (to: string, type: string): string => `${to}/${type}`;
 const WITH_PARAMS = ' with params';
 const hasValues = ({ params, secrets }: ExecutionStart): boolean => params !== undefined || secrets !== undefined;
 
-/** On the wire, the name of the executor has a suffix if there are parameters or secrets, because release 0.6 removes it. */
+/**
+ * Release 0.10 would replace the placeholders, for example with the key of a signed call. It knows no executor with this
+ * suffix, so its attempt fails without starting, and the error contains the reason.
+ */
+const PLACEHOLDERS_OFF = ' with placeholders off (upgrade this node)';
+
+/** On the wire, the name of the executor can have suffixes. Release 0.6 and later remove the one for parameters or secrets. */
+const suffixOf = (start: ExecutionStart): string =>
+  (hasPlaceholdersOff(start.executorConfig) ? PLACEHOLDERS_OFF : '') + (hasValues(start) ? WITH_PARAMS : '');
+
 export const executionStart: Shape<ExecutionStart> = {
-  write: (start, here) =>
-    startFields.write(hasValues(start) ? { ...start, executor: `${start.executor}${WITH_PARAMS}` } : start, here),
+  write(start, here) {
+    const suffix = suffixOf(start);
+    return startFields.write(suffix === '' ? start : { ...start, executor: start.executor + suffix }, here);
+  },
   read(plain, here) {
     const start = startFields.read(plain, here);
-    return hasValues(start) ? { ...start, executor: start.executor.slice(0, -WITH_PARAMS.length) } : start;
+    if (suffixOf(start) === '') return start;
+    const executor = hasValues(start) ? start.executor.slice(0, -WITH_PARAMS.length) : start.executor;
+    return { ...start, executor: executor.replace(PLACEHOLDERS_OFF, '') };
   },
 };

@@ -4,6 +4,7 @@ import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release011Level } from '../machine/command-levels.ts';
 import { defaultWindow } from '../schedules/limits.ts';
 import { moveEffects } from '../schedules/records.ts';
+import { hasPlaceholdersOff } from './executor-keys.ts';
 import { submittedJob } from './job-codec.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
 
@@ -64,9 +65,10 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export const jobLevel = ({ perNode, after, rollout, catchup }: SubmittedJob): number =>
+export const jobLevel = ({ perNode, after, rollout, catchup, executorConfig }: SubmittedJob): number =>
   (perNode ?? after?.offsets ?? rollout?.atOncePercent ?? rollout?.stopAfterPercent ?? null) === null &&
-  catchup?.window !== defaultWindow
+  catchup?.window !== defaultWindow &&
+  !hasPlaceholdersOff(executorConfig)
     ? oldestLevel
     : release011Level;
 

@@ -199,3 +199,7 @@ export const hasTimeoutInSeconds = (executor: string): boolean =>
  * to the node that runs the job.
  */
 export const placeholderModeKey = 'placeholders';
+
+/** Whether `${…}` in the settings of an executor is just text, because other people have written it. */
+export const hasPlaceholdersOff = (config: Readonly<Record<string, string>> | null | undefined): boolean =>
+  config?.[placeholderModeKey] === 'off';

@@ -3,7 +3,7 @@ import type { RunInput } from '../runs/records.ts';
 import { runDateError } from '../runs/run-dates.ts';
 import { withoutRunFacts } from '../runs/run-facts.ts';
 import { isEnvironmentKey, readEnvironment } from './definition/environment-config.ts';
-import { isLiteralKey } from './executor-keys.ts';
+import { hasPlaceholdersOff, isLiteralKey } from './executor-keys.ts';
 import { executorsWithEnvironment } from './executors.ts';
 import type { JobParameter } from './records.ts';
 
@@ -131,9 +131,9 @@ export interface Placeholder {
   readonly name: string;
 }
 
-/** Returns all placeholders in the settings, even those that aren't replaced. */
+/** Returns all placeholders in the settings, even those that aren't replaced. With `placeholders: off`, there are none. */
 export const findPlaceholders = (settings: StringMap): readonly Placeholder[] =>
-  Object.keys(settings)
+  (hasPlaceholdersOff(settings) ? [] : Object.keys(settings))
     .filter((key) => settings[key]?.includes('${'))
     .flatMap((key) =>
       [...(settings[key] ?? '').matchAll(placeholder)].map(([text, kind, name = '']) => ({
@@ -152,6 +152,7 @@ export const hasPlaceholders = (executor: string, key: string): boolean =>
 
 /** Returns the job's variables whose values contain placeholders, with the placeholders replaced. */
 export function fillEnvironment(config: StringMap, lookup: PlaceholderLookup): StringMap {
+  if (hasPlaceholdersOff(config)) return {};
   const withoutSecrets: PlaceholderLookup = (kind, name) => (kind === 'secret' ? undefined : lookup(kind, name));
   const filled = [...readEnvironment(config)].flatMap(([name, value]) => {
     const text = fillText('env', value, withoutSecrets);
@@ -166,6 +167,7 @@ export function fillEnvironment(config: StringMap, lookup: PlaceholderLookup): S
  * executor get the values as environment variables instead. `executor` is empty for the settings of a processor.
  */
 export function fillPlaceholders(settings: StringMap, lookup: PlaceholderLookup, executor = ''): StringMap {
+  if (hasPlaceholdersOff(settings)) return settings;
   const filled = Object.entries(settings).map(([key, text]): [string, string] => [
     key,
     isLiteralKey(executor, key) || !text.includes('${') ? text : fillText(key, text, lookup),

@@ -2,7 +2,7 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { dateFormatError } from '../../runs/run-dates.ts';
 import { hasRunFacts } from '../../runs/run-facts.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
-import { placeholderModeKey } from '../executor-keys.ts';
+import { hasPlaceholdersOff, placeholderModeKey } from '../executor-keys.ts';
 import { findPlaceholders, hasPlaceholders, type Placeholder } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
 import { isEnvironmentKey } from './environment-config.ts';
@@ -15,8 +15,9 @@ import { isEnvironmentKey } from './environment-config.ts';
 
 export type PlaceholderMode = 'strict' | 'basic';
 
+/** With `off`, the settings have no placeholders, and the full rules apply to the defaults of parameters. */
 export const hasStrictPlaceholders = (config: StringMap | null | undefined): boolean =>
-  config?.[placeholderModeKey] === 'strict';
+  config?.[placeholderModeKey] === 'strict' || hasPlaceholdersOff(config);
 
 type CheckedJob = Pick<SubmittedJob, 'schedule' | 'timezone' | 'executor' | 'executorConfig' | 'params'>;
 

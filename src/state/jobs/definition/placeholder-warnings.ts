@@ -1,7 +1,7 @@
 import { dateFormatError, findDateMacro } from '../../runs/run-dates.ts';
 import { runPlaceholderError } from '../../runs/run-placeholders.ts';
 import { findUsedVariables, missingVariableReason } from '../../variables/variables.ts';
-import { placeholderModeKey } from '../executor-keys.ts';
+import { hasPlaceholdersOff, placeholderModeKey } from '../executor-keys.ts';
 import { executorsWithEnvironment } from '../executors.ts';
 import { findPlaceholders, getParamVariableName, hasPlaceholders, type Placeholder, paramsOf } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
@@ -126,7 +126,8 @@ const findForeignForms = (key: string, value: string): readonly { text: string; 
 /** Warns about the placeholders of other tools. */
 function* foreignFormWarnings({ params, executor, executorConfig }: CheckedJob): Generator<string> {
   const defaults = (params ?? []).map((param) => ['', param.default ?? ''] as const);
-  for (const [key, value] of [...Object.entries(executorConfig ?? {}), ...defaults]) {
+  const settings = hasPlaceholdersOff(executorConfig) ? [] : Object.entries(executorConfig ?? {});
+  for (const [key, value] of [...settings, ...defaults]) {
     const isRead = key === '' || hasPlaceholders(executor, key);
     const date = findDateMacro(value);
     if (date !== null) {

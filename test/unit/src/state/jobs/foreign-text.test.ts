@@ -1,0 +1,54 @@
+import { describe, expect, it } from 'vitest';
+import { executionStart } from '../../../../../actors/transport/message-codec.ts';
+import { jobLevel } from '../../../../../src/state/jobs/command-fields.ts';
+import { placeholderWarnings } from '../../../../../src/state/jobs/definition/placeholder-warnings.ts';
+import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
+import { type ExecutionStart, startFields } from '../../../../../src/state/machine/changes.ts';
+import { release011Level } from '../../../../../src/state/machine/command-levels.ts';
+import { placeholderLookupOf, resolvePlaceholders } from '../../../../../src/state/runs/run-placeholders.ts';
+import { findReferencedSecrets } from '../../../../../src/state/secrets/stored-secrets.ts';
+import { StateHarness, submitted } from '../../../../support/state/state-harness.ts';
+
+const written = (name: string): string => `\${${name}}`;
+const cluster = { variable: () => undefined, defaults: () => ({}), fillDates: <Texts>(texts: Texts) => texts };
+
+function startOf(executorConfig: Readonly<Record<string, string>>): ExecutionStart {
+  const state = new StateHarness();
+  state.setJob('call', { executor: 'http', executorConfig });
+  state.run('call');
+  const [opened] = state.changesOf('executionOpened');
+  if (opened === undefined) throw new Error('no attempt has started');
+  return opened.start;
+}
+
+describe('a job with placeholders: off', () => {
+  const body = `${written('secret.key')} ${written('var.nope')} {{ var.x }}`;
+  const executorConfig = { placeholders: 'off', url: 'http://app/', body };
+  const job = submitted('call', { executor: 'http', executorConfig });
+
+  it('sends its settings as they are, and gets no secret that they name', () => {
+    expect(findReferencedSecrets(job)).toEqual([]);
+    expect(resolvePlaceholders(startOf(executorConfig), cluster).problem).toBeNull();
+    expect(fillPlaceholders(executorConfig, () => 'leaked', 'http').body).toBe(body);
+    expect(fillEnvironment({ placeholders: 'off', env: `A=${written('var.a')}` }, () => 'leaked')).toEqual({});
+    expect(placeholderWarnings(job, () => false)).toEqual([]);
+  });
+
+  it('is neither stored by older servers nor started by older nodes', () => {
+    expect(jobLevel(job)).toBe(release011Level);
+    const sent = executionStart.write({ ...startOf(executorConfig), params: { a: 'b' } }, '');
+    expect(startFields.read(sent, '').executor).toContain('upgrade this node');
+    expect(executionStart.read(sent, '').executor).toBe('http');
+  });
+});
+
+it('the key of a planned run is escaped in a URL, and is never expanded itself', () => {
+  const config = { placeholders: 'strict', url: `http://app/${written('run.key')}`, body: written('run.key') };
+  const planKey = `a?${written('run.id')}`;
+  const { start, problem } = resolvePlaceholders({ ...startOf(config), planKey }, cluster);
+  expect(problem).toBeNull();
+  expect(fillPlaceholders(config, placeholderLookupOf(start), 'http')).toMatchObject({
+    url: `http://app/${encodeURIComponent(planKey)}`,
+    body: planKey,
+  });
+});
