@@ -51,7 +51,7 @@ import { requestLimits } from '../server/limits.ts';
 import { answerList } from '../server/long-answers.ts';
 import { type Done, type Failure, type Result, retryWhileChanged } from '../server/outcomes.ts';
 import { order, page, parseLenientInteger, type Query } from '../server/query.ts';
-import { Refusal, refuse } from '../server/refusals.ts';
+import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
 import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
 import { healthJson } from './health-json.ts';
@@ -125,6 +125,11 @@ const listJobs = route('GET /v1/jobs', {
       owner: { ...text, description: 'Only jobs with exactly this owner.' },
       node: { ...text, description: 'Only jobs that may run on this node, by their tags or as steps of other jobs.' },
     }),
+    after: {
+      ...text,
+      description:
+        'The name of the last job of the previous page. Unlike `_start`, it skips nothing if jobs were deleted since. Only for the order by name.',
+    },
     metadata: {
       ...stringMap,
       description: 'Only jobs whose metadata contain all of these keys with exactly these values.',
@@ -142,6 +147,7 @@ const listJobs = route('GET /v1/jobs', {
       { 'Carillon-Warning': { description: 'Secrets are hidden, so the response is not a backup.', schema: text } },
     ],
   },
+  errors: ['query_invalid'],
   emptyErrors: ['sort_unknown'],
   handle({ query, caller, call }, services: Listed & Pick<Services, 'jobPage' | 'after' | 'cluster'>) {
     const wantsSecrets = query.secrets === 'shown';
@@ -150,6 +156,9 @@ const listJobs = route('GET /v1/jobs', {
     const known = [...sortFields.keys()].slice(0, 9).join(', ');
     const sort =
       sortFields.get(sortName) ?? refuse('sort_unknown', `cannot sort by "${sortName}"; expected one of ${known}`);
+    if (query.after !== undefined && sort !== 'name')
+      reject('after', '`after` requires the order by name: remove `_sort`');
+    checkMapFilters(call.query);
     if (!['', 'true', 'false'].includes(disabled)) return [];
     const jobQuery: JobQuery = {
       sort,
@@ -169,6 +178,7 @@ const listJobs = route('GET /v1/jobs', {
       disabled: disabled === '' ? null : disabled === 'true',
       hasUnrepeated: String(query.not_repeated) === 'true',
       isBlocked: String(query.blocked) === 'true',
+      after: query.after,
       ...slice(query._start, query._end),
     };
     const texts = new JobTexts(services, query);
@@ -180,6 +190,15 @@ const listJobs = route('GET /v1/jobs', {
       services.jobPage(jobQuery, ({ total, names }) => answerList(call, services, total, texts.of(names), warnings));
   },
 });
+
+/** An application may delete the jobs that it has listed, so a filter that can't be read must not select all jobs. */
+function checkMapFilters(query: Query): void {
+  for (const name of ['metadata', 'tags']) {
+    const unreadable = query.unreadableFor(name);
+    if (unreadable !== undefined)
+      reject(name, `the filter ${JSON.stringify(unreadable)} is invalid: write ${name}[KEY]=VALUE, with URL encoding`);
+  }
+}
 
 /** Scripts that were written for Dkron may save this list as a backup, which would then lack the secrets. */
 const hiddenSecretsWarning: Header = [

@@ -11,22 +11,22 @@ export class Query {
   readonly #values: ReadonlyMap<string, string>;
   /** The first pair that was ignored, in its original form. Null if there was none. */
   readonly dropped: string | null;
+  readonly #droppedPairs: string[] = [];
 
   /** `text` is the part after the `?`. */
   constructor(text: string) {
     const values = new Map<string, string>();
-    let dropped: string | null = null;
     for (const pair of text.split('&')) {
       if (pair === '') continue;
       const equals = pair.includes('=') ? pair.indexOf('=') : pair.length;
       const key = decodePercent(pair.slice(0, equals), true);
       const value = decodePercent(pair.slice(equals + 1), true);
-      if (pair.includes(';') || key === null || value === null) dropped ??= pair;
+      if (pair.includes(';') || key === null || value === null) this.#droppedPairs.push(pair);
       // If a key is repeated, Dkron uses its first value.
       else if (!values.has(key)) values.set(key, value);
     }
     this.#values = values;
-    this.dropped = dropped;
+    this.dropped = this.#droppedPairs[0] ?? null;
   }
 
   has(key: string): boolean {
@@ -46,19 +46,33 @@ export class Query {
   }
 
   /**
-   * Reads parameters such as `name[key]=value` and returns the first value of each key. As in Dkron, anything after the
-   * bracket is ignored.
+   * Reads parameters such as `name[key]=value` or `name.key=value`, and returns the first value of each key. As in Dkron,
+   * anything after the bracket is ignored.
    */
   map(name: string): readonly (readonly [key: string, value: string])[] {
     const pairs = new Map<string, string>();
     for (const [text, value] of this.#values) {
-      const close = text.indexOf(']', name.length + 1);
-      if (!text.startsWith(`${name}[`) || close <= name.length + 1) continue;
-      const key = text.slice(name.length + 1, close);
-      if (!pairs.has(key)) pairs.set(key, value);
+      const key = memberKey(text, name);
+      if (key !== '' && !pairs.has(key)) pairs.set(key, value);
     }
     return [...pairs];
   }
+
+  /** Returns a parameter that is meant for `map(name)`, but that it can't read. Undefined if there is none. */
+  unreadableFor(name: string): string | undefined {
+    const isMeant = (text: string): boolean => text.toLowerCase().startsWith(name);
+    const misspelled = [...this.#values].find(
+      ([text, value]) => isMeant(text) && memberKey(text, name) === '' && (text !== name || value !== ''),
+    );
+    return misspelled?.join('=') ?? this.#droppedPairs.find(isMeant);
+  }
+}
+
+/** Returns the key in `name[key]` or `name.key`. Empty if the text has another form. */
+function memberKey(text: string, name: string): string {
+  const rest = text.slice(name.length + 1);
+  if (text.startsWith(`${name}.`)) return rest;
+  return text.startsWith(`${name}[`) ? rest.slice(0, Math.max(0, rest.indexOf(']'))) : '';
 }
 
 /** Decodes percent-encoding. Returns null if an escape is invalid. Bytes that are not valid UTF-8 become U+FFFD. */

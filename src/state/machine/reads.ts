@@ -141,6 +141,8 @@ export interface JobQuery {
   /** If set, only jobs with runs that weren't repeated, and only blocked jobs. */
   readonly hasUnrepeated?: boolean;
   readonly isBlocked?: boolean;
+  /** Only for the order by name: positions count from the first job that follows this name, which needn't exist. */
+  readonly after?: string | undefined;
   /**
    * Position of the first job on the page, starting at 0. If the range is empty or reversed, no jobs are returned, but
    * the total is correct.

@@ -372,6 +372,7 @@ const sortKey = (text: string): string =>
  * Converts a text to a string with one character for each UTF-8 byte. ASCII texts are returned unchanged, because
  * copying them for many jobs would take time and memory.
  */
-const bytesOf = (text: string): string => (BEYOND_ASCII.test(text) ? Buffer.from(text).toString('latin1') : text);
+export const bytesOf = (text: string): string =>
+  BEYOND_ASCII.test(text) ? Buffer.from(text).toString('latin1') : text;
 
 const BEYOND_ASCII = /[^\0-\x7f]/;

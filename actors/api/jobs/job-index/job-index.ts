@@ -9,7 +9,7 @@ import { type ListedJob, metadataPair, readTimingText } from '../../../../src/st
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
 import { placeTest, type TagTest } from '../../../../src/state/nodes/job-places.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
-import { JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
+import { bytesOf, JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';
 
 export const limits = {
@@ -191,7 +191,7 @@ function keepCommon(marks: Uint8Array, others: Uint8Array): number {
   return count;
 }
 
-type Filter = Omit<JobQuery, 'sort' | 'descending' | 'start' | 'end'>;
+type Filter = Omit<JobQuery, 'sort' | 'descending' | 'start' | 'end' | 'after'>;
 
 /**
  * Returns when an execution of the job last ended, successfully or not. For jobs that never ran, returns the Unix
@@ -322,20 +322,34 @@ export class JobIndex {
   }
 
   page(query: JobQuery): NamePage {
-    const slots = this.#orders[query.sort].slots();
+    const all = this.#orders[query.sort].slots();
+    const slots = this.#following(all, query);
     const selection = this.#selection(query);
-    const total = selection?.count ?? slots.length;
+    const total = selection?.count ?? all.length;
     const start = Math.max(query.start, 0);
     const end = query.start < 0 ? 0 : Math.min(query.end ?? total, total);
     const chosen: Slot[] = [];
     let passed = selection === null ? start : 0;
-    for (let at = passed; passed < end; at += 1) {
+    for (let at = passed; passed < end && at < slots.length; at += 1) {
       const slot = slots[query.descending ? slots.length - 1 - at : at] ?? 0;
       if (selection?.has(slot) === false) continue;
       if (passed >= start) chosen.push(slot);
       passed += 1;
     }
     return { total, names: this.#names(chosen) };
+  }
+
+  /** Returns the jobs that follow the cursor of a query. With a cursor, `slots` must be sorted by name. */
+  #following(slots: Int32Array, { after, descending }: JobQuery): Int32Array {
+    if (after === undefined) return slots;
+    let [low, high] = [0, slots.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const order = compareTexts(this.#columns.nameKeys.get(slots[middle] ?? 0), bytesOf(after));
+      if (order < 0 || (order === 0 && !descending)) low = middle + 1;
+      else high = middle;
+    }
+    return descending ? slots.subarray(0, low) : slots.subarray(low);
   }
 
   /** All owners with their number of jobs. */
@@ -551,7 +565,7 @@ export class JobIndex {
       return new Selection([equal(this.#columns.alive, true), ...conditions, placed], this.#slotCount);
     }
     if (conditions.length === 0) return null;
-    const { sort: _sort, descending: _descending, start: _start, end: _end, ...filter } = query;
+    const { sort: _sort, descending: _descending, start: _start, end: _end, after: _after, ...filter } = query;
     const key = JSON.stringify(filter);
     const known = this.#selections.get(key);
     const selection = known ?? new Selection([equal(this.#columns.alive, true), ...conditions], this.#slotCount);

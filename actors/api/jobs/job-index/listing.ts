@@ -187,7 +187,9 @@ const isOfAllByName = ({
   hasUnrepeated,
   isBlocked,
   place,
+  after,
 }: JobQuery): boolean =>
+  after === undefined &&
   place === undefined &&
   sort === 'name' &&
   search === '' &&
