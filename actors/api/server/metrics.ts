@@ -55,6 +55,10 @@ interface Family {
 }
 
 interface JobFacts {
+  /** Null if another server reports the jobs, or if they weren't read in time. */
+  readonly totals: { readonly ephemeral: number; readonly lasting: number } | null;
+  /** Whether the response is sent without waiting any longer for the jobs. */
+  readonly isIncomplete: boolean;
   /** Null if the number is unknown, so that the metric is missing instead of claiming that all jobs start. */
   readonly heldRuns: number | null;
   /** The open problems. Null if they are unknown, or if another server reports them. */
@@ -70,6 +74,8 @@ interface JobFacts {
 }
 
 const noJobFacts: JobFacts = {
+  totals: null,
+  isIncomplete: false,
   heldRuns: null,
   problems: null,
   members: [],
@@ -82,7 +88,7 @@ const noJobFacts: JobFacts = {
 /** The metrics of the node and its jobs. Some are repeated under the names that Dkron uses, for existing dashboards. */
 function metricsPage(
   source: MetricsSource,
-  { heldRuns, problems, members, counts: jobs, succeeded, failed, usage }: JobFacts,
+  { heldRuns, problems, members, counts: jobs, succeeded, failed, usage, totals, isIncomplete }: JobFacts,
   facts: ProcessFacts,
 ): string {
   const byJob = (count: (job: EndCounts) => number): Family['samples'] =>
@@ -132,6 +138,15 @@ function metricsPage(
       'Highest memory usage of the latest attempt of a job.',
       usageOf(({ memoryBytes }) => memoryBytes),
     ),
+    gauge('carillon_ephemeral_jobs', 'Ephemeral jobs. They have no series of their own.', totalOf(totals?.ephemeral)),
+    gauge(
+      'carillon_jobs_without_counters',
+      'Other jobs that have no counters, because there are too many.',
+      totalOf(totals === null ? undefined : totals.lasting - jobs.length),
+    ),
+    gauge('carillon_metrics_incomplete', '1 if the series of jobs and problems were not ready in time.', [
+      ['', Number(isIncomplete)],
+    ]),
     gauge('carillon_launches_held', 'Runs that are due but do not start.', heldRuns === null ? [] : [['', heldRuns]]),
     gauge('carillon_node_up', '1 if a node is running, and 0 if it is expected back.', members.flatMap(upSampleOf)),
     ...events,
@@ -141,6 +156,8 @@ function metricsPage(
   ];
   return metricsText(withZeros(source)) + families.map(familyText).join('');
 }
+
+const totalOf = (value: number | undefined): Family['samples'] => (value === undefined ? [] : [['', value]]);
 
 function upSampleOf(member: ClusterMember): Family['samples'] {
   const { name, tags, hasLeft } = member;
@@ -284,7 +301,7 @@ const getMetrics = route('GET /metrics', {
         call.answer(plainAnswer(200, METRICS_TYPE, metricsPage(metrics, jobs, readProcess())));
       };
       // If the node has not finished reading its jobs after this time, the response only contains the other metrics.
-      const cancel = after(JOBS_WAIT_MS, () => answer(noJobFacts));
+      const cancel = after(JOBS_WAIT_MS, () => answer({ ...noJobFacts, isIncomplete: true }));
       // Only the leader reports the counters of jobs. Otherwise, a sum over all nodes would count them several times.
       activeWork.unstarted(null, ({ length: unstarted }) =>
         shared.read((problems) => {
@@ -293,18 +310,32 @@ const getMetrics = route('GET /metrics', {
           else {
             jobIndex((jobs) => {
               const counts = jobs.endCounts(limits.jobsInMetrics);
-              const ended = jobs.latestEnded('last_error', limits.jobsInMetrics);
+              // Each series costs Prometheus memory long after its job is gone, so ephemeral jobs are only counted.
+              const isLasting = jobs.isLasting.bind(jobs);
+              const totals = jobs.countByLifetime();
+              const ended = jobs.latestEnded('last_error', limits.jobsInMetrics, isLasting);
               // If a server's clock was ahead, a failure may have a time in the future. It is left out, because an alert
               // based on it would not end until then.
               const failed = ended.filter(({ at }) => at * 1_000 <= nowMs());
               // If there are too many jobs, those whose last success is longest ago matter most for an alert.
               const succeeded = [
-                ...jobs.latestEnded('last_success', Number.POSITIVE_INFINITY).slice(-limits.lastSuccessesInMetrics),
+                ...jobs
+                  .latestEnded('last_success', Number.POSITIVE_INFINITY, isLasting)
+                  .slice(-limits.lastSuccessesInMetrics),
                 // An alert can't fire for a job without a series.
                 ...jobs.neverSucceeded(limits.lastSuccessesInMetrics).map((name) => ({ name, at: 0 })),
               ];
               runInSlices(readJobFacts(state, counts, failed, nowMs()), after, (facts) =>
-                answer({ heldRuns, problems, members: cluster.regionMembers(), counts, succeeded, ...facts }),
+                answer({
+                  ...noJobFacts,
+                  totals,
+                  heldRuns,
+                  problems,
+                  members: cluster.regionMembers(),
+                  counts,
+                  succeeded,
+                  ...facts,
+                }),
               );
             });
           }

@@ -266,7 +266,7 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   const { command, executorConfig } = readCommand(cursor);
   const isOutside = runsOutsideNodes({ executor, executorConfig });
   const tagPairs = isOutside ? ownTagPairs + metadataPair(kubernetesTag, 'on') : ownTagPairs;
-  cursor.skip(1);
+  const ephemeral = cursor.boolean();
   const startsAt = readNullableInstant(cursor);
   const expiresAt = readNullableInstant(cursor);
   const moveTo = laterFields(cursor, count);
@@ -286,6 +286,7 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
     schedule,
     owner,
     disabled,
+    ephemeral,
     tagPairs,
     placedBy,
     metadataPairs,

@@ -7,6 +7,7 @@ type ListedField =
   | 'schedule'
   | 'owner'
   | 'disabled'
+  | 'ephemeral'
   | 'successCount'
   | 'errorCount'
   | 'lastSuccess'

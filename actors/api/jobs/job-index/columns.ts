@@ -302,6 +302,7 @@ export class JobColumns {
   /** The commands of all jobs in lower case, for searching. */
   readonly commands = new SharedTextColumn();
   readonly disabled = new FlagColumn();
+  readonly ephemeral = new FlagColumn();
   /** Whether the schedule is paused after failures. */
   readonly paused = new FlagColumn();
   readonly blocked = new FlagColumn();
@@ -327,6 +328,7 @@ export class JobColumns {
     this.commands.set(slot, job.command);
     this.timings.set(slot, job.timing);
     this.disabled.set(slot, job.disabled);
+    this.ephemeral.set(slot, job.ephemeral);
     this.paused.set(slot, job.isPaused);
     this.blocked.set(slot, job.isBlocked);
     this.failureWays.set(slot, job.failureWays);
@@ -351,7 +353,7 @@ export class JobColumns {
   #grow(capacity: number): void {
     this.#capacity = capacity;
     for (const column of [this.disabled, this.paused, this.blocked, this.failureWays]) column.grow(capacity);
-    for (const column of [this.unrepeated, this.alive]) column.grow(capacity);
+    for (const column of [this.unrepeated, this.ephemeral, this.alive]) column.grow(capacity);
     for (const column of [this.statuses, this.metadata, this.tags, this.owners, this.timings, this.commands])
       column.grow(capacity);
     for (const column of [this.successCounts, this.errorCounts, this.unrepeatedUntilMs]) column.grow(capacity);

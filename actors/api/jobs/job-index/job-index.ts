@@ -363,9 +363,22 @@ export class JobIndex {
     return this.#columns.owners.tally(marks);
   }
 
-  /** How often jobs have succeeded and failed. Those with the most failures come first. */
+  /** The numbers of ephemeral jobs, and of the others. */
+  countByLifetime(): { readonly ephemeral: number; readonly lasting: number } {
+    let ephemeral = 0;
+    for (const slot of this.#slots.values()) if (this.#columns.ephemeral.get(slot)) ephemeral += 1;
+    return { ephemeral, lasting: this.#slots.size - ephemeral };
+  }
+
+  /** Whether the job exists, and isn't ephemeral. */
+  isLasting(name: JobName): boolean {
+    const slot = this.#slots.get(name);
+    return slot !== undefined && !this.#columns.ephemeral.get(slot);
+  }
+
+  /** How often jobs that aren't ephemeral have succeeded and failed. Those with the most failures come first. */
   endCounts(limit: number): readonly EndCounts[] {
-    const slots = this.#orders.error_count.slots();
+    const slots = this.#orders.error_count.slots().filter((slot) => !this.#columns.ephemeral.get(slot));
     const { names, successCounts, errorCounts } = this.#columns;
     return Array.from(slots.subarray(Math.max(0, slots.length - limit)).toReversed(), (slot) => ({
       name: jobName(names.get(slot)),
@@ -398,14 +411,14 @@ export class JobIndex {
     return ended;
   }
 
-  /** Returns jobs without a success, first those that have failed most recently. */
+  /** Returns jobs without a success that aren't ephemeral, first those that have failed most recently. */
   neverSucceeded(limit: number): readonly JobName[] {
-    const { lastSuccesses, names } = this.#columns;
+    const { lastSuccesses, names, ephemeral } = this.#columns;
     const slots = this.#orders.last_run.slots();
     const found: JobName[] = [];
     for (let position = slots.length - 1; position >= 0 && found.length < limit; position -= 1) {
       const slot = slots[position] ?? 0;
-      if ((lastSuccesses.get(slot)?.[0] ?? 0) === 0) found.push(jobName(names.get(slot)));
+      if ((lastSuccesses.get(slot)?.[0] ?? 0) === 0 && !ephemeral.get(slot)) found.push(jobName(names.get(slot)));
     }
     return found;
   }

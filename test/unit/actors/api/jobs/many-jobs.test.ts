@@ -34,3 +34,10 @@ describe('the list of jobs', () => {
     },
   );
 });
+
+it('the metrics only count ephemeral jobs', () => {
+  const page = textOf(api.send('GET', '/metrics'));
+  expect(new Set(page.match(/job_name="\w+"/g))).toEqual(new Set(['job_name="a"']));
+  for (const line of ['ephemeral_jobs 4', 'jobs_without_counters 0', 'metrics_incomplete 0'])
+    expect(page).toContain(`\ncarillon_${line}\n`);
+});

@@ -65,6 +65,7 @@ const listed = (job: JobRecord): ListedJob => ({
   schedule: job.schedule,
   owner: job.owner,
   disabled: job.disabled,
+  ephemeral: job.ephemeral,
   metadataPairs: pairs(job.metadata),
   tagPairs: pairs(job.tags),
   command: searchedCommand(job.executorConfig?.command ?? ''),
