@@ -242,7 +242,9 @@ export class ScheduleInterner {
     // The result only depends on the job's name if the schedule contains one of these characters.
     const named = schedule.includes('~') || schedule.includes('H');
     const jobName = (named ? this.#options.calendars.firstNameOf?.(currentName) : undefined) ?? currentName;
-    if (schedule.length > LONGEST_KEPT) return compileSchedule(spec, { jobName, ...this.#options });
+    // A single time is rarely shared and quickly compiled. Many of them would displace the schedules that are shared.
+    if (schedule.length > LONGEST_KEPT || schedule.startsWith('@at '))
+      return compileSchedule(spec, { jobName, ...this.#options });
     const days = calendars ? JSON.stringify(calendars) : '';
     const zone = this.#defaultZoneName();
     const key = `${zone}\0${timezone}\0${named ? jobName : ''}\0${schedule}\0${clockChange}\0${days}`;

@@ -47,7 +47,8 @@ export function* readNextStarts(
   const { node, prefix, limit, waiting } = search;
   const period = nextDay(sources.nowMs());
   const hasNode = placeTest(mayRunOn(cluster.regionMembers(), node), (name) => state.listedJob(jobName(name)));
-  const { scheduled, triggered } = index.agenda({ prefix, owner: null, hasNode, endedSince: Number.POSITIVE_INFINITY });
+  const filter = { prefix, owner: null, hasNode, endedSince: Number.POSITIVE_INFINITY, toMs: period.toMs };
+  const { scheduled, triggered } = index.agenda(filter);
   const paused = yield* readPausedJobs(state, state.list('schedulePauses'));
   const plans = upcomingPlans(state, { job: null, fromMs: period.nowMs, limit: runLimits.listedLaunches });
   const retries = waiting.filter(({ reason }) => reason === 'retry');

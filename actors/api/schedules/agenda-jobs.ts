@@ -1,5 +1,5 @@
 import { oncePerKey } from '../../../src/common/caches.ts';
-import { type JobName, jobName } from '../../../src/common/units.ts';
+import { type JobName, jobName, type WallMs } from '../../../src/common/units.ts';
 import type { Placement } from '../../../src/state/nodes/job-places.ts';
 import type { JobColumns, Slot } from '../jobs/job-index/columns.ts';
 import { agendaLimits } from './limits.ts';
@@ -14,6 +14,8 @@ export interface AgendaFilter {
   readonly hasNode: (job: Placement) => boolean;
   /** Past runs are only included for jobs whose latest execution ended at this Unix time (in seconds) or later. */
   readonly endedSince: number;
+  /** The end of the period. One-time jobs that are due from then on are left out. */
+  readonly toMs: WallMs;
 }
 
 /** Jobs with the same due times. */
@@ -49,13 +51,13 @@ export function selectAgendaJobs(columns: JobColumns, orders: Orders, filter: Ag
   const isSelected = (slot: Slot): boolean =>
     (filter.owner === null || owners.get(slot) === filter.owner) && names.get(slot).startsWith(filter.prefix);
   const { ended, isCut } = endedJobs(columns, orders.byLastRun, filter.endedSince, isSelected);
-  return { ...upcomingJobs(columns, orders.byName, filter.hasNode, isSelected), ended, isCut };
+  return { ...upcomingJobs(columns, orders.byName, filter, isSelected), ended, isCut };
 }
 
 function upcomingJobs(
   columns: JobColumns,
   byName: Int32Array,
-  hasNode: AgendaFilter['hasNode'],
+  { hasNode, toMs }: AgendaFilter,
   isSelected: (slot: Slot) => boolean,
 ): Pick<AgendaJobs, 'scheduled' | 'triggered'> {
   const groups = new Map<string, ScheduledJobs & { readonly jobs: JobName[] }>();
@@ -64,6 +66,7 @@ function upcomingJobs(
   // Many jobs have the same schedules.
   const dependsOnName = oncePerKey((timing: string) => /[~H]/.test(timing.split('\0', 2)[1] ?? ''));
   for (const slot of byName) {
+    if (columns.isOnlyDueFrom(toMs, slot)) continue;
     const timing = timings.get(slot);
     if (disabled.get(slot) || !isSelected(slot) || !hasNode(columns.placementOf(slot))) continue;
     const name = jobName(names.get(slot));

@@ -24,7 +24,6 @@ import { ExpectedStarts } from './expected-starts.ts';
 /** The period and the filters of a requested agenda. */
 export interface AgendaQuery extends Omit<AgendaFilter, 'endedSince'> {
   readonly fromMs: WallMs;
-  readonly toMs: WallMs;
   /** The nodes whose past runs are included. Null for all nodes. */
   readonly nodes: ReadonlySet<string> | null;
   /** Whether jobs that are due every few minutes are included. */

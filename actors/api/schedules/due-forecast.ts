@@ -7,6 +7,7 @@ import type { Clock } from '../server/clock.ts';
 import { CoalescedRead } from '../server/shared-reads.ts';
 
 const MINUTES = 1_440;
+const MINUTE_MS = 60_000;
 /** Number of due times to compute in one slice, which takes a few milliseconds. */
 const STEPS_PER_SLICE = 5_000;
 
@@ -33,10 +34,10 @@ export class DueForecast {
 
   constructor(sources: Sources) {
     this.#sources = sources;
-    this.#counts = new CoalescedRead(
-      () => countDue(this.#index?.timedJobs() ?? [], sources.rules, startOfMinute(sources.nowMs())),
-      sources,
-    );
+    this.#counts = new CoalescedRead(() => {
+      const fromMs = startOfMinute(sources.nowMs());
+      return countDue(this.#index?.timedJobs(fromMs + MINUTES * MINUTE_MS) ?? [], sources.rules, fromMs);
+    }, sources);
   }
 
   read(done: (counts: DueCounts) => void): void {
@@ -50,7 +51,7 @@ export class DueForecast {
   jobsAt(atMs: WallMs, done: (names: readonly JobName[]) => void): void {
     const { jobs, rules, after } = this.#sources;
     jobs.index((index) => {
-      runInSlices(findDue(index.timedJobs(), rules, startOfMinute(atMs)), after, (due) => {
+      runInSlices(findDue(index.timedJobs(atMs + MINUTE_MS), rules, startOfMinute(atMs)), after, (due) => {
         const named = due.filter(({ name }) => name !== '').map(({ name }) => jobName(name));
         const texts = new Set(due.filter(({ name }) => name === '').map(({ timing }) => timing));
         jobs.index((current) => done([...current.timedBy(texts), ...named].sort()));

@@ -8,7 +8,7 @@ import {
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
-import { timingText } from '../../../src/state/jobs/listed-job.ts';
+import { isOnlyDueFrom, timingText } from '../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { maxNodesOf, neededTags, parseTags } from '../../../src/state/nodes/targets.ts';
@@ -258,7 +258,8 @@ export class StartTimes {
   }
 
   of({ timing }: Pick<JobLoad, 'timing'>): readonly Start[] {
-    if (timing === null) return [];
+    const untilMs = this.#fromMs + this.#counts.length * 60_000;
+    if (timing === null || isOnlyDueFrom(untilMs, timing.timing, timing.nextMs)) return [];
     const known = timing.name === '' ? this.#known.get(timing.timing) : undefined;
     if (known !== undefined) return known;
     this.computed += 1;

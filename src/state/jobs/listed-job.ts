@@ -89,3 +89,10 @@ export function tagsOf(pairs: string): Record<string, string> {
   const lines = pairs.split('\n').slice(1);
   return Object.fromEntries(lines.map((line) => JSON.parse(line) as [string, string]));
 }
+
+/**
+ * Whether a job is due only once, and not before `untilMs`. An application may have very many such jobs, so questions about
+ * a period leave them out without compiling their schedules. `nextMs`: the job's `next`.
+ */
+export const isOnlyDueFrom = (untilMs: number, timing: string, nextMs: number): boolean =>
+  nextMs >= untilMs && timing.startsWith('\0@at ', timing.indexOf('\0'));

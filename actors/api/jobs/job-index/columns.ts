@@ -1,6 +1,6 @@
 import { assert } from '../../../../src/common/assert.ts';
 import type { Instant } from '../../../../src/common/units.ts';
-import type { ListedJob } from '../../../../src/state/jobs/listed-job.ts';
+import { isOnlyDueFrom, type ListedJob } from '../../../../src/state/jobs/listed-job.ts';
 import type { Placement } from '../../../../src/state/nodes/job-places.ts';
 
 /**
@@ -344,6 +344,11 @@ export class JobColumns {
       last_error: this.lastErrors.set(slot, job.lastError),
       next: this.nexts.set(slot, job.next),
     };
+  }
+
+  /** See `isOnlyDueFrom`. */
+  isOnlyDueFrom(untilMs: number, slot: Slot): boolean {
+    return isOnlyDueFrom(untilMs, this.timings.get(slot), (this.nexts.get(slot)?.[0] ?? 0) * 1_000);
   }
 
   placementOf(slot: Slot): Placement {

@@ -451,13 +451,15 @@ export class JobIndex {
     return this.#names([...this.#slots.values()].filter((at) => successCounts.get(at) + errorCounts.get(at) >= runs));
   }
 
-  /** The schedules of all jobs that start at their due times. */
-  timedJobs(): readonly TimedJobs[] {
+  /** The schedules of all jobs that start at their due times, without one-time jobs from `untilMs` on. */
+  timedJobs(untilMs: number): readonly TimedJobs[] {
     const { timings, names } = this.#columns;
     const active = this.#starting();
+    for (let slot = 0; slot < active.length; slot += 1)
+      if (active[slot] === 1 && this.#columns.isOnlyDueFrom(untilMs, slot)) active[slot] = 0;
     const groups: TimedJobs[] = [];
     const named = new Uint8Array(active.length);
-    timings.findWhere((text) => /[~H]/.test(text.split('\0')[1] ?? ''), named);
+    timings.findWhere((text) => /^[^\0]*\0[^\0]*[~H]/.test(text), named);
     for (let slot = 0; slot < active.length; slot += 1) {
       if (named[slot] !== 1 || active[slot] !== 1) continue;
       active[slot] = 0;

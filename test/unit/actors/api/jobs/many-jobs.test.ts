@@ -1,4 +1,5 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ScheduleRules } from '../../../../../src/state/jobs/definition/schedule-rules.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 
 let api: ApiHarness;
@@ -40,4 +41,18 @@ it('the metrics only count ephemeral jobs', () => {
   expect(new Set(page.match(/job_name="\w+"/g))).toEqual(new Set(['job_name="a"']));
   for (const line of ['ephemeral_jobs 4', 'jobs_without_counters 0', 'metrics_incomplete 0'])
     expect(page).toContain(`\ncarillon_${line}\n`);
+});
+
+it('the agenda only computes the due times of one-time jobs in its period', () => {
+  const timeIn = (minutes: number): string => new Date(api.state.nowMs + minutes * 60_000).toISOString();
+  for (const [name, minutes] of Object.entries({ soon: 59, later: 61 })) {
+    const job = { name, schedule: `@at ${timeIn(minutes)}`, executor: 'shell', executor_config: { command: 'true' } };
+    expect(api.send('POST', '/v1/jobs', { body: JSON.stringify(job) }).status).toBe(201);
+  }
+  const dueTimes = vi.spyOn(ScheduleRules.prototype, 'dueTimes');
+  onTestFinished(() => dueTimes.mockRestore());
+  expect(textOf(api.send('GET', `/v1/agenda?from=${timeIn(0)}&to=${timeIn(60)}`))).toContain('"soon"');
+  const computed = dueTimes.mock.calls.map(([{ schedule }]) => schedule);
+  expect(computed).toContain(`@at ${timeIn(59)}`);
+  expect(computed).not.toContain(`@at ${timeIn(61)}`);
 });
