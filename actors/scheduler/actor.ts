@@ -134,6 +134,8 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   #demandTerm: Term | null = null;
   /** The scan has read all jobs up to this name. Null if it is complete. */
   #scannedUpTo: string | null = null;
+  /** Number of jobs that the current scan has read. */
+  #readJobs = 0;
   /** Launches must not be sent before this time of the monotonic clock. */
   #notBeforeMs = 0;
 
@@ -226,6 +228,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       this.#maintain(this.#awaited.takeDue(nowMs, atMs, reachedMs));
     }
     this.#context.gauge('scheduler_due_held', Number(this.#planner.isBusy));
+    this.#context.gauge('scheduler_jobs_read', this.#scannedUpTo === null ? 0 : this.#readJobs);
     if (this.#scanned && this.#scannedUpTo === null) this.#context.gauge('scheduler_jobs', this.#planner.jobCount);
     const dueInMs = (this.#planner.nextDeadline() ?? Number.POSITIVE_INFINITY) - nowMs;
     const leaderDeadlines = [this.#rewinds.nextDeadline(), this.#zone.nextDeadline(), this.#bulkChanges.nextDeadline()];
@@ -285,6 +288,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     );
     this.#addJobs(due.flatMap((name) => this.#reader.job(name) ?? []));
     this.#scannedUpTo = '';
+    this.#readJobs = 0;
     this.#continueScan();
   }
 
@@ -293,6 +297,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     const jobs = this.#reader.allJobsAfter(this.#scannedUpTo, schedulerLimits.jobsPerSchedulerTurn);
     this.#addJobs(jobs);
     const last = jobs.at(-1);
+    this.#readJobs += jobs.length;
     this.#scannedUpTo = jobs.length < schedulerLimits.jobsPerSchedulerTurn || last === undefined ? null : last.name;
     if (this.#scannedUpTo !== null) {
       this.#context.arm(SCAN_TIMER, this.#context.monoNow());

@@ -61,6 +61,7 @@ export const metricHelp: ReadonlyMap<string, string> = new Map(
     scheduler_due: 'Due runs that the scheduler has passed on to be started.',
     scheduler_due_held: '1 while more jobs are due than the leader can start at a time.',
     scheduler_jobs: 'Jobs that the scheduler of this server knows.',
+    scheduler_jobs_read: 'Jobs that the scheduler has read so far, while it reads all jobs. Otherwise 0.',
     scheduler_jobs_rewound: 'Jobs that were scheduled again after the system clock was set back.',
     scheduler_missed_ranges: 'Ranges of due times that the scheduler has reported as missed.',
     secrets_unreadable: 'Secrets that this server cannot decrypt, because it lacks the key.',

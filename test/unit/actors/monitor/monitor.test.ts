@@ -81,3 +81,12 @@ it('a server is not ready while one of its actors is down', () => {
   metrics.gauge('runtime_actors_down', 0);
   expect(findImpairment(metrics)).toBeNull();
 });
+
+it('a leader that is still reading its jobs reports its progress, and advises no restart', () => {
+  addOverdue('a');
+  metrics.gauge('scheduler_jobs_read', 120_000);
+  expect(isReadyAfter(100)).toBe(false);
+  expect(findImpairment(metrics)).toContain('has read 120,000 so far: wait');
+  metrics.gauge('scheduler_jobs_read', 0);
+  expect(findImpairment(metrics)).toContain('restart it');
+});
