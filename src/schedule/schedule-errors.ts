@@ -11,9 +11,15 @@ const quoted = (text: string): string =>
 
 /**
  * Explains why a schedule is invalid, and suggests a valid one if its meaning is clear. `error` is Dkron's message,
- * which may contain the words of Go's parsers.
+ * which may contain the words of Go's parsers. `offsetOf` returns the job's UTC offset, such as `+02:00`, at a local date and
+ * time.
  */
-export function explainScheduleError(written: string, error: string, isValid: (schedule: string) => boolean): string {
+export function explainScheduleError(
+  written: string,
+  error: string,
+  isValid: (schedule: string) => boolean,
+  offsetOf: (local: string) => string,
+): string {
   const reason = reasonOf(written, error);
   if (written.length > translatedCharacters) return reason;
   // A suffix such as `every 2 weeks from 2027-01-04` stays the same.
@@ -23,7 +29,12 @@ export function explainScheduleError(written: string, error: string, isValid: (s
   const { note } = translated;
   if (translated.schedule === null)
     return translated.cause === undefined ? `${reason}; ${note}` : `${translated.cause}. ${note}`;
-  const schedule = `${translated.schedule}${weeks}`;
+  // A time without an offset is meant in the job's time zone.
+  const isLocal = /^@at\s/i.test(plain) && !/(?:Z|[+-]\d\d:\d\d)$/i.test(plain.trim());
+  const zoned = isLocal
+    ? translated.schedule.replace(/(\S+)Z$/, (_, local) => local + offsetOf(local))
+    : translated.schedule;
+  const schedule = `${zoned}${weeks}`;
   if (!isValid(schedule)) return reason;
   return `${translated.cause ?? reason}; did you mean ${quoteAsGo(schedule)}?${note === '' ? '' : ` ${note}`}`;
 }

@@ -1,5 +1,5 @@
 import { compareInstants, type Instant, instantOfMs, type WallMs, wallMs } from '../common/units.ts';
-import { SECONDS_PER_DAY } from '../encoding/calendar.ts';
+import { parseRfc3339, SECONDS_PER_DAY } from '../encoding/calendar.ts';
 import { trimBlanks } from '../encoding/go-text.ts';
 import { afterEndWords } from './after-end.ts';
 import { type CalendarRule, type CalendarSource, findClosingCalendar, noCalendars } from './calendars.ts';
@@ -164,11 +164,25 @@ function compilePart(spec: ScheduleSpec, options: CompileOptions): CompileResult
   const compiled = compileOne(spec, options);
   if (compiled.ok) return compiled;
   const isValid = (schedule: string): boolean => compileOne({ ...spec, schedule }, options).ok;
-  const explanation = explainScheduleError(spec.schedule, compiled.error, isValid);
+  const offsetOf = (local: string): string => offsetText(options.zones, spec.timezone, local);
+  const explanation = explainScheduleError(spec.schedule, compiled.error, isValid, offsetOf);
   // A schedule from a crontab is the most common mistake. So Dkron's clients, which only show `error`, get the
   // suggestion too.
   const isFromCrontab = compiled.error.startsWith('expected exactly 6 fields, found 5:');
   return { ok: false, error: isFromCrontab ? explanation : compiled.error, explanation };
+}
+
+/** Returns the UTC offset of a time zone at a local date and time, as in RFC 3339. */
+function offsetText(zones: ZoneSource, timezone: string, local: string): string {
+  const found = zones.find(timezone);
+  const parsed = parseRfc3339(`${local}Z`);
+  if (!found.ok || !parsed.ok) return 'Z';
+  const [localSeconds] = parsed.instant;
+  const seconds = found.zone.offsetOnceAt(localSeconds - found.zone.offsetOnceAt(localSeconds));
+  if (seconds === 0) return 'Z';
+  const minutes = Math.floor(Math.abs(seconds) / 60);
+  const parts = [Math.floor(minutes / 60), minutes % 60].map((part) => String(part).padStart(2, '0'));
+  return (seconds < 0 ? '-' : '+') + parts.join(':');
 }
 
 /**

@@ -178,8 +178,10 @@ function schemaOf(type: FieldType, isNullable: boolean): Schema {
 /** The schema of an object whose members are all optional. */
 function partsSchema(parts: Readonly<Record<string, Part>>): Schema {
   const properties = Object.entries(parts).map(([name, { type, default: usual, about }]): [string, Schema] => {
-    const schema = described(schemaOf(type, false), about);
-    return [keyOf(name), usual === null || typeof usual === 'object' ? schema : { ...schema, default: usual }];
+    // Generators such as openapi-typescript make a key with the keyword `default` required.
+    const hasDefault = usual !== null && usual !== undefined && typeof usual !== 'object';
+    const sentence = hasDefault ? `${about}. Default: \`${JSON.stringify(usual)}\`` : about;
+    return [keyOf(name), described(schemaOf(type, false), sentence)];
   });
   return objectOf(allOptional(Object.fromEntries(properties)));
 }

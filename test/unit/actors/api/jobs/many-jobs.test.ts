@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ScheduleRules } from '../../../../../src/state/jobs/definition/schedule-rules.ts';
-import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
+import { ApiHarness, testRules, textOf } from '../../../../support/api/api-harness.ts';
 
 let api: ApiHarness;
 
@@ -55,4 +55,13 @@ it('the agenda only computes the due times of one-time jobs in its period', () =
   const computed = dueTimes.mock.calls.map(([{ schedule }]) => schedule);
   expect(computed).toContain(`@at ${timeIn(59)}`);
   expect(computed).not.toContain(`@at ${timeIn(61)}`);
+});
+
+it.each([
+  ['Europe/Berlin', '2035-07-01 09:00', '2035-07-01T09:00:00+02:00'],
+  ['America/St_Johns', '2035-01-01T09:00:00', '2035-01-01T09:00:00-03:30'],
+  ['Europe/Berlin', '2035-07-01 09:00Z', '2035-07-01T09:00:00Z'],
+])('in %s, the error for @at %s suggests %s', (timezone, written, meant) => {
+  const job = { name: 'x', timezone, schedule: `@at ${written}` };
+  expect(testRules.scheduleError(job, 'plain')).toContain(meant);
 });
