@@ -60,7 +60,7 @@ const listPools = route('GET /v1/pools', {
 
 const givenRate = {
   ...text,
-  description: 'Such as `5/s`, `100/m` or `1000/h`. An empty text removes the rate. Default: unchanged.',
+  description: 'Such as `5/s`, `100/m`, `1000/d` or `40/10s`. An empty text removes the rate. Default: unchanged.',
 };
 
 const setPool = route('PUT /v1/pools/:pool', {

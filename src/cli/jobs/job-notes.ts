@@ -38,6 +38,7 @@ import { type ApiClient, listOf, objectIn, objectsIn, objectsOf } from '../clien
 import type { CliHost } from '../program/types.ts';
 import { shownReason, stopText } from '../runs/execution-requests.ts';
 import type { Setting } from './apply/file-settings.ts';
+import { rateNotes } from './rate-notes.ts';
 
 const NOTE_CHARACTERS = 80;
 
@@ -154,7 +155,8 @@ export async function warningsOf(
     joinWarnings(submitted, stored, context) +
     chainNote(submitted, stored, context) +
     stepNotes(submitted, stored, context);
-  return aboutMail + aboutWebhooks + warningLines(read, submitted, context, shortJobs) + aboutChains;
+  const aboutRates = await rateNotes(client, submitted, planned, context);
+  return aboutMail + aboutWebhooks + warningLines(read, submitted, context, shortJobs) + aboutChains + aboutRates;
 }
 
 /**

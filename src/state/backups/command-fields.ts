@@ -22,6 +22,7 @@ import { oldestLevel } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
+import { rateLevel } from '../pools/rates.ts';
 import { backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { secretRecord } from '../secrets/records.ts';
 import { backedUpDelivery, backedUpPool, backedUpSettings, jobAttachments, restoreGap } from './records.ts';
@@ -84,7 +85,10 @@ export const importFields = record({
 });
 export type Import = Static<typeof importFields>;
 
-export const importLevel = (item: ImportItem): number => (item.type === 'job' ? jobLevel(item.job) : oldestLevel);
+export function importLevel(item: ImportItem): number {
+  if (item.type === 'job') return jobLevel(item.job);
+  return item.type === 'pool' ? rateLevel(item.rate) : oldestLevel;
+}
 
 /** What all batches of a restore have in common. */
 export type ImportSource = Pick<Import, 'lastStamp' | 'hasLists' | 'hasHealth'>;

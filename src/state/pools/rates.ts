@@ -1,4 +1,5 @@
 import type { WallMs } from '../../common/units.ts';
+import { oldestLevel, release011Level } from '../machine/command-levels.ts';
 import type { PoolRecord } from './records.ts';
 
 /*
@@ -6,14 +7,17 @@ import type { PoolRecord } from './records.ts';
  * previous one has stopped.
  */
 
-const periodsMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000 };
+const periodsMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-const ratePattern = /^([1-9][0-9]{0,5})\/([smh])$/;
+const ratePattern = /^([1-9][0-9]{0,5})\/([1-9][0-9]{0,2})?([smhd])$/;
+
+/** Release 0.10 only reads rates per second, minute or hour. */
+export const rateLevel = (rate = ''): number => (/^$|\/[smh]$/.test(rate) ? oldestLevel : release011Level);
 
 export const rateError = (rate: string): string | null =>
   ratePattern.test(rate)
     ? null
-    : 'rate must be a number of attempts per second, minute or hour, such as 5/s, 100/m or 1000/h';
+    : 'rate must be a number of attempts per period, such as 5/s, 100/m or 1000/h. Periods can also be days or multiples: 1000/d, 40/10s';
 
 /**
  * Each start takes a write to the log, so it comes a little later than it may. Waiting attempts make up for a delay of this
@@ -29,8 +33,8 @@ const CATCH_UP_SHARE = 1 / 25;
  * the rate allows.
  */
 export function paceOf(rate: string): { readonly intervalUs: number; readonly catchUpUs: number } {
-  const [, starts = '1', unit = ''] = ratePattern.exec(rate) ?? [];
-  const periodMs = periodsMs[unit] ?? 0;
+  const [, starts = '1', units = '1', unit = ''] = ratePattern.exec(rate) ?? [];
+  const periodMs = Number(units) * (periodsMs[unit] ?? 0);
   const catchUpMs = Math.min(CATCH_UP_MS, periodMs * CATCH_UP_SHARE);
   const travelMs = Math.min(TRAVEL_MS, periodMs * CATCH_UP_SHARE);
   return {
