@@ -22,6 +22,8 @@ export const limits = {
   auditRecords: 50_000,
   /** Records in the audit log are deleted after this time. */
   auditMs: 90 * 86_400_000,
+  /** Number of planned and cancelled runs that are recorded for one caller in an hour. That fits for `auditMs`. */
+  routineAuditRecords: 20,
 } as const;
 
 export const hasExpired = ({ expiresAtMs }: Pick<AccessToken, 'expiresAtMs'>, now: WallMs): boolean =>
@@ -43,6 +45,12 @@ export const byWhom = ({ who }: Pick<Requester, 'who'>): string => (who === 'loc
 /** Zero-padded to 16 digits, so that keys sort by number. */
 export const auditKey = (number: number): string => String(number).padStart(16, '0');
 
+const HOUR_MS = 3_600_000;
+
+/** An application does this for each of its reminders, and would displace what people have done within hours. */
+export const isRoutineAction = (action: string): boolean =>
+  action === 'job_run_planned' || action === 'planned_run_cancelled';
+
 /** The audit log. Records are deleted when they are too old, or when there are too many. */
 class AuditLedger {
   readonly #overlay: Overlay;
@@ -55,8 +63,24 @@ class AuditLedger {
     this.#records = overlay.table('audit', () => false);
   }
 
+  /** Adds the record, unless its caller has too many routine ones in this hour. */
+  addRoutine(record: AuditRecord): void {
+    const range = this.#overlay.single('audit') ?? { first: 0, end: 0 };
+    const ownHour = Math.floor(record.atMs / HOUR_MS);
+    // The clocks of servers differ, so a request from the previous hour must not reset the counts.
+    const isCurrent = range.routine !== undefined && [ownHour, ownHour + 1].includes(range.routine.hour);
+    const { hour, callers } = (isCurrent ? range.routine : undefined) ?? { hour: ownHour, callers: [] };
+    const records = callers.find(({ who }) => who === record.who)?.records ?? 0;
+    if (records >= limits.routineAuditRecords) return;
+    const others = callers.filter(({ who }) => who !== record.who);
+    const routine = { hour, callers: [...others, { who: record.who, records: records + 1 }] };
+    this.#overlay.setSingle('audit', { ...range, routine });
+    this.add(record);
+  }
+
   add(record: AuditRecord): void {
-    let { first, end } = this.#overlay.single('audit') ?? { first: 0, end: 0 };
+    const range = this.#overlay.single('audit') ?? { first: 0, end: 0 };
+    let { first, end } = range;
     this.#records.add(auditKey(end), record);
     end += 1;
     // Each time a record is added, up to two surplus or expired ones are deleted. So no separate command is needed.
@@ -64,7 +88,7 @@ class AuditLedger {
       this.#records.delete(auditKey(first));
       first += 1;
     }
-    this.#overlay.setSingle('audit', { first, end });
+    this.#overlay.setSingle('audit', { ...range, first, end });
   }
 
   #isExpendable(first: number, end: number, now: WallMs): boolean {

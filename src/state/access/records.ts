@@ -1,5 +1,16 @@
 import type { WallMs } from '../../common/units.ts';
-import { amount, bytes, count, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import {
+  amount,
+  bytes,
+  count,
+  later,
+  listOf,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  text,
+} from '../../encoding/shapes.ts';
 
 /** Roles in ascending order. Each role includes the permissions of the previous ones. */
 export const roles = ['viewer', 'runner', 'operator', 'admin'] as const;
@@ -59,6 +70,8 @@ export const auditRange = record({
   first: count(),
   /** The number that the next audit record will get. */
   end: count(),
+  /** Who has made the routine requests that were recorded in the latest hour with any. Hours count from 1970. */
+  routine: later(record({ hour: count(), callers: listOf(record({ who: text(), records: count() })) })),
 });
 export type AuditRange = Static<typeof auditRange>;
 

@@ -1,4 +1,5 @@
 import { type LogIndex, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
+import { isRoutineAction } from '../access/access.ts';
 import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { identityOf } from '../inbound/job-records.ts';
 import { continueDeliveries } from '../inbound/release-deliveries.ts';
@@ -11,6 +12,7 @@ import { continueChangedJoins } from '../runs/chains/changed-joins.ts';
 import { dropFormerRetries } from '../runs/former-retries.ts';
 import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
 import type { Change } from './changes.ts';
+import { release011Level } from './command-levels.ts';
 import type { CommandResult, Origin } from './command-results.ts';
 import type { Command } from './commands.ts';
 import type { Ledger } from './ledger.ts';
@@ -65,7 +67,8 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
       ledger.changes.changed(index, command.by, before, ledger.job(ledger.currentName(before.name)));
     if (action !== null) {
       const record = { ...command.by, ...action };
-      ledger.access.audit.add(record);
+      if (isRoutineAction(record.action) && ledger.hasRules(release011Level)) ledger.access.audit.addRoutine(record);
+      else ledger.access.audit.add(record);
       out.push({ type: 'audited', record });
     }
   }

@@ -227,8 +227,8 @@ it.each([
   expect(start.params).toEqual({ text: expected });
 });
 
-describe('the key of a planned run', () => {
-  it('is in the events of its run, and of its rerun', () => {
+describe('an application that follows events', () => {
+  it('gets the key of a planned run, and of its rerun', () => {
     const world = afterFailure(['order-7']);
     world.rerun();
     world.pass(1_000);
@@ -237,4 +237,18 @@ describe('the key of a planned run', () => {
     expect(events.map(changeEvent).at(-1)).toMatchObject({ type: 'ended', details: { result: 'succeeded' } });
     for (const event of events) expect(changeEvent(event).details).toMatchObject({ key: 'order-7' });
   });
+});
+
+it("an application's planned runs take few records of the audit log in each hour", () => {
+  const world = new ReminderWorld();
+  const recorded = (): number => world.ask('GET', '/v1/audit?search=job_run_planned')[1].length;
+  const plan = (key: string): void => {
+    world.api.signature = { by: { who: 'shop', from: '127.0.0.1', atMs: world.state.nowMs } };
+    world.put(key, '9h');
+  };
+  for (const key of keys(30)) plan(key);
+  expect(recorded()).toBe(20);
+  world.pass(HOUR_MS);
+  plan('next');
+  expect(recorded()).toBe(21);
 });
