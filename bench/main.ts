@@ -13,6 +13,7 @@ import { htmlPage, type Report } from './report/page.ts';
 import { fleetCases, fleetName, fleetSuite } from './suites/fleet.ts';
 import { suites } from './suites/index.ts';
 import { midnightName, midnightSuite } from './suites/midnight.ts';
+import { remindersName, remindersSuite } from './suites/reminders.ts';
 import { closedLoop } from './support/closed-loop.ts';
 
 /** Version of the JSON format. It is increased when a key is removed or changes its meaning. */
@@ -25,7 +26,7 @@ async function main(): Promise<number> {
   // Each child process has a listener that ends it when this process exits.
   process.setMaxListeners(0);
   const options = readOptions(process.argv.slice(2), {
-    alone: [...namesOf(suites), midnightName, fleetName],
+    alone: [...namesOf(suites), midnightName, fleetName, remindersName],
     beside: namesOf(besideSuites(lineupWith([]))),
     cases: { [midnightName]: midnightCases.map(({ name }) => name), [fleetName]: fleetCases },
   });
@@ -73,7 +74,8 @@ async function runSuites(options: BenchOptions): Promise<readonly SuiteResult[]>
 }
 
 function offeredSuites({ beside, quick, comparison }: BenchOptions): readonly Suite[] {
-  if (beside.length === 0) return [...suites, midnightSuite(comparison), fleetSuite(comparison)];
+  if (beside.length === 0)
+    return [...suites, midnightSuite(comparison), fleetSuite(comparison), remindersSuite(comparison)];
   return (quick ? quickSuites : besideSuites)(lineupWith(beside));
 }
 

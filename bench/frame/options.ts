@@ -74,7 +74,9 @@ With --only midnight or --only fleet:
   --hosts NUMBER     size of the fleet (default: 1000); its cases also use a tenth of this, and twice as many
   --previous FOLDER  a built clone of the previous release (default: it is built from the history of this clone)
   --dkron PROGRAM    Dkron's program (default: dkron in PATH, if there is one)
-  --profile FOLDER   write a V8 CPU profile of each thread during the measurement to this folder`;
+  --profile FOLDER   write a V8 CPU profile of each thread during the measurement to this folder
+
+--system, --jobs and --previous also apply to --only reminders, where --jobs is the number of planned runs.`;
 
 export class UsageError extends Error {
   override readonly name = 'UsageError';
@@ -124,7 +126,8 @@ export function readOptions(args: readonly string[], names: SuiteNames): BenchOp
 function comparisonOptions(values: ReturnType<typeof parse>, cases: SuiteNames['cases']): ComparisonOptions {
   const { jobs, hosts, previous, dkron, profile } = values;
   const caseNames = values.only.flatMap((suite) => cases[suite] ?? []);
-  const given = [...values.case, ...values.system, jobs, previous, dkron, profile];
+  const shared = values.only.includes('reminders') ? [] : [...values.system, jobs, previous];
+  const given = [...values.case, ...shared, dkron, profile];
   if (caseNames.length === 0 && given.some((value) => value !== undefined)) {
     throw new UsageError(
       '--case, --system, --jobs, --previous, --dkron and --profile require --only midnight or --only fleet',
