@@ -377,6 +377,15 @@ describe('with a server', () => {
     expect(/job c: its parents .* are never due within 6h/.test(error), error).toBe(isWarned);
   });
 
+  it.each([
+    ['1/m', true],
+    ['2/m', false],
+  ])('checks whether a job for each minute exceeds the rate %s of its pool', async (rate, isNoted) => {
+    const job = '{name: poll, cron: "* * * * *", pool: api, command: date}';
+    const { error } = await apply(`format: carillon/v1\npools: {api: {size: 5, rate: ${rate}}}\njobs: [${job}]\n`);
+    expect(error.includes('Note: pool api: its jobs are due 1440 times'), error).toBe(isNoted);
+  });
+
   it('sets and removes the rate of a pool', async () => {
     const rateAfter = async (pool: string) => {
       await apply(`format: carillon/v1\npools: {api: ${pool}}\n`);
