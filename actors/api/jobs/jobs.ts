@@ -51,7 +51,7 @@ import { requestLimits } from '../server/limits.ts';
 import { answerList } from '../server/long-answers.ts';
 import { type Done, type Failure, type Result, retryWhileChanged } from '../server/outcomes.ts';
 import { order, page, parseLenientInteger, type Query } from '../server/query.ts';
-import { Refusal, refuse, reject } from '../server/refusals.ts';
+import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
 import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
 import { healthJson } from './health-json.ts';
@@ -147,8 +147,7 @@ const listJobs = route('GET /v1/jobs', {
       { 'Carillon-Warning': { description: 'Secrets are hidden, so the response is not a backup.', schema: text } },
     ],
   },
-  errors: ['query_invalid'],
-  emptyErrors: ['sort_unknown'],
+  emptyErrors: ['sort_unknown', 'query_invalid'],
   handle({ query, caller, call }, services: Listed & Pick<Services, 'jobPage' | 'after' | 'cluster'>) {
     const wantsSecrets = query.secrets === 'shown';
     checkSecretsWanted(caller, wantsSecrets);
@@ -157,7 +156,7 @@ const listJobs = route('GET /v1/jobs', {
     const sort =
       sortFields.get(sortName) ?? refuse('sort_unknown', `cannot sort by "${sortName}"; expected one of ${known}`);
     if (query.after !== undefined && sort !== 'name')
-      reject('after', '`after` requires the order by name: remove `_sort`');
+      refuse('query_invalid', '`after` requires the order by name: remove `_sort`');
     checkMapFilters(call.query);
     if (!['', 'true', 'false'].includes(disabled)) return [];
     const jobQuery: JobQuery = {
@@ -196,7 +195,10 @@ function checkMapFilters(query: Query): void {
   for (const name of ['metadata', 'tags']) {
     const unreadable = query.unreadableFor(name);
     if (unreadable !== undefined)
-      reject(name, `the filter ${JSON.stringify(unreadable)} is invalid: write ${name}[KEY]=VALUE, with URL encoding`);
+      refuse(
+        'query_invalid',
+        `the filter ${JSON.stringify(unreadable)} is invalid: write ${name}[KEY]=VALUE, with URL encoding`,
+      );
   }
 }
 

@@ -623,6 +623,7 @@ const runningCases = (path: (job: string) => string): Case[] => [
 const jobCases: Case[] = [
   { ask: 'GET /v1/jobs' },
   { ask: 'GET /v1/jobs?_sort=status', code: 'sort_unknown' },
+  { ask: 'GET /v1/jobs?metadata=customer', code: 'query_invalid' },
   { ask: 'GET /v1/owners' },
   ...settingCases('POST /v1/jobs'),
   ...settingCases('PATCH /v1/jobs'),
