@@ -125,6 +125,11 @@ const listJobs = route('GET /v1/jobs', {
       owner: { ...text, description: 'Only jobs with exactly this owner.' },
       node: { ...text, description: 'Only jobs that may run on this node, by their tags or as steps of other jobs.' },
     }),
+    after: {
+      ...text,
+      description:
+        'The name of the last job of the previous page. Unlike `_start`, it skips nothing if jobs were deleted since. Only for the order by name.',
+    },
     metadata: {
       ...stringMap,
       description: 'Only jobs whose metadata contain all of these keys with exactly these values.',
@@ -142,7 +147,7 @@ const listJobs = route('GET /v1/jobs', {
       { 'Carillon-Warning': { description: 'Secrets are hidden, so the response is not a backup.', schema: text } },
     ],
   },
-  emptyErrors: ['sort_unknown'],
+  emptyErrors: ['sort_unknown', 'query_invalid'],
   handle({ query, caller, call }, services: Listed & Pick<Services, 'jobPage' | 'after' | 'cluster'>) {
     const wantsSecrets = query.secrets === 'shown';
     checkSecretsWanted(caller, wantsSecrets);
@@ -150,6 +155,9 @@ const listJobs = route('GET /v1/jobs', {
     const known = [...sortFields.keys()].slice(0, 9).join(', ');
     const sort =
       sortFields.get(sortName) ?? refuse('sort_unknown', `cannot sort by "${sortName}"; expected one of ${known}`);
+    if (query.after !== undefined && sort !== 'name')
+      refuse('query_invalid', '`after` requires the order by name: remove `_sort`');
+    checkMapFilters(call.query);
     if (!['', 'true', 'false'].includes(disabled)) return [];
     const jobQuery: JobQuery = {
       sort,
@@ -169,6 +177,7 @@ const listJobs = route('GET /v1/jobs', {
       disabled: disabled === '' ? null : disabled === 'true',
       hasUnrepeated: String(query.not_repeated) === 'true',
       isBlocked: String(query.blocked) === 'true',
+      after: query.after,
       ...slice(query._start, query._end),
     };
     const texts = new JobTexts(services, query);
@@ -180,6 +189,18 @@ const listJobs = route('GET /v1/jobs', {
       services.jobPage(jobQuery, ({ total, names }) => answerList(call, services, total, texts.of(names), warnings));
   },
 });
+
+/** An application may delete the jobs that it has listed, so a filter that can't be read must not select all jobs. */
+function checkMapFilters(query: Query): void {
+  for (const name of ['metadata', 'tags']) {
+    const unreadable = query.unreadableFor(name);
+    if (unreadable !== undefined)
+      refuse(
+        'query_invalid',
+        `the filter ${JSON.stringify(unreadable)} is invalid: write ${name}[KEY]=VALUE, with URL encoding`,
+      );
+  }
+}
 
 /** Scripts that were written for Dkron may save this list as a backup, which would then lack the secrets. */
 const hiddenSecretsWarning: Header = [

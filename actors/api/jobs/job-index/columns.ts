@@ -1,6 +1,6 @@
 import { assert } from '../../../../src/common/assert.ts';
 import type { Instant } from '../../../../src/common/units.ts';
-import type { ListedJob } from '../../../../src/state/jobs/listed-job.ts';
+import { isOnlyDueFrom, type ListedJob } from '../../../../src/state/jobs/listed-job.ts';
 import type { Placement } from '../../../../src/state/nodes/job-places.ts';
 
 /**
@@ -302,6 +302,7 @@ export class JobColumns {
   /** The commands of all jobs in lower case, for searching. */
   readonly commands = new SharedTextColumn();
   readonly disabled = new FlagColumn();
+  readonly ephemeral = new FlagColumn();
   /** Whether the schedule is paused after failures. */
   readonly paused = new FlagColumn();
   readonly blocked = new FlagColumn();
@@ -327,6 +328,7 @@ export class JobColumns {
     this.commands.set(slot, job.command);
     this.timings.set(slot, job.timing);
     this.disabled.set(slot, job.disabled);
+    this.ephemeral.set(slot, job.ephemeral);
     this.paused.set(slot, job.isPaused);
     this.blocked.set(slot, job.isBlocked);
     this.failureWays.set(slot, job.failureWays);
@@ -344,6 +346,11 @@ export class JobColumns {
     };
   }
 
+  /** See `isOnlyDueFrom`. */
+  isOnlyDueFrom(untilMs: number, slot: Slot): boolean {
+    return isOnlyDueFrom(untilMs, this.timings.get(slot), (this.nexts.get(slot)?.[0] ?? 0) * 1_000);
+  }
+
   placementOf(slot: Slot): Placement {
     return { tagPairs: this.tags.get(slot), placedBy: this.#placedBy.get(slot) ?? null };
   }
@@ -351,7 +358,7 @@ export class JobColumns {
   #grow(capacity: number): void {
     this.#capacity = capacity;
     for (const column of [this.disabled, this.paused, this.blocked, this.failureWays]) column.grow(capacity);
-    for (const column of [this.unrepeated, this.alive]) column.grow(capacity);
+    for (const column of [this.unrepeated, this.ephemeral, this.alive]) column.grow(capacity);
     for (const column of [this.statuses, this.metadata, this.tags, this.owners, this.timings, this.commands])
       column.grow(capacity);
     for (const column of [this.successCounts, this.errorCounts, this.unrepeatedUntilMs]) column.grow(capacity);
@@ -372,6 +379,7 @@ const sortKey = (text: string): string =>
  * Converts a text to a string with one character for each UTF-8 byte. ASCII texts are returned unchanged, because
  * copying them for many jobs would take time and memory.
  */
-const bytesOf = (text: string): string => (BEYOND_ASCII.test(text) ? Buffer.from(text).toString('latin1') : text);
+export const bytesOf = (text: string): string =>
+  BEYOND_ASCII.test(text) ? Buffer.from(text).toString('latin1') : text;
 
 const BEYOND_ASCII = /[^\0-\x7f]/;

@@ -9,7 +9,7 @@ import { type ListedJob, metadataPair, readTimingText } from '../../../../src/st
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
 import { placeTest, type TagTest } from '../../../../src/state/nodes/job-places.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
-import { JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
+import { bytesOf, JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';
 
 export const limits = {
@@ -191,7 +191,7 @@ function keepCommon(marks: Uint8Array, others: Uint8Array): number {
   return count;
 }
 
-type Filter = Omit<JobQuery, 'sort' | 'descending' | 'start' | 'end'>;
+type Filter = Omit<JobQuery, 'sort' | 'descending' | 'start' | 'end' | 'after'>;
 
 /**
  * Returns when an execution of the job last ended, successfully or not. For jobs that never ran, returns the Unix
@@ -322,20 +322,34 @@ export class JobIndex {
   }
 
   page(query: JobQuery): NamePage {
-    const slots = this.#orders[query.sort].slots();
+    const all = this.#orders[query.sort].slots();
+    const slots = this.#following(all, query);
     const selection = this.#selection(query);
-    const total = selection?.count ?? slots.length;
+    const total = selection?.count ?? all.length;
     const start = Math.max(query.start, 0);
     const end = query.start < 0 ? 0 : Math.min(query.end ?? total, total);
     const chosen: Slot[] = [];
     let passed = selection === null ? start : 0;
-    for (let at = passed; passed < end; at += 1) {
+    for (let at = passed; passed < end && at < slots.length; at += 1) {
       const slot = slots[query.descending ? slots.length - 1 - at : at] ?? 0;
       if (selection?.has(slot) === false) continue;
       if (passed >= start) chosen.push(slot);
       passed += 1;
     }
     return { total, names: this.#names(chosen) };
+  }
+
+  /** Returns the jobs that follow the cursor of a query. With a cursor, `slots` must be sorted by name. */
+  #following(slots: Int32Array, { after, descending }: JobQuery): Int32Array {
+    if (after === undefined) return slots;
+    let [low, high] = [0, slots.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const order = compareTexts(this.#columns.nameKeys.get(slots[middle] ?? 0), bytesOf(after));
+      if (order < 0 || (order === 0 && !descending)) low = middle + 1;
+      else high = middle;
+    }
+    return descending ? slots.subarray(0, low) : slots.subarray(low);
   }
 
   /** All owners with their number of jobs. */
@@ -349,9 +363,22 @@ export class JobIndex {
     return this.#columns.owners.tally(marks);
   }
 
-  /** How often jobs have succeeded and failed. Those with the most failures come first. */
+  /** The numbers of ephemeral jobs, and of the others. */
+  countByLifetime(): { readonly ephemeral: number; readonly lasting: number } {
+    let ephemeral = 0;
+    for (const slot of this.#slots.values()) if (this.#columns.ephemeral.get(slot)) ephemeral += 1;
+    return { ephemeral, lasting: this.#slots.size - ephemeral };
+  }
+
+  /** Whether the job exists, and isn't ephemeral. */
+  isLasting(name: JobName): boolean {
+    const slot = this.#slots.get(name);
+    return slot !== undefined && !this.#columns.ephemeral.get(slot);
+  }
+
+  /** How often jobs that aren't ephemeral have succeeded and failed. Those with the most failures come first. */
   endCounts(limit: number): readonly EndCounts[] {
-    const slots = this.#orders.error_count.slots();
+    const slots = this.#orders.error_count.slots().filter((slot) => !this.#columns.ephemeral.get(slot));
     const { names, successCounts, errorCounts } = this.#columns;
     return Array.from(slots.subarray(Math.max(0, slots.length - limit)).toReversed(), (slot) => ({
       name: jobName(names.get(slot)),
@@ -384,14 +411,14 @@ export class JobIndex {
     return ended;
   }
 
-  /** Returns jobs without a success, first those that have failed most recently. */
+  /** Returns jobs without a success that aren't ephemeral, first those that have failed most recently. */
   neverSucceeded(limit: number): readonly JobName[] {
-    const { lastSuccesses, names } = this.#columns;
+    const { lastSuccesses, names, ephemeral } = this.#columns;
     const slots = this.#orders.last_run.slots();
     const found: JobName[] = [];
     for (let position = slots.length - 1; position >= 0 && found.length < limit; position -= 1) {
       const slot = slots[position] ?? 0;
-      if ((lastSuccesses.get(slot)?.[0] ?? 0) === 0) found.push(jobName(names.get(slot)));
+      if ((lastSuccesses.get(slot)?.[0] ?? 0) === 0 && !ephemeral.get(slot)) found.push(jobName(names.get(slot)));
     }
     return found;
   }
@@ -424,13 +451,15 @@ export class JobIndex {
     return this.#names([...this.#slots.values()].filter((at) => successCounts.get(at) + errorCounts.get(at) >= runs));
   }
 
-  /** The schedules of all jobs that start at their due times. */
-  timedJobs(): readonly TimedJobs[] {
+  /** The schedules of all jobs that start at their due times, without one-time jobs from `untilMs` on. */
+  timedJobs(untilMs: number): readonly TimedJobs[] {
     const { timings, names } = this.#columns;
     const active = this.#starting();
+    for (let slot = 0; slot < active.length; slot += 1)
+      if (active[slot] === 1 && this.#columns.isOnlyDueFrom(untilMs, slot)) active[slot] = 0;
     const groups: TimedJobs[] = [];
     const named = new Uint8Array(active.length);
-    timings.findWhere((text) => /[~H]/.test(text.split('\0')[1] ?? ''), named);
+    timings.findWhere((text) => /^[^\0]*\0[^\0]*[~H]/.test(text), named);
     for (let slot = 0; slot < active.length; slot += 1) {
       if (named[slot] !== 1 || active[slot] !== 1) continue;
       active[slot] = 0;
@@ -551,7 +580,7 @@ export class JobIndex {
       return new Selection([equal(this.#columns.alive, true), ...conditions, placed], this.#slotCount);
     }
     if (conditions.length === 0) return null;
-    const { sort: _sort, descending: _descending, start: _start, end: _end, ...filter } = query;
+    const { sort: _sort, descending: _descending, start: _start, end: _end, after: _after, ...filter } = query;
     const key = JSON.stringify(filter);
     const known = this.#selections.get(key);
     const selection = known ?? new Selection([equal(this.#columns.alive, true), ...conditions], this.#slotCount);

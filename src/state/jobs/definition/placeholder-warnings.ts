@@ -1,7 +1,7 @@
 import { dateFormatError, findDateMacro } from '../../runs/run-dates.ts';
 import { runPlaceholderError } from '../../runs/run-placeholders.ts';
 import { findUsedVariables, missingVariableReason } from '../../variables/variables.ts';
-import { placeholderModeKey } from '../executor-keys.ts';
+import { hasPlaceholdersOff, placeholderModeKey } from '../executor-keys.ts';
 import { executorsWithEnvironment } from '../executors.ts';
 import { findPlaceholders, getParamVariableName, hasPlaceholders, type Placeholder, paramsOf } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
@@ -72,6 +72,7 @@ function adviceFor(placeholder: Placeholder, executor: string): string {
   if (kind === 'run' && name === 'scheduled_at') return 'use the environment variable $CARILLON_SCHEDULED_AT instead';
   if (kind === 'job') return 'use the environment variable $CARILLON_JOB_NAME instead';
   if (kind === 'run' && name === 'attempt') return 'use the environment variable $CARILLON_ATTEMPT instead';
+  if (kind === 'run' && name === 'key') return 'use the environment variable $CARILLON_RUN_KEY instead';
   if (kind === 'run' && name === 'id') return `add RUN_ID=${text} to env, and use $RUN_ID instead`;
   const error = kind === 'run' ? runPlaceholderError(placeholder) : null;
   const param = kind === 'run' ? 'day' : paramName(name);
@@ -125,7 +126,8 @@ const findForeignForms = (key: string, value: string): readonly { text: string; 
 /** Warns about the placeholders of other tools. */
 function* foreignFormWarnings({ params, executor, executorConfig }: CheckedJob): Generator<string> {
   const defaults = (params ?? []).map((param) => ['', param.default ?? ''] as const);
-  for (const [key, value] of [...Object.entries(executorConfig ?? {}), ...defaults]) {
+  const settings = hasPlaceholdersOff(executorConfig) ? [] : Object.entries(executorConfig ?? {});
+  for (const [key, value] of [...settings, ...defaults]) {
     const isRead = key === '' || hasPlaceholders(executor, key);
     const date = findDateMacro(value);
     if (date !== null) {
