@@ -160,7 +160,8 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
     // An outbound agent is listed until its connection has closed.
     const members = objectsIn(answer).filter(
-      (one) => one.Name !== remove && hasTags(one, Object.fromEntries(options.nodeTag ?? [])),
+      (one) =>
+        one.Name !== remove && (options.nodeTag === undefined || hasTags(one, Object.fromEntries(options.nodeTag))),
     );
     if (json) {
       host.output.out(`${options.nodeTag === undefined ? answer.text : JSON.stringify(members)}\n`);

@@ -67,7 +67,8 @@ function parentWarnings(job: JobWithHealth, isTrial: boolean): readonly string[]
   if (parent === '') return [];
   const children = listOf(job, 'dependent_jobs');
   const warning = describeRunWithoutParents(job.after?.jobs ?? [parent], isTrial ? null : children);
-  const advice = `To run it with these values: carillon jobs rerun --job ${wordOf(job.name)} --for DATE`;
+  const selection = job.not_repeated === undefined ? '--for DATE' : '--not-done';
+  const advice = `To run it with these values: carillon jobs rerun --job ${wordOf(job.name)} ${selection}`;
   const trial = `a run with --command or --env doesn't start ${children.join(' and ')}`;
   return [...(isTrial && children.length > 0 ? [trial] : []), `${warning}. ${advice}`];
 }

@@ -63,7 +63,7 @@ const ofExecutors = (keys: string): readonly string[] => keys.split(/\s+/).map((
 /** The keys that aren't drawn, by the reason. */
 export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
   'the generator draws it as `recipients` and `breakages`': ['notify.to'],
-  'its instances are ordinary jobs, as instances.property.test.ts shows': ['per_node'],
+  'its instances are ordinary jobs, as instances.property.slow.test.ts shows': ['per_node'],
   'the scenarios have no calendar days, which pairs.property.slow.test.ts has': ['after.offsets'],
   'it is another way to give the size of a rollout': ['rollout.at_once_percent', 'rollout.stop_after_percent'],
   'the simulation sets it': ['executor_config', 'displayname', 'executor', 'executor_config.command'],

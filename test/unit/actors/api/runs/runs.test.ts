@@ -58,7 +58,7 @@ describe('a run with parameters or other options', () => {
   it.each([
     ['load', undefined, 'the parameter day is required'],
     ['load', { params: { dya: '1' } }, 'there is no parameter "dya": the job has day, table'],
-    ['load', { day: '1' }, 'unknown key "day": expected params, command, env, node'],
+    ['load', { day: '1' }, 'unknown key "day": expected params, command, env, node, nodes'],
     ['load', 'day=1', 'the body must be a JSON object, such as {"params":{}}'],
     ['load', { params: ['1'] }, 'params must be a map of strings, such as {"day":"2026-12-01"}'],
     [

@@ -55,7 +55,7 @@ describe('bash completion', () => {
     [['carillon', 'raft', 'remove-peer', '--p'], ['--peer-id']],
     [
       ['carillon', 'jobs', 'd'],
-      ['diff', 'delete', 'dismiss', 'disable'],
+      ['diff', 'delete', 'done', 'dismiss', 'disable'],
     ],
     [['carillon', 'jobs', 'apply', '--d'], ['--dry-run']],
     [['carillon', 'jobs', 'apply', '-f', 'x', '--pr'], ['--prune']],
