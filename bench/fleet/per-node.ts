@@ -47,6 +47,7 @@ const jobsPage = ['/v1/jobs?_sort=id&_order=ASC&_start=0&_end=50&runs=20', '/v1/
 const jobPage = (job: string): readonly string[] => [
   `/v1/jobs/${job}?health=true`,
   `/v1/jobs/${job}/days`,
+  `/v1/jobs/${job}/nodes`,
   `/v1/executions?job=${job}&_end=60`,
   ...['missed', 'skipped', 'waiting'].map((state) => `/v1/executions?job=${job}&_end=20&state=${state}`),
 ];

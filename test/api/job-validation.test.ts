@@ -287,7 +287,7 @@ describe('unusual JSON that Dkron accepts', () => {
     ['keys in upper case', '{"NAME":"candidate","Schedule":"@manually"}'],
     ['a repeated key, of which the last one counts', '{"name":"BAD","name":"candidate","schedule":"@manually"}'],
     ['further bytes after the JSON value', '{"name":"candidate","schedule":"@manually"} xx'],
-    ['unknown keys', '{"name":"candidate","schedule":"@manually","command":["x"],"unknown":1e400}'],
+    ['unknown keys', '{"name":"candidate","schedule":"@manually","commands":["x"],"unknown":1e400}'],
     ['a time as sent by an HTML form', '{"name":"candidate","schedule":"@manually","starts_at":"2099-12-19T09:09"}'],
   ])('is accepted with 201: %s', async (_what, body) => {
     const answer = await node.create(body);
