@@ -96,7 +96,10 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       textOf(latest, 'outcome') === 'waiting' &&
       job.blocked_by === undefined &&
       !textOf(job, 'status').endsWith('failed');
-    const state = isWaiting ? 'waiting' : healthText(job) || 'not run yet';
+    // With `per_node`, a failure only changes the job's status when its node counts.
+    const hasFailingNodes = job.status === 'success' && nodes?.per_node === true && nodes.totals.failed > 0;
+    const health = hasFailingNodes ? 'partly failed' : healthText(job) || 'not run yet';
+    const state = isWaiting ? 'waiting' : health;
     const lines = [
       `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,
       ...(await readWaitLines(client, job, time)),

@@ -8,7 +8,7 @@ import { hostName, hostNames, matchNodes, runInstances } from '../../../../suppo
 const hosts = hostNames(6);
 
 /** Two racks of three hosts. The job `dump` has failed on the first host. */
-async function start() {
+async function start(gapMs = 86_400_000) {
   const api = new ApiHarness();
   api.members = hosts.map((name, at) => ({
     ...testMember,
@@ -17,7 +17,7 @@ async function start() {
   }));
   api.state.setJob('dump', { perNode: true, tags: { role: 'db' }, schedule: '@daily' });
   matchNodes(api.state, 'dump', { matched: hosts });
-  runInstances(api.state, 'dump', hosts, 86_400_000, (node) => (node === hostName(0) ? 'Permission denied' : null));
+  runInstances(api.state, 'dump', hosts, gapMs, (node) => (node === hostName(0) ? 'Permission denied' : null));
   const waiting = (): readonly string[] => api.state.reader.list('work').map(({ job }) => job);
   return { api, cli: await commandLineOf(api), waiting };
 }
@@ -32,6 +32,12 @@ describe('a job with per_node', () => {
     const { cli, waiting } = await start();
     expect((await cli('run', 'dump', '--detach', ...flags)).error).toContain('carillon jobs rerun 1');
     expect(waiting()).toEqual(nodes.map((node) => `dump@${node}`));
+  });
+
+  it("isn't shown as succeeded above a node that fails, even if that doesn't count yet", async () => {
+    const { api, cli } = await start(300_000);
+    expect(api.state.job('dump').status).toBe('success');
+    expect((await cli('status', 'dump')).out).toMatch(/^dump: partly failed\n/);
   });
 
   it('lists, explains and stops the attempts of its instances', async () => {
