@@ -74,7 +74,12 @@ function closed(schema: unknown): unknown {
 }
 
 /** Documented headers that are not in every response. */
-const sometimes: ReadonlySet<string> = new Set(['Carillon-Job-Id', 'Carillon-Warning', 'Carillon-Change']);
+const sometimes: ReadonlySet<string> = new Set([
+  'Carillon-Job-Id',
+  'Carillon-Warning',
+  'Carillon-Change',
+  'Carillon-Rerun',
+]);
 
 /** Returns the differences between a response and the documentation of its operation. */
 export function differences(operation: DocumentedOperation, answer: HttpAnswer): string[] {
