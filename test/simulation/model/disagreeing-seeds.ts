@@ -48,12 +48,4 @@ export const disagreeingSeeds: readonly DisagreeingSeed[] = [
       'An attempt on a host that is cut off is reported as lost. When the host returns, programs get a second failure, which ' +
       'says that the host has stopped the attempt. The model only allows a second message if the command itself has failed.',
   },
-  {
-    seed: 13206,
-    rule: 'work is neither done, listed nor settled',
-    known:
-      'The work is listed, but under another time. After its polling parent had nothing to do, a join runs with an earlier ' +
-      "result of that parent, and is replaced. Carillon lists it for the poll's latest due time, and the model expects that " +
-      'of the result.',
-  },
 ];
