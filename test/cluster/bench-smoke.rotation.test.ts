@@ -158,6 +158,6 @@ describe('the benchmark', () => {
   it('rejects an unknown suite', async () => {
     const { code, stdout, stderr } = await bench('--only', 'gongs');
     expect([code, stdout]).toEqual([2, '']);
-    expect(stderr).toContain(`there is no suite 'gongs'; there are ${names.join(', ')}, midnight\n`);
+    expect(stderr).toContain(`there is no suite 'gongs'; there are ${names.join(', ')}, midnight, fleet, reminders\n`);
   });
 });

@@ -259,12 +259,13 @@ function* checkInputs(books: Books, job: Job, { request, run }: Start): Generato
       .some((one) => isPoll(one) || (timeline.has(one, ['run', 'runOn', 'plan']) && one.schedule === undefined))
   )
     yield 'a child combines two cycles';
-  // A result may serve several cycles, unless all parents are due equally often or have a common ancestor.
+  // A result may serve several cycles, unless the parents of each join are due equally often or have a common ancestor.
+  const mayShare = line.some((one) => awaitsAll(one) && cycleFinderOf(books, one) === undefined);
   const isShared = (one: Run): boolean => run.inputs.some((input) => one.job === input.job && one.work === input.work);
   const sharesInput = ({ request: { origin }, run: other }: Entry): boolean =>
     origin === 'cycle' &&
     other.processes.length > 0 &&
-    (findCycle === undefined ? other.inputs.every(isShared) : other.inputs.some(isShared));
+    (mayShare ? other.inputs.every(isShared) : other.inputs.some(isShared));
   const backfills = line.flatMap((one) => timeline.deeds(one, ['backfill'])).length;
   // The part of an absent host has a separate run.
   const hasSameNode = ({ run: other }: Entry): boolean =>
