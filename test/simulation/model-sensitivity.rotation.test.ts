@@ -25,6 +25,8 @@ const MAX_TRIED = 200;
  * later message, so the invariants don't need each one.
  */
 const sharesWithoutFaults: Readonly<Record<string, number>> = {
+  // The model doesn't predict the cycles of a join whose parent polls.
+  'a run vanishes': 0.9,
   'all copies of a message to people are missing': 0.65,
   'a message to people is sent three times': 0.65,
 };
