@@ -16,8 +16,9 @@ export function eveningMs(nowMs: number): number {
   return midnightMs - 6 * HOUR;
 }
 
-/** The jobs aren't due during the tests. */
-const quiet = { schedule: '0 0 0 1 1 *', executorConfig: { command: 'true' } };
+/** The jobs are due in half a year, so they are neither due during the tests nor missed since the night. */
+const distantMonth = ((new Date().getUTCMonth() + 6) % 12) + 1;
+const quiet = { schedule: `0 0 0 1 ${distantMonth} *`, executorConfig: { command: 'true' } };
 
 /**
  * A backup of jobs that ran last night: six still fail with three errors, three have recovered, two were missed, and a
