@@ -104,22 +104,18 @@ export class Followers {
       return;
     }
     for (const { runStamp } of begun) {
-      this.#judgeLaunch(reader, job, runStamp, watched, known);
+      this.#judgeLaunch(job, runStamp, watched, known);
       watched.seen.add(runStamp);
     }
     this.#judgeWaiting(reader, job, watched, known);
   }
 
-  #judgeLaunch(
-    reader: StateReader,
-    job: JobRecord,
-    runStamp: bigint,
-    { over }: Watched,
-    parents: readonly JobHistory[],
-  ): void {
+  #judgeLaunch(job: JobRecord, runStamp: bigint, { over }: Watched, parents: readonly JobHistory[]): void {
     const used = this.#parentsOf.get(runStamp) ?? new Map<string, bigint>();
     const wanted = job.after?.when === 'any' ? 1 : parents.length;
     if (used.size !== wanted) expect.fail(`${job.name}: a launch after ${used.size} results, not ${wanted}`);
+    if (areDueTogether(parents, (parent) => used.get(parent.job.name)) === false)
+      expect.fail(`${job.name}: a launch after results of different cycles`);
     for (const parent of parents) {
       const end = used.get(parent.job.name);
       if (end === undefined) continue;
@@ -131,17 +127,8 @@ export class Followers {
       if (ofAncestor === undefined && wanted > 1 && !parents.some((other) => other.job.parentJob === parent.job.name)) {
         const overBy = this.#overBy.get(end) ?? runStamp;
         const newer = parent.executions.find((one) => one.runStamp > overBy && one.runStamp < runStamp);
-        // A result is kept if another parent hasn't finished its run of the same cycle. Runs belong to the same cycle if
-        // they are about as far apart as those that triggered the job first.
-        const isNeeded = parents.some((other) => {
-          if (other === parent || newer === undefined) return false;
-          const otherMs = dueMsOf(other, used.get(other.job.name));
-          const distanceMs = firstDistanceMs(reader, job, [parent, other], dueMsOf(parent, end));
-          const deviationMs = (dueMs: number): number => Math.abs(otherMs - dueMs - distanceMs);
-          const isCloser = deviationMs(dueMsOf(parent, end)) <= deviationMs(newer.scheduledAtMs);
-          return otherMs <= newer.scheduledAtMs || isCloser;
-        });
-        if (newer !== undefined && !isNeeded)
+        // A scheduled result stays in its cycle, however often its job runs afterwards.
+        if (newer !== undefined && dueMsOf(parent, end) === null)
           expect.fail(`${about}, although its parent had started again with ${newer.runStamp}`);
         this.#tally.count('after: launch after several jobs');
       } else if (ofAncestor !== undefined) {
@@ -166,7 +153,8 @@ export class Followers {
         : null;
     });
     const ends = latest.filter((end) => end !== null);
-    if (!isSameCycle(reader, job, parents) || hasSkippedCycle(parents)) return;
+    const joinsSchedules = job.after?.when === 'all' && parents.every((parent) => parent.job.parentJob === '');
+    if (joinsSchedules && areDueTogether(parents, ({ executions }) => executions.at(-1)?.runStamp) !== true) return;
     const isComplete = job.after?.when === 'any' ? ends.length > 0 : ends.length === parents.length;
     if (isComplete && Math.max(...ends) - Math.min(...ends) < waitsMs)
       expect.fail(`${job.name} has not run after ${parents.map((parent) => parent.job.name).join(' and ')}`);
@@ -174,46 +162,31 @@ export class Followers {
   }
 }
 
-const dueMsOf = ({ executions }: JobHistory, launch: bigint | undefined): number =>
-  executions.find(({ runStamp }) => runStamp === launch)?.scheduledAtMs ?? Number.POSITIVE_INFINITY;
+/** Null if the schedule hasn't started this launch. */
+const dueMsOf = ({ executions }: JobHistory, launch: bigint | undefined): number | null =>
+  executions.find(({ runStamp, cause }) => runStamp === launch && cause === 'schedule')?.scheduledAtMs ?? null;
+
+/** The parents in `jobs.ts` are due every few seconds, and that is the first number in their schedules. */
+const intervalMsOf = ({ job }: JobHistory): number => 1_000 * Number(/\d+/.exec(job.schedule)?.[0]);
 
 /**
- * Returns how long after the first parent the other one was due when they triggered the job first. NaN if this isn't
- * known, or if this was the run of the first parent that is due at `dueMs`.
+ * Whether the launch of each parent is for the due time that is closest to that of the rarest parent, or for the earlier
+ * one in a tie. Null if one of them has no due time.
  */
-function firstDistanceMs(
-  reader: StateReader,
-  { name }: JobRecord,
-  parents: readonly [JobHistory, JobHistory],
-  dueMs: number,
-): number {
-  const cycle = reader.get('parentCycles', name) ?? [];
-  const [firstMs, otherMs] = parents.map((parent) => cycle.find(({ job }) => job === parent.job.name)?.dueMs);
-  return firstMs === undefined || otherMs === undefined || firstMs === dueMs ? Number.NaN : otherMs - firstMs;
-}
-
-/**
- * Whether the latest runs of the parents are as far apart as those that triggered the job first. Otherwise, they may belong
- * to different cycles.
- */
-function isSameCycle(reader: StateReader, { name }: JobRecord, parents: readonly JobHistory[]): boolean {
-  const first = reader.get('parentCycles', name) ?? [];
-  const shifts = first.map(({ job, dueMs }) => {
-    const latest = parents.find((parent) => parent.job.name === job)?.executions.at(-1);
-    return (latest?.scheduledAtMs ?? 0) - dueMs;
+function areDueTogether(
+  parents: readonly JobHistory[],
+  launchOf: (parent: JobHistory) => bigint | undefined,
+): boolean | null {
+  const dated = parents.flatMap((parent) => {
+    const dueMs = dueMsOf(parent, launchOf(parent));
+    return dueMs === null ? [] : { dueMs, intervalMs: intervalMsOf(parent) };
   });
-  return new Set(shifts).size <= 1;
-}
-
-/**
- * Whether a parent has skipped or missed a due time that is closer to the latest run of another parent. Its result then
- * belongs to an earlier cycle.
- */
-function hasSkippedCycle(parents: readonly JobHistory[]): boolean {
-  const latestMs = ({ executions }: JobHistory): number => executions.at(-1)?.scheduledAtMs ?? 0;
-  const lastMs = Math.max(...parents.map(latestMs));
-  const isCloser = (atMs: number, ownMs: number): boolean => atMs > ownMs && atMs - lastMs <= lastMs - ownMs;
-  return parents.some((parent) => parent.notes.some(({ fromMs }) => isCloser(fromMs, latestMs(parent))));
+  const [leading] = dated.toSorted((a, b) => b.intervalMs - a.intervalMs);
+  if (leading === undefined || dated.length < parents.length) return null;
+  return dated.every(({ dueMs, intervalMs }) => {
+    const beforeLeaderMs = leading.dueMs - dueMs;
+    return -intervalMs / 2 < beforeLeaderMs && beforeLeaderMs <= intervalMs / 2;
+  });
 }
 
 /** Returns the latest note about a skipped run with any reason or with one of these. */
