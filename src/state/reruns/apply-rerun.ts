@@ -175,14 +175,14 @@ export function continueReruns(ledger: Ledger, out: Change[]): void {
  */
 function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change[]): void {
   const { reruns } = ledger;
-  const { total, atOnce } = before;
+  const { total, atOnce, retrying = 0 } = before;
   const nowMs = wallMsOf(nowNs);
   const isActive = isRerunActive(before);
   let { next, running, cancelled } = before;
   /** The other runs of a backfill would fail in the same way, unless a user has only stopped some of them. */
   const isHopeless = (): boolean =>
     before.kind === 'backfill' && cancelled > 0 && cancelled > countStoppedSteps(ledger, before);
-  const mayBegin = (): boolean => isActive && running < atOnce && !isHopeless();
+  const mayBegin = (): boolean => isActive && running - retrying < atOnce && !isHopeless();
   let passed = 0;
   for (const [at, step] of mayBegin() ? reruns.waitingSteps(before) : []) {
     const isAwaiting = step.planned.after.some((other) => !hasEnded(ledger, before, other));

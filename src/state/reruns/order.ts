@@ -3,13 +3,17 @@ import { withFields } from '../../common/with-fields.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { lineOf } from '../runs/chains/after.ts';
+import { isExclusive } from '../runs/launch-rules.ts';
+import { planKeyOf } from '../runs/purposes.ts';
 import type { PlannedStep } from './records.ts';
 
 type FindJob = (name: JobName) => JobRecord | undefined;
 
+const allowsOverlap = (job: JobRecord | undefined): boolean => job !== undefined && !isExclusive(job);
+
 /**
  * Sorts steps by scheduled time. Each step starts after the previous step of the same job, and after the previous steps
- * of the jobs on which this job depends.
+ * of the jobs on which this job depends. Planned runs wait for no other step, because one customer must not hold up the rest.
  */
 export function orderSteps(steps: readonly Omit<PlannedStep, 'after'>[], find: FindJob): readonly PlannedStep[] {
   const jobs = new Set(steps.map(({ job }) => job));
@@ -26,6 +30,7 @@ export function orderSteps(steps: readonly Omit<PlannedStep, 'after'>[], find: F
   const sorted = steps.toSorted(
     (a, b) => a.scheduledAtMs - b.scheduledAtMs || rank(a) - rank(b) || Number(a.job > b.job) - Number(a.job < b.job),
   );
+  const mayOverlap = new Set([...jobs].filter((name) => allowsOverlap(find(name))));
   const lastOf = new Map<JobName, number>();
   return sorted.map((step, at): PlannedStep => {
     const positionsOf = (names: readonly JobName[]): readonly number[] =>
@@ -33,8 +38,9 @@ export function orderSteps(steps: readonly Omit<PlannedStep, 'after'>[], find: F
     // The number of steps to wait for is limited, so that applying a rerun doesn't take too long. The latest steps are
     // sufficient, because they usually wait for the earlier ones.
     const ofAncestors = positionsOf(ancestors.get(step.job) ?? []).slice(-jobLimits.parentsPerJob);
-    const after = [...positionsOf([step.job]), ...ofAncestors].sort((a, b) => a - b);
-    lastOf.set(step.job, at);
+    const isIndependent = planKeyOf(step) !== undefined && mayOverlap.has(step.job);
+    const after = isIndependent ? [] : [...positionsOf([step.job]), ...ofAncestors].sort((a, b) => a - b);
+    if (!isIndependent) lastOf.set(step.job, at);
     return withFields(step, { after });
   });
 }

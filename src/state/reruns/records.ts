@@ -62,6 +62,8 @@ export const rerunStepRecord = record({
   endedAtMs: nullable(amount<WallMs>()),
   /** Why the step was cancelled. */
   reason: later(reasonShape),
+  /** Whether the step is counted in `retrying` of its rerun. */
+  isRetrying: later(flag),
 });
 export type RerunStep = Static<typeof rerunStepRecord>;
 
@@ -99,6 +101,8 @@ export const rerunRecord = record({
   kind: later(oneOf(...rerunKinds), 'rerun'),
   /** The parameters and other input that all steps have in common. */
   input: later(runInput),
+  /** Number of running steps that have given up their place, because their planned runs need retries. */
+  retrying: later(count()),
 });
 export type Rerun = Static<typeof rerunRecord>;
 

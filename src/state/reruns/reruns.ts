@@ -10,6 +10,8 @@ import { rerunKey, stepKey, stepsPrefix } from './step-keys.ts';
 export const limits = {
   /** Number of finished reruns that are stored. */
   finishedReruns: 20,
+  /** Maximum of `retrying`. If more steps fail, the application is probably still down, so the others wait. */
+  retryingSteps: 1_000,
 } as const;
 
 export const isRerunActive = ({ stoppedAtMs, endedAtMs }: Rerun): boolean => stoppedAtMs === null && endedAtMs === null;
@@ -197,6 +199,18 @@ export class RerunLedger {
     if (isIdle) this.jobChanged(run.job, nowNs);
   }
 
+  /** Lets the next step begin while the run of this one sleeps before a retry. */
+  releasePlace(run: StepRun, nowNs: WallNs): void {
+    const found = this.#runningStep(run);
+    if (found === null || found.step.isRetrying === true) return;
+    const { rerun, at, step } = found;
+    const retrying = (rerun.retrying ?? 0) + 1;
+    if (retrying > limits.retryingSteps) return;
+    this.putStep(rerun, at, { ...step, isRetrying: true });
+    this.put({ ...rerun, retrying });
+    this.#toContinue.set(rerun.id, nowNs);
+  }
+
   /** Called when a run is deleted with its job. */
   runDeleted(run: Run, nowNs: WallNs): void {
     this.setReason(run, because('job_deleted_during_run'));
@@ -266,7 +280,8 @@ export class RerunLedger {
       state,
       endedAtMs: wallMsOf(nowNs),
     });
-    this.put({ ...rerun, running: rerun.running - 1, ...countStep(rerun, state) });
+    const retrying = step.isRetrying === true ? { retrying: (rerun.retrying ?? 1) - 1 } : {};
+    this.put({ ...rerun, running: rerun.running - 1, ...retrying, ...countStep(rerun, state) });
     this.#toContinue.set(rerun.id, nowNs);
   }
 

@@ -66,7 +66,8 @@ export function cancelPlan(ledger: Ledger, run: PlannedRecord, out: Change[]): b
 function openRunsFor(ledger: Ledger, job: JobRecord, run: PlannedRecord): readonly Run[] {
   const own = ledger.runs.open(run);
   if (own !== undefined) return [own];
-  if (ledger.reruns.activeOf(job.name) === undefined) return [];
+  // The retries of a step go on after its rerun was stopped.
+  if (ledger.reruns.all('rerun').every(({ endedAtMs }) => endedAtMs !== null)) return [];
   const work = forPlan(run.scheduledAtMs, run.plan);
   return ledger.runs.openRunsOf(job).filter(({ purpose }) => purpose !== undefined && isSameWork(purpose, work));
 }

@@ -9,6 +9,7 @@ import { hasTooManyRuns, isFirstAttempt } from './launch-rules.ts';
 import { runLimits } from './limits.ts';
 import { openUnplacedWork } from './open-attempt.ts';
 import { isPlanned, type PlannedRecord } from './plan-ledger.ts';
+import { planKeyOf } from './purposes.ts';
 import type { Run, UnplacedWork } from './records.ts';
 
 /*
@@ -48,6 +49,8 @@ export function retryWaits(ledger: Ledger, retry: UnplacedWork, nowNs: WallNs, o
   const job = ledger.job(retry.job);
   if (job === undefined || !ledger.hasRules(release011Level)) return;
   runLeftQueue(ledger, job, nowNs);
+  const retried = ledger.runs.open(retry);
+  if (retried !== undefined && planKeyOf(retried) !== undefined) ledger.reruns.releasePlace(retried, nowNs);
   const most = Math.max(1, Math.min(maxExecutions(job), limits.openSleepingRuns));
   if (job.openRuns <= most || !isPlanned(sleeperOf(ledger, retry, nowNs))) return;
   let surplus = ledger.countPendingRetries(job.name) - most;

@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { wallNsOf } from '../../../../../src/common/units.ts';
+import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
+
+const keys = Array.from({ length: 70 }, (_, at) => `k${String(at).padStart(2, '0')}`);
+
+/** All runs have failed with their retries. A rerun has begun, in which the first 60 fail again. */
+function duringRerun(): ReminderWorld {
+  const world = new ReminderWorld({ retries: 1 });
+  for (const key of keys) world.put(key);
+  world.fails = () => true;
+  world.pass(60_000);
+  world.pass(2 * HOUR_MS);
+  world.fails = (key) => key < 'k60';
+  world.rerun();
+  return world;
+}
+
+it('planned runs that fail again hold up no other step of their rerun', () => {
+  const world = duringRerun();
+  expect(world.start(1)).toHaveLength(50);
+  world.pass(1_000);
+  expect(world.delivered.sort()).toEqual(keys.slice(60));
+  world.pass(2 * HOUR_MS);
+  expect(world.ask('GET', '/v1/reruns/1')[1]).toMatchObject({ state: 'finished', succeeded: 10, failed: 60 });
+});
+
+it('a planned run is not called after its cancellation was confirmed during a rerun', () => {
+  const world = duringRerun();
+  expect(world.cancel('k69')[0]).toBe(200);
+  world.pass(1_000);
+  expect(world.cancel('k00')[0]).toBe(200);
+  world.fails = () => false;
+  world.pass(2 * HOUR_MS);
+  expect(world.delivered.sort()).toEqual(keys.slice(1, -1));
+});
+
+it('a cancellation also reaches the retry of a rerun that was stopped', () => {
+  const world = duringRerun();
+  world.pass(1_000);
+  world.state.apply({ type: 'stopRerun', id: 1, nowNs: wallNsOf(world.state.nowMs) });
+  expect(world.cancel('k00')[0]).toBe(200);
+  world.fails = () => false;
+  world.pass(2 * HOUR_MS);
+  expect(world.delivered.sort()).toEqual(keys.slice(1));
+});
