@@ -212,3 +212,9 @@ export function parseGoInteger(text: string): Parsed<bigint> {
   if (value > largestInteger || value < -largestInteger - 1n) return failed('value out of range');
   return { ok: true, value };
 }
+
+/** Writes a duration as people do, in the largest unit that fits: `14h` instead of `14h0m0s`. */
+export function shortGoDuration(ms: number): string {
+  if (ms % 3_600_000 === 0) return `${ms / 3_600_000}h`;
+  return ms % 60_000 === 0 ? `${ms / 60_000}m` : `${ms / 1_000}s`;
+}

@@ -87,7 +87,7 @@ export const runTables = {
    * The distances between the parents that release 0.10 has learned. After the upgrade, an entry only says that the job's
    * `after.offsets` stem from them. Keys: the job that runs after several parents.
    */
-  parentCycles: table(57, field(parentCycle), notInBackups('the offsets are part of the job')),
+  parentCycles: table(57, field(parentCycle), inBackups),
   /** What deleted jobs owe, while their deletion can be undone. Keys: the job, its permanent ID, and a number. */
   deletedWork: table(190, fields(backedUpWork), notInBackups("a backup doesn't contain deleted jobs")),
   /** The runs of parents that this work needs. Keys: the permanent IDs of the parent and of the deleted job. */

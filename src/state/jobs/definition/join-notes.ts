@@ -1,7 +1,8 @@
 import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
+import { shortGoDuration } from '../../../encoding/go-text.ts';
 import { maxNodesOf, UNLIMITED } from '../../nodes/targets.ts';
 import { awaitsAll, parentsOf } from '../../runs/chains/after.ts';
-import { durationText, leaderAmong, offsetOf, rhythmsIn } from '../../runs/chains/leaders.ts';
+import { leaderAmong, offsetOf, rhythmsIn } from '../../runs/chains/leaders.ts';
 import { localTimeOfRun, previousDueMs } from '../../runs/fill-run-dates.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import type { SubmittedJob } from '../records.ts';
@@ -68,7 +69,7 @@ function pairNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote
   const choices = partners.flatMap(({ parent, root, closest, other }) => {
     const isOpen = job.after?.offsets?.[parent] === undefined && Math.abs(closest - leaderMs) > DOUBTFUL_MS;
     if (!isOpen || other === undefined) return [];
-    const offsets = (dueMs: number): string => `offsets: {${parent}: ${durationText(dueMs - leaderMs)}}`;
+    const offsets = (dueMs: number): string => `offsets: {${parent}: ${shortGoDuration(dueMs - leaderMs)}}`;
     return note(
       `to confirm this pair, add "${offsets(closest)}" to after. For ${parent} of ${at(root, other)} instead, add "${offsets(other)}"`,
     );

@@ -57,15 +57,3 @@ export function offsetOf({ after }: Pick<JobDefinition, 'after'>, parent: string
   const offsets = after?.offsets ?? {};
   return Object.hasOwn(offsets, parent) ? (goDurationMs(offsets[parent] ?? '') ?? 0) : 0;
 }
-
-/** Writes an offset in the largest unit that fits. */
-export function durationText(ms: number): string {
-  const [unit = 's', unitMs = 1_000] =
-    (
-      [
-        ['h', 3_600_000],
-        ['m', 60_000],
-      ] as const
-    ).find(([, size]) => ms % size === 0) ?? [];
-  return `${ms / unitMs}${unit}`;
-}

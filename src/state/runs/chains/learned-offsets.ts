@@ -1,4 +1,5 @@
 import type { JobName } from '../../../common/units.ts';
+import { shortGoDuration } from '../../../encoding/go-text.ts';
 import { countYearly } from '../../../schedule/yearly-count.ts';
 import type { JobRecord, SubmittedJob } from '../../jobs/records.ts';
 import { release011Level } from '../../machine/command-levels.ts';
@@ -6,7 +7,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { ParentCycle } from '../records.ts';
 import { awaitsAll, lineOf, parentsOf } from './after.ts';
-import { durationText, leaderAmong, rhythmsIn } from './leaders.ts';
+import { leaderAmong, rhythmsIn } from './leaders.ts';
 
 /* Release 0.10 has learned the distances between the parents of a join from its first cycle. The upgrade must not change its pairs. */
 
@@ -48,7 +49,7 @@ function offsetsOf(jobs: Jobs, job: JobRecord, learned: ParentCycle): [parent: s
     // When the clocks change, a distance of 11 or 13 hours can become one of 12.
     const marginMs = halfGapMs >= 12 * 3_600_000 ? 3_600_000 : 0;
     const isClosest = -halfGapMs + marginMs <= apartMs && apartMs < halfGapMs - marginMs;
-    return isClosest ? [] : [[parent, durationText(apartMs)]];
+    return isClosest ? [] : [[parent, shortGoDuration(apartMs)]];
   });
 }
 

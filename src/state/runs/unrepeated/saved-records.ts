@@ -4,6 +4,7 @@ import { progressFields } from '../../jobs/records.ts';
 import { waitingCycle } from '../chains/records.ts';
 import { chainStep } from '../chains/step-records.ts';
 import { nodeRow } from '../node-rows/records.ts';
+import { parentCycle } from '../records.ts';
 import { unrepeatedRun, unrepeatedSummary } from './records.ts';
 
 /** The work of a job that is not done. `isFirst`: these records replace the list that its restored runs have implied. */
@@ -20,5 +21,7 @@ export const backedUpWork = record({
   nodes: later(listOf(nodeRow)),
   /** The same for the inputs of its past cycles. */
   steps: later(listOf(chainStep)),
+  /** Set if an upgrade has stored the job's `after.offsets`, so that its file may lack them. */
+  learned: later(parentCycle),
 });
 export type BackedUpWork = Static<typeof backedUpWork>;

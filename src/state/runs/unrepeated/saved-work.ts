@@ -63,7 +63,9 @@ export function* saveRows(reads: Reads, job: JobName): Generator<BackedUpWork> {
 /** A step can have 8 KiB from each of its parents. */
 const STEPS_PER_PIECE = 10;
 
-export function* saveSteps(reads: Reads, { name: job, parentJob }: JobRecord): Generator<BackedUpWork> {
+export function* saveSteps(reads: Reads, { name: job, parentJob, after }: JobRecord): Generator<BackedUpWork> {
+  const learned = after?.offsets == null ? undefined : reads.get('parentCycles', job);
+  if (learned !== undefined) yield { job, isFirst: false, runs: [], cycles: [], learned };
   const steps = parentJob === '' ? [] : readSteps(reads, job);
   for (let at = 0; at < steps.length; at += STEPS_PER_PIECE)
     yield { job, isFirst: false, runs: [], cycles: [], steps: steps.slice(at, at + STEPS_PER_PIECE) };
@@ -122,7 +124,7 @@ function workOfHeld(
 /** Lists saved work again. None of it starts by itself. */
 export function restoreWork(
   ledger: Ledger,
-  { job: name, isFirst, runs, cycles, summary, nodes = [], steps = [] }: BackedUpWork,
+  { job: name, isFirst, runs, cycles, summary, nodes = [], steps = [], learned }: BackedUpWork,
   nowMs: WallMs,
 ): void {
   const job = ledger.job(name);
@@ -130,6 +132,7 @@ export function restoreWork(
   // Alarms are raised again if they still apply.
   for (const row of ledger.hasRules(release011Level) ? nodes : []) ledger.nodeRows.put(name, { ...row, alarms: [] });
   for (const step of ledger.hasRules(release011Level) ? steps : []) putStep(ledger, name, step);
+  if (learned !== undefined) ledger.overlay.table('parentCycles').put(name, learned);
   if (isFirst) forgetUnrepeated(ledger, name);
   for (const run of runs) addUnrepeated(ledger, { ...run, job: name });
   for (const { purpose, blockedBy } of runs.filter(({ state }) => state === 'blocked'))

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { NightWorld } from '../../../../support/api/night-world.ts';
+import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 
 // 1 March 2027 is a Monday.
 const START = '2027-03-01T00:00:00Z';
@@ -54,6 +55,16 @@ describe('a join', () => {
     ]);
     world.save('p', daily('07:00')).save('r', {});
     expect(world.state.job('r').after?.offsets).toBeUndefined();
+  });
+
+  it('keeps such pairs after a restore, when it is saved without offsets', () => {
+    const after = { jobs: ['o', 'p'], within: '18h' };
+    const world = new NightWorld(START, 12).save('o', daily('06:00')).save('p', daily('20:00')).save('r', { after });
+    world.until('2027-03-03T12:00Z');
+    world.state.adoptRules();
+    const restored = new NightWorld('2027-03-03T13:00:00Z');
+    restoreBytes(restored.state, backupBytes(world.state), (command) => restored.state.apply(command));
+    expect(restored.save('r', { after }).state.job('r').after?.offsets).toEqual({ p: '14h' });
   });
 
   it('gets no offsets from the upgrade if its pairs stay, and its blocked night can be repaired', () => {

@@ -117,8 +117,9 @@ describe('a restore into an empty cluster', () => {
     rows: Readonly<Record<Name, { readonly backup: { readonly isIncluded: boolean } }>>,
   ) => (Object.keys(rows) as Name[]).filter((name) => rows[name].backup.isIncluded);
 
-  // A restore converts the deliveries of release 0.8, which deliveries.test.ts checks.
-  it.each(backedUp<Table>(tables).filter((table) => table !== 'previousDeliveries'))(
+  // A restore converts the deliveries of release 0.8, which deliveries.test.ts checks. Only an upgrade fills
+  // `parentCycles`, so nights.test.ts checks that.
+  it.each(backedUp<Table>(tables).filter((table) => table !== 'previousDeliveries' && table !== 'parentCycles'))(
     'brings back the table %s',
     (table) => {
       // The schedule of a job takes effect at the time of the restore.
