@@ -1,4 +1,4 @@
-import { type MonoMs, monoMs, type WallMs, wallNsOf } from '../../src/common/units.ts';
+import { type JobName, type MonoMs, monoMs, type WallMs, wallNsOf } from '../../src/common/units.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { parseListKey, planLists, readPlan } from '../../src/state/runs/plan-ledger.ts';
@@ -12,13 +12,15 @@ const limits = {
 /** Maximum interval between two reads, so that newly planned runs are found in time. */
 const READ_INTERVAL_MS = 1_000;
 
-/** Interval between two commands while more runs are due than one command starts. */
-const BATCH_INTERVAL_MS = 50;
+/** Minimum interval between two commands. Runs that are due a millisecond apart then share a write to the log. */
+const BATCH_INTERVAL_MS = 20;
 
 /** Starts runs that users have planned for a certain time. */
 export class PlannedStarts {
   readonly #reader: Pick<StateReader, 'get' | 'scan' | 'refresh'>;
   #readAtMs = monoMs(0);
+  /** The last entry of the index in the previous command. The command removes it. */
+  #proposed: { readonly key: string; readonly atMs: MonoMs } | null = null;
 
   constructor(reader: Pick<StateReader, 'get' | 'scan' | 'refresh'>) {
     this.#reader = reader;
@@ -32,7 +34,12 @@ export class PlannedStarts {
   takeDue(nowMs: WallMs, atMs: MonoMs, reachedMs: WallMs): MaintenanceCommand | null {
     if (atMs < this.#readAtMs) return null;
     this.#reader.refresh();
+    if (this.#awaitsCommand(atMs)) {
+      this.#readAtMs = monoMs(atMs + BATCH_INTERVAL_MS);
+      return null;
+    }
     const due: PlannedRunRef[] = [];
+    const jobsById = new Map<string, JobName>();
     let nextInMs: number = READ_INTERVAL_MS;
     // Each list gets its share, so that new runs don't wait behind a million retries.
     for (const list of [planLists.due, planLists.retries]) {
@@ -43,20 +50,31 @@ export class PlannedStarts {
           if (ref.atMs > nowMs) nextInMs = Math.min(nextInMs, ref.atMs - nowMs);
           return false;
         }
-        const run = readPlan(this.#reader, ref);
-        if (run !== undefined) due.push({ atMs: ref.atMs, job: run.job, id: ref.id });
+        const job = jobsById.get(ref.jobId) ?? readPlan(this.#reader, ref)?.job;
+        if (job !== undefined) {
+          jobsById.set(ref.jobId, job);
+          due.push({ atMs: ref.atMs, job, id: ref.id });
+          this.#proposed = { key, atMs };
+        }
         left -= 1;
         if (left === 0) nextInMs = Math.min(nextInMs, BATCH_INTERVAL_MS);
         return left > 0;
       });
     }
-    this.#readAtMs = monoMs(atMs + Math.min(READ_INTERVAL_MS, nextInMs));
+    this.#readAtMs = monoMs(atMs + (due.length === 0 ? nextInMs : Math.max(BATCH_INTERVAL_MS, nextInMs)));
     if (due.length === 0) return null;
     return {
       type: 'startPlannedRuns',
       nowNs: wallNsOf(nowMs),
       runs: due,
     };
+  }
+
+  /** A busy server would only get busier if the same runs were proposed again while it applies the command. */
+  #awaitsCommand(atMs: MonoMs): boolean {
+    const proposed = this.#proposed;
+    if (proposed === null || atMs >= proposed.atMs + READ_INTERVAL_MS) return false;
+    return this.#reader.get('planIndex', proposed.key) !== undefined;
   }
 
   /** When `takeDue` must be called next, in ms from now. */

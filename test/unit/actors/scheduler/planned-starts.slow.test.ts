@@ -44,3 +44,21 @@ it('5,000 runs that are due at once all start once, although fewer may wait', { 
   expect(state.job(job)).toMatchObject({ successCount: count, openRuns: 0, notesKept: 0 });
   expect(ids.filter((id) => findPlan(state.reader, job, id)?.result !== 'succeeded')).toEqual([]);
 });
+
+it('a command that is not applied yet is only repeated after a second', () => {
+  const state = new StateHarness();
+  state.setJob('a', { schedule: '@manually' });
+  for (const [id, atMs] of [
+    ['first', T0],
+    ['second', wallMs(T0 + 1)],
+  ] as const)
+    state.apply({ type: 'planRun', run: { job: jobName('a'), id, atMs, input: null, by: '', failure: '' } });
+  const starts = new PlannedStarts(state.reader);
+  const takeAfter = (ms: number) => starts.takeDue(wallMs(T0 + ms), monoMs(ms), wallMs(T0 + ms));
+  expect([0, 100, 500, 1_000].map(takeAfter)).toMatchObject([
+    { runs: [{ id: 'first' }] },
+    null,
+    null,
+    { runs: [{ id: 'first' }, { id: 'second' }] },
+  ]);
+});
