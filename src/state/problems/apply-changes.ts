@@ -182,8 +182,11 @@ function recordReplacement(ledger: Ledger, run: Run, nowMs: WallMs): void {
 function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): void {
   const job = run && ledger.job(run.job);
   if (run === undefined || job?.disabled !== false || isWorkedOff(job, run)) return;
+  const isKnown = (): boolean => hasLateStart(ledger.problems, jobOfInstance(job.name), run);
+  // The problems of a job are read faster than the attempts on many nodes, and slower than a single one.
+  if (run.more !== undefined && isKnown()) return;
   const first = findLateStart(ledger.runs, run);
-  if (first === undefined || hasLateStart(ledger.problems, jobOfInstance(job.name), run)) return;
+  if (first === undefined || isKnown()) return;
   const trouble = troubleOfLateStart(asJob(ledger, job), run, first);
   // The end of the run can be much later than the end of the outage that has delayed it.
   recordTroubleOf(ledger, job, trouble, run.result === null ? nowMs : trouble.evidence.run.atMs);

@@ -12,7 +12,7 @@ import type { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { reasonRows } from '../runs/reason-rows.ts';
 import type { Reason } from '../runs/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
-import type { RunLedger } from '../runs/run-ledger.ts';
+import { type RunLedger, visitSeparateAttempts } from '../runs/run-ledger.ts';
 import { hasSucceeded, lastAttempts } from '../runs/run-results.ts';
 import {
   causeOf,
@@ -148,15 +148,16 @@ function causeOfMiss(job: JobRecord, reason: Reason): ProblemCause {
 /** Returns the first execution of a scheduled run if it started late. In a rollout, the others always start later. */
 export function findLateStart(runs: RunLedger, run: Run): ExecutionRecord | undefined {
   if (run.cause !== 'schedule') return undefined;
-  const executions = runs.executionsOf(run);
   const lateFromMs = run.scheduledAtMs + changeLimits.lateNotificationThresholdMs;
-  const [first] = executions;
-  return first?.attempt === 1 &&
-    firstResultOf(first) !== 'lost' &&
-    first.node !== noNode &&
-    executions.every(({ startedAtNs }) => wallMsOf(startedAtNs) > lateFromMs)
-    ? first
-    : undefined;
+  const isLate = ({ startedAtNs }: ExecutionRecord): boolean => wallMsOf(startedAtNs) > lateFromMs;
+  // Each start of a rollout asks, and its first attempt usually has the answer.
+  let areAllLate = run.attempts.every(isLate);
+  visitSeparateAttempts(runs.reads, run, (attempt) => {
+    areAllLate &&= isLate(attempt);
+    return areAllLate;
+  });
+  const [first] = areAllLate ? runs.executionsOf(run) : [];
+  return first?.attempt === 1 && firstResultOf(first) !== 'lost' && first.node !== noNode ? first : undefined;
 }
 
 export function troubleOfLateStart(job: JobRecord, run: Run, first: ExecutionRecord): Trouble {

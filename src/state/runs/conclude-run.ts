@@ -15,6 +15,7 @@ import { passOnParts, withParentParts } from './chains/parent-parts.ts';
 import type { DueTimes } from './history/outcome-ranges.ts';
 import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
 import { planSettled } from './plan-ends.ts';
+import { timeKey } from './plan-ledger.ts';
 import { belated, currentGapMs, isPart, isRepair, purposeOf, sourceOf, wholeOf } from './purposes.ts';
 import { isNotDone } from './reason-rows.ts';
 import type { Reason } from './reasons.ts';
@@ -37,7 +38,7 @@ import { unrepeatedOf } from './unrepeated/record-of-run.ts';
 import type { UnrepeatedRun } from './unrepeated/records.ts';
 import { settleOtherWork } from './unrepeated/settle-work.ts';
 import { addUnrepeated, countUnlisted, takeUnrepeated } from './unrepeated/unrepeated-ledger.ts';
-import { findUnrepeated, mayBeCounted, unrepeatedRuns } from './unrepeated/unrepeated-reads.ts';
+import { findUnrepeated, listsOfJob, mayBeCounted } from './unrepeated/unrepeated-reads.ts';
 
 /*
  * What follows from the result of a run: whether its job works, which work remains to be done, and which children start.
@@ -323,10 +324,16 @@ function countReplacements(ledger: Ledger, { job: { name }, run, purpose }: Ende
   else if (run.result !== 'replaced' && job.replacedInRow > 0) ledger.changeProgress(job, { replacedInRow: 0 });
 }
 
-const countLaterFailures = ({ runs }: Ledger, { name }: JobRecord, { forMs }: RunPurpose): number =>
-  unrepeatedRuns(runs.reads, name).filter(
-    ({ state, purpose }) => state !== 'missed' && state !== 'blocked' && purpose.forMs > forMs,
-  ).length;
+/** A job can owe a million planned runs, so this only reads the later ones, and no more than can be in its row of failures. */
+function countLaterFailures({ runs }: Ledger, { name, failuresInRow }: JobRecord, { forMs }: RunPurpose): number {
+  let count = 0;
+  const add = (_: string, { state, purpose }: UnrepeatedRun): boolean => {
+    if (state !== 'missed' && state !== 'blocked' && purpose.forMs > forMs) count += 1;
+    return count < failuresInRow;
+  };
+  for (const list of listsOfJob(name)) runs.reads.scan('unrepeated', list, add, `${list}${timeKey(forMs)}`);
+  return count;
+}
 
 /** Returns the nodes on which the work is missing after this run. Undefined if it isn't divided into nodes. */
 function missingNodes(

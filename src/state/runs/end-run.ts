@@ -3,16 +3,16 @@ import { release011Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { planEnded } from './plan-ends.ts';
 import { reasonOfAbsence } from './reasons.ts';
-import type { EndedRun, Run } from './records.ts';
+import type { EndedRun, ExecutionRecord, Run } from './records.ts';
 import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
 
 /** With more failed nodes, the previous release stores none of them. */
 const PREVIOUS_FAILED_NODES = 1_000;
 
-/** Stores the result of a run, or corrects it after a late report. */
-export function endRun(ledger: Ledger, open: Run, atMs: WallMs): EndedRun {
+/** Stores the result of a run, or corrects it after the `late` report of an attempt. */
+export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: ExecutionRecord): EndedRun {
   const { runs } = ledger;
-  const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open))), atMs);
+  const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open)), late), atMs);
   planEnded(ledger, run, open.result === null && open.reopened === undefined);
   runs.put(run);
   return run;
@@ -36,12 +36,15 @@ function withAbsentNodes(run: Run): Run {
 }
 
 /** While a run is open, `failedNodes` only has the nodes that it has left out. */
-function withFailedNodes(ledger: Ledger, run: Run): Run {
+function withFailedNodes(ledger: Ledger, run: Run, late: ExecutionRecord | undefined): Run {
   if (run.failed === 0 && run.failedNodes === undefined) return run;
   const { failedNodes: known = [], ...rest } = run;
   if (run.failed === 0 || (run.failed > PREVIOUS_FAILED_NODES && !ledger.hasRules(release011Level))) return rest;
   const { absentNodes = [] } = run;
   if (run.succeeded + run.failed + absentNodes.length === 1 && run.series === undefined) return rest;
+  // After a broken network, a thousand nodes report late. Each of them only changes its own entry.
+  if (late !== undefined && known.includes(late.node))
+    return hasSucceeded(late) ? { ...rest, failedNodes: known.filter((node) => node !== late.node) } : run;
   const last = lastAttempts(ledger.runs.executionsOf(run));
   const nodes = new Set([...known, ...absentNodes, ...last.map(({ node }) => node)]);
   for (const attempt of last) if (hasSucceeded(attempt)) nodes.delete(attempt.node);

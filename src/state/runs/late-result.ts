@@ -145,7 +145,7 @@ function correctPart(
   // A running attempt keeps its slot. When it ends, `countingAttemptOf` finds this one.
   if (sequel.type === 'running') return true;
   if (sequel.type === 'ended') {
-    correctRun(ledger, run, countNode(uncountNode(run, sequel.last), reported), nowNs, out);
+    correctRun(ledger, run, countNode(uncountNode(run, sequel.last), reported), reported, nowNs, out);
     return true;
   }
   ledger.deleteWork(sequel.work);
@@ -155,13 +155,20 @@ function correctPart(
   return true;
 }
 
-function correctRun(ledger: Ledger, before: Run, counted: Run, nowNs: WallNs, out: Change[]): void {
+function correctRun(
+  ledger: Ledger,
+  before: Run,
+  counted: Run,
+  reported: ExecutionRecord,
+  nowNs: WallNs,
+  out: Change[],
+): void {
   assert(counted.pending === before.pending, 'a correction must not change what is pending');
   if (before.result === null) {
     ledger.runs.put(counted);
     return;
   }
-  const ended = endRun(ledger, counted, before.endedAtMs);
+  const ended = endRun(ledger, counted, before.endedAtMs, reported);
   const children = announceResult(ledger, ended, nowNs, out, before);
   deliveryRunEnded(ledger, ended);
   for (const child of children) enterRun(ledger, child, out);
@@ -169,6 +176,8 @@ function correctRun(ledger: Ledger, before: Run, counted: Run, nowNs: WallNs, ou
 
 /** Returns the attempts that have repeated this one, in their order. */
 function laterAttemptsOf(ledger: Ledger, first: ExecutionRecord): readonly ExecutionRecord[] {
+  const lastStamp = ledger.runs.get(first)?.more?.lastStamp ?? 0n;
+  if (lastStamp <= first.stamp) return [];
   const repetitions = ledger.runs.executionsOf(first).filter(({ repeats }) => repeats !== undefined);
   const byRepeated = new Map(repetitions.map((attempt) => [attempt.repeats, attempt]));
   const nextOf = ({ stamp, node }: ExecutionRecord): ExecutionRecord | undefined =>

@@ -1,5 +1,5 @@
 import { assert } from '../../common/assert.ts';
-import type { JobName, NodeName, Stamp } from '../../common/units.ts';
+import { type JobName, type NodeName, type Stamp, stamp as stampOf } from '../../common/units.ts';
 import { withFields } from '../../common/with-fields.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -73,17 +73,26 @@ export function visitExecutions(reads: Scans, job: JobName, visit: VisitExecutio
   visitSeparate(() => true);
 }
 
-/** Returns all stored attempts of a run, sorted by stamp and then by node. */
-export function attemptsOf(reads: Scans, { job, runStamp, attempts, more }: Run): readonly ExecutionRecord[] {
-  if (more === undefined) return attempts;
-  const all = [...attempts];
-  const add = (_: string, record: ExecutionRecord): boolean => {
+/** Visits the attempts of a run that aren't in its record, until `visit` returns false. */
+export function visitSeparateAttempts(reads: Scans, run: Run, visit: VisitExecution): void {
+  const { job, runStamp, attempts, more } = run;
+  if (more === undefined) return;
+  let left = more.count;
+  const visitOwn = (_: string, record: ExecutionRecord): boolean => {
     // While a job is converted, the table still has the first attempts that are now part of the run.
     const isInRun = record.stamp === runStamp && attempts.some(({ node }) => node === record.node);
-    if (record.runStamp === runStamp && !isInRun) all.push(record);
-    return all.length < attempts.length + more.count && record.stamp <= more.lastStamp;
+    if (record.runStamp !== runStamp || isInRun) return record.stamp <= more.lastStamp;
+    left -= 1;
+    return visit(record) && left > 0;
   };
-  reads.scan('attempts', `${job}\0`, add, `${job}\0${runStamp}`);
+  reads.scan('attempts', `${job}\0`, visitOwn, `${job}\0${runStamp}`);
+}
+
+/** Returns all stored attempts of a run, sorted by stamp and then by node. */
+export function attemptsOf(reads: Scans, run: Run): readonly ExecutionRecord[] {
+  if (run.more === undefined) return run.attempts;
+  const all = [...run.attempts];
+  visitSeparateAttempts(reads, run, (record) => all.push(record) > 0);
   return all.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
 }
 
@@ -99,6 +108,10 @@ export const findAttempt = (
 
 const isSameRun = (a: RunRef, b: RunRef): boolean => a.runStamp === b.runStamp && a.job === b.job;
 
+/** The end of an attempt needs the same record as its start. In a burst of planned runs, retention follows within a second. */
+const isReadAgainSoon = ({ result, runStamp, plan }: Run): boolean =>
+  runStamp !== 0n && (plan === undefined ? result === null : plan.isApart !== true);
+
 const never = (): boolean => false;
 
 /** Stores runs with their attempts and outputs. When a record is deleted, the history and the statistics count it. */
@@ -111,15 +124,11 @@ export class RunLedger {
   readonly #attempts: OverlayTable<ExecutionRecord>;
   readonly #outputs: OverlayTable<Uint8Array>;
   readonly #stats: StatsLedger;
-  /** The attempts of the last run on many nodes that was read. Each late result of a thousand nodes needs all of them. */
+  /** The attempts of the last run on many nodes that was read. Late failures of its nodes need all of them again. */
   #cached: { readonly run: RunRef; attempts: readonly ExecutionRecord[] } | null = null;
 
   constructor(overlay: Overlay, stats: StatsLedger, zoneOf: (job: JobName) => Zone = () => utcZone) {
-    // The end of an execution needs the same records as its start, so these are cached.
-    this.#runs = overlay.table(
-      'runs',
-      ({ result, runStamp, plan }) => result === null && runStamp !== 0n && plan?.retry === undefined,
-    );
+    this.#runs = overlay.table('runs', isReadAgainSoon);
     this.#attempts = overlay.table('attempts', ({ state }) => state.result === 'running');
     this.#outputs = overlay.table('outputs', never);
     this.#stats = stats;
@@ -196,6 +205,12 @@ export class RunLedger {
     if (most > 0) this.visit(job, (run) => run.result !== null || open.push(run) < most, from);
     // `put` needs runs from `get`, because the timeline must know what they replace.
     return open.map((run) => this.get(run) ?? run);
+  }
+
+  /** Returns the oldest unfinished run from this stamp on. The runs of a burst have consecutive stamps, and need no search. */
+  firstOpenRun(job: JobName, from: Stamp): Run | undefined {
+    const next = this.open({ job, runStamp: from }) ?? this.open({ job, runStamp: stampOf(from + 1n) });
+    return next ?? this.openRuns(job, 1, from)[0];
   }
 
   /** Like `openRuns`, without reading the runs that have ended before them. */

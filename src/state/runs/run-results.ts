@@ -113,6 +113,7 @@ export function lastAttempts<One extends Pick<ExecutionRecord, 'stamp' | 'node' 
 ): readonly One[] {
   if (executions.length < 2) return executions;
   const counting = executions.filter(({ isSurplus }) => isSurplus !== true);
+  if (counting.every(({ repeats }) => repeats === undefined)) return counting;
   const repeated = new Set(counting.map(({ repeats }) => repeats));
   return counting.filter(({ stamp, node }) => !repeated.has(executionId(stamp, node)));
 }

@@ -44,7 +44,7 @@ export function dueFatesOf({ state, rules }: FateReads, job: JobRecord, { fromMs
   const open = job.openRuns === 0 ? [] : state.openRuns(job.name).filter(({ cause }) => cause === 'schedule');
   const awaitedPings = job.heartbeat === null ? [] : (state.get('pings', job.name)?.waiting ?? []);
   // A failed repetition takes the place of a due time's result in the history.
-  const listed = job.unrepeated === null ? [] : unrepeatedRuns(state, job.name).filter(isFailedDueTime);
+  const listed = job.unrepeated === null ? [] : unrepeatedRuns(state, job.name, 'due_time').filter(isFailedDueTime);
   const unfinished = [
     ...open.map(({ scheduledAtMs }) => scheduledAtMs),
     ...awaitedPings.map(({ dueMs }) => dueMs),

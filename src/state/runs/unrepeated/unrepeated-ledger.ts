@@ -5,6 +5,8 @@ import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveri
 import type { JobRecord } from '../../jobs/records.ts';
 import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { childrenOf } from '../chains/after.ts';
+import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { forDueTime, isSameWork, sourceOf } from '../purposes.ts';
 import type { WorkRef } from '../records.ts';
 import { type Expiring, expiryOf, mayExpire, NEVER_MS } from './expiry.ts';
@@ -22,7 +24,10 @@ import {
 export const limits = {
   /** Number of due times of a job that are listed as not repeated. It covers a week of an hourly job. */
   unrepeatedDueTimes: 200,
-  /** The same for requested runs. Planned runs have no limit. */
+  /** Fewer due times are listed if their reruns would need more attempts of parents than this, but at least a week of nights. */
+  attemptsForReruns: 10_000,
+  minUnrepeatedDueTimes: 7,
+  /** Number of requested runs that are listed. Planned runs have no limit. */
   unrepeatedRequests: 1_000,
 } as const;
 
@@ -143,7 +148,7 @@ export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
   const { counter, most } = listOf(run.purpose);
   const summary = ledger.job(run.job)?.unrepeated ?? nothing;
   const limited = counter === 'requestRecords' ? countLimitedRequests(summary) : summary[counter];
-  if (limited > most)
+  if (limited > (counter === 'dueRecords' ? dueTimeLimit(ledger, run) : most))
     ledger.overlay.table('unrepeated').visit(listOfWork(run.job, run.purpose), (_, oldest) => {
       const { purpose, laterMs = [] } = oldest;
       if (isUnlimited(ledger, purpose)) return true;
@@ -151,6 +156,19 @@ export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
       write(ledger, oldest, -1);
       return false;
     });
+}
+
+/** Retention keeps the run of a parent for each listed run of its child, also if that has attempts on a thousand nodes. */
+function dueTimeLimit(ledger: Ledger, listed: UnrepeatedRun): number {
+  const job = ledger.job(listed.job);
+  if (job === undefined || !ledger.hasRules(release011Level)) return limits.unrepeatedDueTimes;
+  const parentRuns = listed.state !== 'blocked' || followsParentNodes(job) ? (listed.follows ?? []) : [];
+  const { runStamp } = listed;
+  const isNeeded = runStamp !== undefined && childrenOf(ledger, job).some(followsParentNodes);
+  const ownRuns = isNeeded ? [{ job: job.name, runStamp }] : [];
+  const attempts = [...parentRuns, ...ownRuns].map((ref) => ledger.runs.get(ref)?.more?.count ?? 0);
+  const fitting = Math.floor(limits.attemptsForReruns / Math.max(1, ...attempts));
+  return Math.min(limits.unrepeatedDueTimes, Math.max(limits.minUnrepeatedDueTimes, fitting));
 }
 
 /** Counts runs for times until `untilMs` without listing them. A negative number removes runs that were repeated. */
@@ -217,7 +235,9 @@ export function dropUnrepeated(
       ...counted.map(({ expiresMs }) => expiresMs),
       ...stored.filter(isKept).map((run) => expiryIn(ledger, run)),
     ];
-    return { ...before, counted, expiresMs: wallMs(Math.min(nothing.expiresMs, ...times)) };
+    // A job can owe more planned runs than a function can have arguments.
+    const expiresMs = times.reduce((first, atMs) => wallMs(Math.min(first, atMs)), nothing.expiresMs);
+    return { ...before, counted, expiresMs };
   });
 }
 

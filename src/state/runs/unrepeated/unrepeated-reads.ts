@@ -13,6 +13,8 @@ export const listsBySource = { due_time: 'd', request: 'r', plan: 'r', delivery:
 /** The keys of the table `unrepeated` begin with the job, and sort by time within each of its lists. */
 export const listOfWork = (job: JobName, work: Pick<WorkRef, 'id'>): string =>
   `${job}\0${listsBySource[sourceOf(work)]}\0`;
+export const listsOfJob = (job: JobName): readonly string[] =>
+  [...new Set(Object.values(listsBySource))].map((list) => `${job}\0${list}\0`);
 export const unrepeatedKey = (job: JobName, work: WorkRef): string =>
   `${listOfWork(job, work)}${timeKey(work.forMs)}${work.id}`;
 
@@ -64,8 +66,8 @@ export function storedRecords(reads: Reads, job: JobName, only?: 'due_time'): re
 }
 
 /** Returns the runs of a job that weren't repeated, oldest first. */
-export function unrepeatedRuns(reads: Reads, job: JobName): readonly UnrepeatedRun[] {
-  const runs = storedRecords(reads, job).flatMap(eachRunOf);
+export function unrepeatedRuns(reads: Reads, job: JobName, only?: 'due_time'): readonly UnrepeatedRun[] {
+  const runs = storedRecords(reads, job, only).flatMap(eachRunOf);
   return runs.sort((a, b) => a.atMs - b.atMs);
 }
 

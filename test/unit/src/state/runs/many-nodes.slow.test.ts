@@ -1,0 +1,37 @@
+import { expect, it, vi } from 'vitest';
+import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { StoredTables } from '../../../../../src/state/machine/stored-tables.ts';
+import { countUnrepeated, unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { endAttempts, hostName, hostNames } from '../../../../support/state/fleet-jobs.ts';
+import { StateHarness } from '../../../../support/state/state-harness.ts';
+
+const job = jobName('dump');
+
+it('a child that is always blocked keeps a bounded number of attempts of its parent', { timeout: 300_000 }, () => {
+  const state = new StateHarness();
+  state.setJob(job);
+  state.setJob('upload', { parentJob: job, placement: 'parent' });
+  for (let run = 0; run < 13; run += 1) {
+    state.nowMs = wallMs(state.nowMs + 300_000);
+    state.launch(job, 0, hostNames(1_000));
+    endAttempts(state, state.running(job), (node) => (node === hostName(0) ? 'Permission denied' : null));
+  }
+  state.apply({ type: 'prune', items: [{ job, endedBeforeMs: null }] });
+  expect(state.job(job).executionsKept).toBe(10_000);
+  expect(unrepeatedRuns(state.reader, jobName('upload'))).toHaveLength(10);
+  expect([job, 'upload'].map((name) => countUnrepeated(state.job(name)))).toEqual([13, 13]);
+});
+
+it('the late success of one node does not read the attempts on the others', () => {
+  const state = new StateHarness();
+  state.setJob(job);
+  state.launch(job, 1_000, hostNames(40));
+  const attempts = state.running(job);
+  for (const attempt of attempts) state.finish(attempt, 'lost');
+  const scan = vi.spyOn(StoredTables.prototype, 'scan');
+  for (const attempt of attempts.slice(2)) state.finish(attempt, 'success');
+  const tables = scan.mock.calls.map(([table]) => table);
+  scan.mockRestore();
+  expect(tables).not.toContain('attempts');
+  expect(unrepeatedRuns(state.reader, job)).toMatchObject([{ nodes: hostNames(2) }]);
+});
