@@ -27,6 +27,7 @@ import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
 import { SecretKeys } from '../../src/security/secret-keys.ts';
 import { isJobName, type JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { isInstanceName, jobOfInstance } from '../../src/state/jobs/instances/names.ts';
+import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { isJobIntact } from '../../src/state/machine/checksums.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
@@ -191,6 +192,8 @@ class DispatcherActor implements Actor<DispatcherCommand> {
    * This actor knows all state changes up to this log index, either from events or because it has read the whole state.
    */
   #knownIndex: LogIndex = logIndex(0);
+  /** A burst starts a hundred runs of one job together. This is only valid during one list of effects. */
+  #lastStartedJob: JobRecord | undefined;
   readonly #startedAtMs: MonoMs;
   readonly #hadJobsAtStart: boolean;
 
@@ -482,6 +485,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
 
   #perform(effects: readonly Effect[]): void {
     for (const effect of effects) if (!this.#quorum.tryHold(effect)) this.#performOne(effect);
+    this.#lastStartedJob = undefined;
   }
 
   #performOne(effect: Effect): void {
@@ -582,7 +586,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   }
 
   #sendStart({ node, start: given, ...command }: Extract<Effect, { type: 'start' }>): void {
-    const start = this.#inbound.complete(this.#withValues(this.#withPlanKey(this.#withParents(given))));
+    // The state only adds the key for a planned run itself, which has no parents. So its record needn't be read.
+    const withOrigin = given.planKey === undefined ? this.#withPlanKey(this.#withParents(given)) : given;
+    const start = this.#inbound.complete(this.#withValues(withOrigin));
     this.#context.send(this.#executor(node), { ...command, start, ...this.#receipts.forStamp(node, start.stamp) });
     this.#watch.executionSent(start.id);
   }
@@ -606,17 +612,22 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const { start, problem } = resolvePlaceholders(given, {
       variable: (name) => lookUp(name)?.value,
       defaults: () => {
-        const job = this.#reader.job(given.job);
+        const job = this.#startedJob(given.job);
         const params = job === undefined ? null : withVariables(job, lookUp).params;
         return Object.fromEntries((params ?? []).map((param) => [param.name, param.default ?? '']));
       },
       fillDates: (texts) => {
         if (this.#rules === null || !hasRunDates(texts)) return texts;
-        return fillRunDates(texts, this.#rules, dateOfRun(this.#reader, given, this.#reader.job(given.job)));
+        return fillRunDates(texts, this.#rules, dateOfRun(this.#reader, given, this.#startedJob(given.job)));
       },
     });
     const named = withFirstName(start);
     return problem === null ? this.#secrets.attachSecrets(named) : { ...named, secrets: { values: {}, problem } };
+  }
+
+  #startedJob(name: JobName): JobRecord | undefined {
+    if (this.#lastStartedJob?.name !== name) this.#lastStartedJob = this.#reader.job(name);
+    return this.#lastStartedJob;
   }
 
   #endRequest({ origin, refusal: reason }: Extract<Effect, { type: 'requestEnded' }>): void {

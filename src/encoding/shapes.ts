@@ -255,6 +255,8 @@ export function largeRecord<const Given extends AnyFields>(fields: Given): Shape
 
 function shapeOf<Value>(fields: AnyFields, create = (): Record<string, unknown> => ({})): Shape<Value> {
   const known = Object.entries(fields).map(fieldOf);
+  // Runs and attempts end with dozens of fields that are rarely set.
+  const presentFields = 1 + known.findLastIndex(({ kind, unset }) => kind !== 'later' || unset !== undefined);
   return {
     write: (value, here) => {
       const isWritten = (field: Field): boolean =>
@@ -270,7 +272,8 @@ function shapeOf<Value>(fields: AnyFields, create = (): Record<string, unknown> 
     read: (plain, here) => {
       if (!Array.isArray(plain)) return wrong('an object', plain);
       const value = create();
-      for (let at = 0; at < known.length; at += 1) {
+      const end = Math.min(known.length, Math.max(presentFields, plain.length));
+      for (let at = 0; at < end; at += 1) {
         const field = known[at] as Field;
         const own = readField(field, plain, at, here);
         if (own !== undefined) value[field.name] = own;

@@ -11,11 +11,20 @@ export const limits = {
 /** Receives entries in key order. Returns false to stop. */
 export type Visit<Value> = (key: string, value: Value) => boolean;
 
+/** Returns the stored record with this key if the caller already has it, so that it needn't be decoded again. */
+export type KnownRecords<Value> = (key: string) => Value | undefined;
+
 /** Reads the stored records of the state. */
 export interface TableReader {
   get<Name extends Table>(table: Name, key: string): RecordOf<Name> | undefined;
   /** Visits the entries whose keys start with `prefix`, in order. With `from`, starts at that key. */
-  scan<Name extends Table>(table: Name, prefix: string, visit: Visit<RecordOf<Name>>, from?: string | null): void;
+  scan<Name extends Table>(
+    table: Name,
+    prefix: string,
+    visit: Visit<RecordOf<Name>>,
+    from?: string | null,
+    known?: KnownRecords<RecordOf<Name>>,
+  ): void;
   single<Name extends Single>(name: Name): SingleOf<Name> | undefined;
 }
 
@@ -58,7 +67,7 @@ export class Overlay {
     const table = new OverlayTable<RecordOf<Name>>(
       {
         get: (key) => reader.get(name, key),
-        scan: (prefix, visit, from) => reader.scan(name, prefix, visit, from),
+        scan: (prefix, visit, from, known) => reader.scan(name, prefix, visit, from, known),
       },
       isKept,
     );
@@ -97,7 +106,7 @@ export class Overlay {
 
 interface CommittedTable<Value> {
   get(key: string): Value | undefined;
-  scan(prefix: string, visit: Visit<Value>, from: string | null): void;
+  scan(prefix: string, visit: Visit<Value>, from: string | null, known?: KnownRecords<Value>): void;
 }
 
 /** A set of keys in key order. */
@@ -312,7 +321,8 @@ export class OverlayTable<Value> {
       goOn = visit(key, change === undefined ? value : change);
       return goOn;
     };
-    this.#committed.scan(prefix, follow, from ?? this.#deletedUpTo.get(prefix) ?? null);
+    const known = (key: string): Value | undefined => this.#used.get(key)?.read ?? this.#kept.get(key);
+    this.#committed.scan(prefix, follow, from ?? this.#deletedUpTo.get(prefix) ?? null, known);
     return goOn;
   }
 

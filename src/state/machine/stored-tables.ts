@@ -4,7 +4,7 @@ import type { RangeOptions, StoreReads } from '../../store/port.ts';
 import { withProgress } from '../jobs/job-fields.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { keyText, prefixRange, singleKey, tableKey } from './keys.ts';
-import type { TableReader, Visit } from './overlay.ts';
+import type { KnownRecords, TableReader, Visit } from './overlay.ts';
 import { EMPTY_META, type StateMeta } from './state-meta.ts';
 import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from './tables.ts';
 
@@ -30,9 +30,15 @@ export class StoredTables implements TableReader {
     return records;
   }
 
-  scan<Name extends Table>(table: Name, prefix: string, visit: Visit<RecordOf<Name>>, from?: string | null): void {
+  scan<Name extends Table>(
+    table: Name,
+    prefix: string,
+    visit: Visit<RecordOf<Name>>,
+    from?: string | null,
+    known?: KnownRecords<RecordOf<Name>>,
+  ): void {
     const range = prefixRange(table, prefix);
-    this.scanRange(table, from == null ? range : { ...range, from: tableKey(table, from) }, visit);
+    this.scanRange(table, from == null ? range : { ...range, from: tableKey(table, from) }, visit, known);
   }
 
   /** Like `scan`, for readers that only decode a part of each record. The bytes are valid until the next read. */
@@ -86,10 +92,15 @@ export class StoredTables implements TableReader {
     return key.length > storeLimits.storeKeyBytes ? undefined : this.store.read(key, (bytes) => decode(bytes, key));
   }
 
-  protected scanRange<Name extends Table>(table: Name, range: RangeOptions, visit: Visit<RecordOf<Name>>): void {
-    this.store.range(range, (key, bytes) => {
+  protected scanRange<Name extends Table>(
+    table: Name,
+    range: RangeOptions,
+    visit: Visit<RecordOf<Name>>,
+    known?: KnownRecords<RecordOf<Name>>,
+  ): void {
+    this.store.range({ isBorrowed: true, ...range }, (key, bytes) => {
       const name = keyText(key);
-      return visit(name, this.decode(table, name, key, bytes));
+      return visit(name, known?.(name) ?? this.decode(table, name, key, bytes));
     });
   }
 

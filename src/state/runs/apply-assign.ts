@@ -198,11 +198,14 @@ function place(
   ledger.deleteWork(work);
   const { reason, dueAtMs, node, waits: waited, isPart: _, ...opening } = work;
   const hasWaited = isFirstAttempt(reason) && work.cause === 'schedule' && isStartedLate(work.scheduledAtMs, nowNs);
-  const placed = { ...(ledger.runs.open(work) ?? run), pending: run.pending + targets.length + absent.length - 1 };
+  const current = ledger.runs.open(work) ?? run;
+  const pending = run.pending + targets.length + absent.length - 1;
+  const placed = pending === current.pending ? current : { ...current, pending };
   // After an outage, many runs start together and wait briefly for each other. The longer delay is the reason.
   const launchedMs = waited?.sinceMs ?? dueAtMs;
   const wasLaunchedLate = run.waitedFor === 'launch' && launchedMs - work.scheduledAtMs >= wallMsOf(nowNs) - launchedMs;
-  ledger.runs.put(hasWaited && !wasLaunchedLate ? withFields(placed, { waitedFor: waited?.for ?? 'nodes' }) : placed);
+  if (hasWaited && !wasLaunchedLate) ledger.runs.put(withFields(placed, { waitedFor: waited?.for ?? 'nodes' }));
+  else if (placed !== current) ledger.runs.put(placed);
   const [only, ...others] = targets;
   if (only !== undefined && others.length === 0) placeOne(ledger, work, only, nowNs, out);
   else for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out);

@@ -140,15 +140,13 @@ export function startWaitingPlans(ledger: Ledger, out: Change[]): void {
       return job === undefined || !isQueueFull(ledger, job);
     };
     const isCurrent = ledger.hasRules(release011Level);
-    for (
-      let left = isCurrent ? limits.waitingPlansPerCommand : PREVIOUS_WAITING_PLANS;
-      left > 0 && hasRoom();
-      left -= 1
-    ) {
-      const [run] = plans.waiting(jobId, 1);
-      if (run === undefined) break;
+    let left = isCurrent ? limits.waitingPlansPerCommand : PREVIOUS_WAITING_PLANS;
+    if (!hasRoom()) continue;
+    plans.visitWaiting(jobId, (run) => {
       startPlannedRun(ledger, run, nowNs, out);
-    }
+      left -= 1;
+      return left > 0 && hasRoom();
+    });
     // If the runs were refused, no end of a run follows. The scheduler then continues, which relieves the job again.
     if (hasRoom()) plans.wake(jobId, isCurrent ? 1 : Number.POSITIVE_INFINITY);
   }

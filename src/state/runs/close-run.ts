@@ -37,7 +37,7 @@ export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]
   const isAbandoned = open.failed === 0 && ledger.reruns.wasStopped(open);
   const before = open.reopened && { ...open, ...open.reopened };
   const run = endRun(ledger, isAbandoned ? withStop(open, 'request') : open, wallMsOf(atNs));
-  const [oldest] = stored.openRuns > 1 ? ledger.runs.openRuns(run.job, 1, stored.oldestOpenRun) : [];
+  const oldest = stored.openRuns > 1 ? ledger.runs.firstOpenRun(run.job, stored.oldestOpenRun) : undefined;
   const job = ledger.changeProgress(stored, {
     openRuns: stored.openRuns - 1,
     oldestOpenRun: oldest?.runStamp ?? stamp(0n),

@@ -73,10 +73,10 @@ export function executionStart(
     ...(job.priority === null ? {} : { priority: job.priority }),
     ...((job.dependentJobs?.length ?? 0) > 0 ? { hasChildren: true } : {}),
   };
-  return record.input === undefined ? start : withInput(start, record.input);
+  return record.input === undefined ? start : addInput(start, record.input);
 }
 
-function withInput(start: ExecutionStart, { params, command, env, delivery, isData }: RunInput): ExecutionStart {
+function addInput(start: ExecutionStart, { params, command, env, delivery, isData }: RunInput): ExecutionStart {
   const executorConfig = { ...start.executorConfig };
   if (command !== undefined) executorConfig.command = command;
   if (command !== undefined && 'interpreter' in executorConfig)
@@ -84,5 +84,5 @@ function withInput(start: ExecutionStart, { params, command, env, delivery, isDa
   if (env !== undefined) executorConfig.env = env;
   if (env !== undefined) delete executorConfig.env_json;
   const given = Object.keys(params).length === 0 ? {} : { params };
-  return { ...start, executorConfig, ...given, ...(delivery !== undefined && { delivery }), ...(isData && { isData }) };
+  return Object.assign(start, { executorConfig }, given, delivery !== undefined && { delivery }, isData && { isData });
 }

@@ -56,7 +56,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   const run = ledger.runs.open(opening);
   assert(job !== undefined && run !== undefined, 'an attempt must belong to an open run of a job');
   // Lists all fields, because object spread took 5 % of the time for applying commands.
-  const plain: ExecutionRecord = {
+  const record: { -readonly [Key in keyof ExecutionRecord]: ExecutionRecord[Key] } = {
     stamp: opening.stamp,
     runStamp: opening.runStamp,
     job: opening.job,
@@ -78,16 +78,10 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   const pool = ledger.pools.of(job);
   if (target.node !== noNode) ledger.pools.countStart(job, nowNs);
   const isKept = target.node !== noNode && keepsSlot(job, pool);
-  const isPlain = (input ?? startedBy ?? repeats) === undefined && !isKept;
-  const record = isPlain
-    ? plain
-    : {
-        ...plain,
-        ...(input && { input }),
-        ...(startedBy && { startedBy }),
-        ...(repeats && { repeats }),
-        ...(isKept && { keepsSlot: true }),
-      };
+  if (input !== undefined) record.input = input;
+  if (startedBy !== undefined) record.startedBy = startedBy;
+  if (repeats !== undefined) record.repeats = repeats;
+  if (isKept) record.keepsSlot = true;
   ledger.runs.addExecution(withSeries(job, run), record);
   const { retention } = job;
   const executionsKept = job.executionsKept + 1;
@@ -103,6 +97,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   const dropped = drops && isTurnToSearch(ledger, job, run) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
   ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
   const start = executionStart(job, record, pool, ledger.runs);
+  if (run.plan !== undefined) Object.assign(start, { planKey: run.plan.id });
   const change = { type: 'executionOpened', start } as const;
   out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);
 }

@@ -96,6 +96,8 @@ export class PlanLedger {
   readonly #runs: OverlayTable<Run>;
   readonly #index: OverlayTable<string>;
   readonly #relieved = new Map<JobName, WallNs>();
+  /** No key expires before this time, so that most commands needn't search for one. It isn't stored. */
+  #firstExpiryMs = 0;
 
   constructor(overlay: Overlay) {
     this.#runs = overlay.table('runs');
@@ -144,22 +146,23 @@ export class PlanLedger {
     this.#index.put(waitingKey(run), '');
   }
 
-  /** Returns the runs of a job that have waited longest. */
-  waiting(jobId: string, limit: number): readonly PlannedRecord[] {
-    const runs: PlannedRecord[] = [];
-    this.#index.visit(
-      planLists.waiting(jobId),
-      (key) => runs.push(...[readPlan(this.reads, parseListKey(key)) ?? []].flat()) < limit,
-    );
-    return runs;
+  /** Visits the waiting runs of a job, beginning with the one that has waited longest, until `visit` returns false. */
+  visitWaiting(jobId: string, visit: (run: PlannedRecord) => boolean): void {
+    this.#index.visit(planLists.waiting(jobId), (key) => {
+      const run = readPlan(this.reads, parseListKey(key));
+      return run === undefined || visit(run);
+    });
   }
 
   /** Hands waiting runs back to the scheduler. */
   wake(jobId: string, limit = Number.POSITIVE_INFINITY): void {
-    for (const run of this.waiting(jobId, limit)) {
+    let left = limit;
+    this.visitWaiting(jobId, (run) => {
       this.#index.delete(waitingKey(run));
       this.#index.put(dueKeys(run)[0], '');
-    }
+      left -= 1;
+      return left > 0;
+    });
   }
 
   /** Called when the queue of a job may have ceased to be full. */
@@ -176,6 +179,9 @@ export class PlanLedger {
 
   /** Returns the run that starts or continues at this time. */
   findDue({ atMs, id, job }: PlannedRunRef): PlannedRecord | undefined {
+    const own = readPlan(this.reads, { jobId: this.reads.get('jobIds', job) ?? '', id });
+    if (own?.job === job && own.plan.startsAtMs === atMs && this.#index.get(dueKeys(own)[0]) !== undefined) return own;
+    // The name of a deleted job doesn't lead to its ID.
     let found: PlannedRecord | undefined;
     const check = (key: string): boolean => {
       const run = readPlan(this.reads, parseListKey(key));
@@ -213,6 +219,11 @@ export class PlanLedger {
   /** Called when a planned run has got its result. */
   ended(run: PlannedRecord): void {
     this.#index.put(endedKey(run), run.plan.isApart ? MAY_BE_STALE : '');
+    this.#expectExpiry(run.endedAtMs + limits.endedPlanMs);
+  }
+
+  #expectExpiry(atMs: number): void {
+    this.#firstExpiryMs = Math.min(this.#firstExpiryMs, Math.trunc(atMs));
   }
 
   /** Stores a run that has ended without becoming one of the runs of its job. */
@@ -233,10 +244,13 @@ export class PlanLedger {
    * ended must stay. Without it, all of them are deleted.
    */
   removeExpired(nowMs: WallMs, most: number, keptUntil?: (run: PlannedRecord) => number): void {
+    if (nowMs < this.#firstExpiryMs) return;
+    this.#firstExpiryMs = Number.POSITIVE_INFINITY;
     for (const list of [planLists.ended, planLists.failed]) {
       let left = most;
       this.#index.visit(list, (key, value) => {
         const ref = parseListKey(key);
+        this.#expectExpiry(ref.atMs);
         if (ref.atMs > nowMs) return false;
         this.#index.delete(key);
         const own = keptUntil && readPlan(this.reads, ref);
