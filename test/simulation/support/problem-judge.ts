@@ -283,7 +283,10 @@ class ProblemJudge {
       execution: '',
     } as const;
     this.#propose({ type: 'raiseAlarms', alarms: [{ job, alarm }] });
-    const found = this.#partsOf(job).filter(({ alarms }) => alarms.some(({ isOver }) => !isOver)).length;
+    // A slow run of the job is a problem of its own.
+    const isOverdueIn = ({ alarms }: AffectedJob): boolean =>
+      alarms.some((one) => !one.isOver && one.alarm.event === 'overdue');
+    const found = this.#partsOf(job).filter(isOverdueIn).length;
     this.#expect(found === 1, `the overdue job ${job} belongs to ${found} problems`);
     this.#troubled.add(job);
     this.#count('overdue job in one problem');
