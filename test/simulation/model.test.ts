@@ -42,6 +42,13 @@ it.each(isCampaign ? [] : saved)('Carillon agrees with the model about %s', asyn
   expect(await findContradictions(scenario)).toEqual([]);
 });
 
+it.skipIf(isSample || isCampaign)(
+  'a failure below after_failures does not hide the missed runs of an outage',
+  async () => {
+    expect(await findContradictions(drawScenario(1043))).toEqual([]);
+  },
+);
+
 const expectedFailures = isSample || isCampaign ? [] : disagreeingSeeds;
 
 it.each(expectedFailures)('Carillon is known to disagree with the model about seed $seed', async ({ seed, rule }) => {

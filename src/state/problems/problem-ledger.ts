@@ -323,7 +323,8 @@ export class ProblemLedger {
   move({ problem: { id }, affected }: JobInProblem, to: Problem, atMs: WallMs): void {
     const { job, sinceMs, latest, totals } = affected;
     this.affect(to, { job, sinceMs, atMs: to.lastMs }, (before, revision) => {
-      const keepsLatest = before.latest !== null && (latest === null || latest.run.state === 'late');
+      const wouldHideMiss = affected.firstRevision === null && before.latest?.run.state === 'missed';
+      const keepsLatest = before.latest !== null && (latest === null || latest.run.state === 'late' || wouldHideMiss);
       const { recovery: _, ...rest } = before;
       const earlierFailure = lastFailureOf(affected);
       return {

@@ -139,6 +139,9 @@ function withRun(
   const hasPaused = total === 'failed' && job.failuresInRow === job.pauseAfterFailures;
   const isWorthTelling = total !== 'failed' || Math.max(1, job.failuresInRow) >= (job.notify?.afterFailures ?? 1);
   const isFirst = hasPaused || (before.firstRevision === null && isWorthTelling);
+  // Nobody hears of this failure, so it must not take the place of a missed run whose message still waits.
+  const wouldHideMiss = !isWorthTelling && !hasPaused && before.misses > 0 && before.latest?.run.state === 'missed';
+  if (wouldHideMiss) return { ...counted, earlierFailure: evidence, revision };
   return { ...counted, latest: evidence, revision, firstRevision: isFirst ? revision : before.firstRevision };
 }
 

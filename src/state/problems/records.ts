@@ -233,7 +233,7 @@ export const affectedJob = record({
    */
   firstRevision: nullable(count()),
   revision: count(),
-  /** The last run that failed or was lost, if other trouble has replaced it in `latest`. */
+  /** The last run that failed or was lost, if `latest` has other trouble. */
   earlierFailure: later(runEvidence),
   /** The success that becomes the `end` as soon as the leader has noticed that the condition is over. */
   recovery: later(jobEnd),

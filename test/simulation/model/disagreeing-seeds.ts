@@ -12,14 +12,6 @@ export interface DisagreeingSeed {
  */
 export const disagreeingSeeds: readonly DisagreeingSeed[] = [
   {
-    seed: 1043,
-    rule: 'people are not told of trouble (missed)',
-    known:
-      'Probably a bug. While its only server is down, a job with `after_failures: 3` and `not_run` misses two runs, and an ' +
-      'earlier run fails once. Its webhook only hears of the missed runs 30 seconds after the restart, and people never do. ' +
-      'The work is listed.',
-  },
-  {
     seed: 9233,
     rule: 'a run has no request, or is the second one for it',
     known:
