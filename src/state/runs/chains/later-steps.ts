@@ -5,6 +5,7 @@ import type { RunPurpose } from '../records.ts';
 import { isBeforeSuccess } from '../unrepeated/latest-only.ts';
 import { awaitsAll, childrenOf, parentsOf } from './after.ts';
 import { OpenCycles } from './open-cycles.ts';
+import { awaitRepetition, reopenCycle } from './repeated-results.ts';
 import { resultsOfStep, stepsWithInput } from './step-inputs.ts';
 
 /** Whether a child runs again if this work of its parent is repeated, and succeeds. */
@@ -37,12 +38,14 @@ function reopenJoin(
   nowMs: WallMs,
 ): readonly RunPurpose[] {
   const steps = stepsWithInput(ledger.runs.reads, join, ledger.idOf(parent.name), work);
-  const started = steps.map((step) => ({
-    repeats: step.purpose,
-    results: resultsOfStep(ledger.runs.reads, join, step),
-  }));
   const cycles = new OpenCycles(ledger, join);
-  const waiting = cycles.awaitRepetition(parentsOf(join).indexOf(parent.name), work, started);
+  for (const step of steps) reopenCycle(cycles, step.purpose, resultsOfStep(ledger.runs.reads, join, step));
+  const position = parentsOf(join).indexOf(parent.name);
+  const waiting: RunPurpose[] = [];
+  for (const cycle of cycles.filter((one) => !cycles.isSpare(one))) {
+    const waits = awaitRepetition(cycles, cycle, position, work);
+    if (waits && cycle.repeats !== undefined) waiting.push(cycle.repeats);
+  }
   cycles.save(nowMs);
-  return waiting.flatMap(({ repeats }) => repeats ?? []);
+  return waiting;
 }

@@ -4,7 +4,6 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { currentGapMs, isBelated, isSameWork } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { defaultWithin, isPoll, parentsOf } from './after.ts';
-import { unblock } from './blocked-runs.ts';
 import { leaderAmong, offsetOf, type Rhythm, rhythmsIn } from './leaders.ts';
 import {
   belongTogether,
@@ -17,8 +16,13 @@ import {
   servesOthers,
 } from './pairs.ts';
 import type { Cycle, ParentResult } from './records.ts';
+import { endWithoutResult } from './repeated-results.ts';
 import { findStep, stepsWithInput } from './step-inputs.ts';
 import { resultOf, StoredCycles } from './stored-cycles.ts';
+
+const isDecided = ({ blocked, repeats }: Cycle): boolean => (blocked ?? repeats) !== undefined;
+const isDisabled = (line: readonly JobRecord[] = []): boolean => line.some(({ disabled }) => disabled);
+const isIdle = (line: readonly JobRecord[] = []): boolean => line.every(({ openRuns }) => openRuns === 0);
 
 /**
  * Collects the results of a join's parents by the rules of `pairs.ts`. A result of the leader or a manual run begins a
@@ -27,6 +31,8 @@ import { resultOf, StoredCycles } from './stored-cycles.ts';
 export class OpenCycles extends StoredCycles {
   readonly #rhythms: readonly (Rhythm<JobRecord> | null)[];
   readonly #parents: Parents;
+  readonly #nameOf = (parent: number): JobName => jobName(parentsOf(this.job)[parent] ?? '');
+  readonly #hasDate = ({ results }: Cycle): boolean => results.some((one) => isDated(this.#parents, one));
 
   constructor(ledger: Ledger, job: JobRecord) {
     super(ledger, job);
@@ -43,66 +49,44 @@ export class OpenCycles extends StoredCycles {
     const isSame = (one: ParentResult): boolean =>
       one.parent === result.parent && isSameWork(one.purpose, result.purpose);
     const same = this.filter(({ results }) => results.some(isSame));
+    const { reads } = this.ledger.runs;
+    const stepOf = ({ repeats }: Cycle) => repeats && findStep(reads, this.job.name, repeats);
     if (result.outcome === 'idle' || result.outcome === 'unchanged')
-      return same.flatMap((cycle) => this.#withoutNewResult(cycle, result));
-    if (same.length > 0) return same.map((cycle) => this.#enter(cycle, result));
+      return same.flatMap((cycle) => endWithoutResult(this, cycle, result, stepOf(cycle)));
+    if (same.length > 0) return same.map((cycle) => this.enter(cycle, result));
     // A late report must not start a job again that has already reacted to the loss.
-    const parentId = this.ledger.idOf(jobName(parentsOf(this.job)[result.parent] ?? ''));
-    if (
-      isBelated(result.purpose) &&
-      stepsWithInput(this.ledger.runs.reads, this.job, parentId, result.purpose).length > 0
-    )
-      return [];
-    if (!isDated(this.#parents, result)) return this.#addUndated(result);
-    return result.parent === this.#parents.leader ? [this.#addLeading(result)] : this.#addPartner(result);
-  }
+    const parentId = this.ledger.idOf(this.#nameOf(result.parent));
+    if (isBelated(result.purpose) && stepsWithInput(reads, this.job, parentId, result.purpose).length > 0) return [];
 
-  /** If a run with nothing to do has repeated a failure, nothing blocks the cycle any more. If it has repeated a success, that remains. */
-  #withoutNewResult(cycle: Cycle, { parent, outcome }: ParentResult): readonly Cycle[] {
-    const { isRepeated, ...former } = resultOf(cycle, parent) as ParentResult;
-    if (!this.isWanted(former) && outcome === 'idle') this.#remove(cycle, parent);
-    if (!isRepeated) return [];
-    const restored = this.#enter(cycle, former);
-    const step = restored.repeats && findStep(this.ledger.runs.reads, this.job.name, restored.repeats);
-    const isUnchanged = (one: ParentResult): boolean =>
-      !one.isRepeated && step?.inputs.some(({ result }) => result.runStamp === one.runStamp) === true;
-    if (!restored.results.every(isUnchanged)) return [restored];
-    this.drop((one) => one === restored);
-    return [];
-  }
-
-  #addLeading(result: ParentResult): Cycle {
-    const waiting = this.cycles.findLast((cycle) => !this.#isSpare(cycle) && this.#awaits(cycle, result));
-    return this.#gather(this.#enter(waiting ?? this.#begin(), result), result);
-  }
-
-  #addPartner(result: ParentResult): readonly Cycle[] {
-    const entered = this.filter((cycle) => this.#awaits(cycle, result)).map((cycle) => this.#enter(cycle, result));
-    const isEnough = (cycle: Cycle): boolean => this.#isSpare(cycle) || !this.#servesOthers(result, cycle);
-    this.#dropUnneededSpares(result.parent);
-    if (!entered.some(isEnough)) this.#enter(this.#begin(), result);
+    const entered = this.#cyclesFor(result).map((cycle) => this.enter(cycle, result));
+    if (this.#beginsCycle(result)) {
+      const begun = entered.length > 0 ? entered : [this.enter(this.begin(), result)];
+      return begun.map((cycle) => this.#gather(cycle, result));
+    }
+    if (isDated(this.#parents, result)) this.#keepDated(result, entered);
+    else if (!entered.some((cycle) => this.isSpare(cycle))) this.#keepLatest(result, entered.length > 0);
     return entered;
   }
 
-  /** For polls, parents without due times, and manual runs. */
-  #addUndated(result: ParentResult): readonly Cycle[] {
-    const isSpare = this.#isSpare({ ordinal: 0, results: [result] });
+  /** Without an ancestor or a due time that decides, a result goes to the current cycle. */
+  #cyclesFor(result: ParentResult): readonly Cycle[] {
     const related = this.filter((cycle) => this.#awaits(cycle, result));
+    if (isLeading(this.#parents, result)) return related.filter((cycle) => !this.isSpare(cycle)).slice(-1);
+    if (related.length > 0 || isDated(this.#parents, result)) return related;
     const fitting = this.filter((cycle) => this.#mayFill(cycle, result));
-    const current = fitting.findLast(({ results }) => results.some((one) => isDated(this.#parents, one)));
-    const targets = related.length > 0 ? related : [current ?? fitting.at(-1) ?? []].flat();
-    const entered = targets.map((cycle) => this.#enter(cycle, result));
-    if (!isSpare)
-      return (entered.length > 0 ? entered : [this.#enter(this.#begin(), result)]).map((cycle) =>
-        this.#gather(cycle, result),
-      );
-    if (!entered.some((cycle) => this.#isSpare(cycle))) this.#keepLatest(result, entered.length > 0);
-    return entered;
+    const dated = fitting.filter((cycle) => this.#hasDate(cycle));
+    return (dated.length > 0 ? dated : fitting).slice(-1);
+  }
+
+  #keepDated(result: ParentResult, entered: readonly Cycle[]): void {
+    const isEnough = (cycle: Cycle): boolean => this.isSpare(cycle) || !this.#servesOthers(result, cycle);
+    this.#dropUnneededSpares(result.parent);
+    if (!entered.some(isEnough)) this.enter(this.begin(), result);
   }
 
   /** Stores the latest result of a poll, or of a parent without due times. A poll that fails hasn't taken back what it has found. */
   #keepLatest(result: ParentResult, isUsed: boolean): void {
-    const isEarlier = (cycle: Cycle): boolean => this.#isSpare(cycle) && resultOf(cycle, result.parent) !== undefined;
+    const isEarlier = (cycle: Cycle): boolean => this.isSpare(cycle) && resultOf(cycle, result.parent) !== undefined;
     const isValid = ({ results }: Cycle): boolean =>
       results.every((one) => this.isWanted(one) && this.isFresh(one, result.endedAtMs));
     if (!this.isWanted(result) && this.lines[result.parent]?.some(isPoll) && this.filter(isEarlier).some(isValid))
@@ -111,14 +95,17 @@ export class OpenCycles extends StoredCycles {
     const isBound = (cycle: Cycle): boolean =>
       isValid(cycle) && cycle.results.some((one) => haveSameAncestry(this.#parents, one, result) === false);
     this.drop((cycle) => isEarlier(cycle) && !isBound(cycle));
-    this.#enter({ ...this.#begin(), ...(isUsed && { isUsed }) }, result);
+    this.enter({ ...this.begin(), ...(isUsed && { isUsed }) }, result);
   }
 
-  #isSpare({ blocked, repeats, results }: Cycle): boolean {
+  #beginsCycle(result: ParentResult): boolean {
     const { leader, offsetsMs } = this.#parents;
-    const begins = (one: ParentResult): boolean =>
-      one.parent === leader || (offsetsMs[one.parent] !== null && !isDated(this.#parents, one));
-    return leader !== undefined && (blocked ?? repeats) === undefined && !results.some(begins);
+    const isManual = offsetsMs[result.parent] !== null && !isDated(this.#parents, result);
+    return leader === undefined || result.parent === leader || isManual;
+  }
+
+  isSpare(cycle: Cycle): boolean {
+    return !isDecided(cycle) && !cycle.results.some((one) => this.#beginsCycle(one));
   }
 
   #answers({ results }: Cycle, result: ParentResult): readonly (boolean | null)[] {
@@ -134,9 +121,9 @@ export class OpenCycles extends StoredCycles {
   }
 
   /** Once a cycle is decided, its successes stay. */
-  #mayReplace({ blocked, repeats }: Cycle, former: ParentResult, result: ParentResult): boolean {
+  #mayReplace(cycle: Cycle, former: ParentResult, result: ParentResult): boolean {
     if (!this.isWanted(former)) return true;
-    return (blocked ?? repeats) === undefined && this.isWanted(result) && !isDated(this.#parents, former);
+    return !isDecided(cycle) && this.isWanted(result) && !isDated(this.#parents, former);
   }
 
   /** Whether a result that has no cycle of its own can take its parent's place in this one. */
@@ -144,9 +131,9 @@ export class OpenCycles extends StoredCycles {
     const { leader, offsetsMs } = this.#parents;
     const former = resultOf(cycle, result.parent);
     if (former !== undefined && !this.#mayReplace(cycle, former, result)) return false;
-    const isDue = cycle.results.some((one) => isDated(this.#parents, one));
+    const isDue = this.#hasDate(cycle);
     const mayBegin = isDue && result.parent === leader;
-    if (!this.isCurrent(cycle) || (this.#isSpare(cycle) && !mayBegin)) return false;
+    if (!this.isCurrent(cycle) || (this.isSpare(cycle) && !mayBegin)) return false;
     // A manual run that fails must not block a night whose own run is still to come.
     if (isDue && offsetsMs[result.parent] !== null && (!this.isWanted(result) || isBelated(result.purpose)))
       return false;
@@ -167,10 +154,10 @@ export class OpenCycles extends StoredCycles {
   /** Copies the spares that belong to a cycle, beginning with the latest. */
   #gather(first: Cycle, arrived: ParentResult): Cycle {
     let cycle = first;
-    for (const spare of this.filter((one) => this.#isSpare(one)).toReversed()) {
+    for (const spare of this.filter((one) => this.isSpare(one)).toReversed()) {
       const taken = spare.results.filter((result) => this.#belongsTo(cycle, result, arrived));
       if (taken.length === 0) continue;
-      for (const result of taken) cycle = this.#enter(cycle, result);
+      for (const result of taken) cycle = this.enter(cycle, result);
       const isKept = (one: ParentResult): boolean => !isDated(this.#parents, one) || this.#servesOthers(one, cycle);
       if (spare.results.some(isKept)) this.put({ ...spare, isUsed: true });
       else this.drop((one) => one === spare);
@@ -183,8 +170,7 @@ export class OpenCycles extends StoredCycles {
     if (resultOf(cycle, result.parent) !== undefined || answers.includes(false)) return false;
     if (answers.includes(true)) return true;
     // If a manual run stands in for the leader, no due time says which results belong to the current cycle.
-    const isCurrent =
-      cycle.results.some((one) => isDated(this.#parents, one)) && this.isCurrent({ ordinal: 0, results: [result] });
+    const isCurrent = this.#hasDate(cycle) && this.isCurrent({ ordinal: 0, results: [result] });
     return (!isDated(this.#parents, result) || isCurrent) && this.isFresh(result, arrived.endedAtMs);
   }
 
@@ -204,43 +190,16 @@ export class OpenCycles extends StoredCycles {
       return isDated(this.#parents, result) && !isBelated(result.purpose) && highWaterMs <= fromMs && untilMs < nextMs;
     };
     this.drop(
-      (cycle) => this.#isSpare(cycle) && resultOf(cycle, parent) !== undefined && cycle.results.every(isBetween),
+      (cycle) => this.isSpare(cycle) && resultOf(cycle, parent) !== undefined && cycle.results.every(isBetween),
     );
   }
 
-  #begin(): Cycle {
-    return { ordinal: Math.max(this.stored.at(-1)?.ordinal ?? 0, this.cycles.at(-1)?.ordinal ?? 0) + 1, results: [] };
-  }
-
-  #enter(cycle: Cycle, result: ParentResult): Cycle {
-    const others = cycle.results.filter(({ parent }) => parent !== result.parent);
-    return this.put({ ...cycle, results: [...others, result].sort((a, b) => a.parent - b.parent) });
-  }
-
-  #remove({ blocked, ...cycle }: Cycle, parent: number): void {
-    if (blocked !== undefined) unblock(this.ledger, this.job.name, blocked);
-    this.put({ ...cycle, results: cycle.results.filter((one) => one.parent !== parent) });
-    this.drop(({ results }) => results.length === 0);
-  }
-
   parentBegan(parent: number, purpose: RunPurpose): void {
-    for (const cycle of this.filter(({ blocked, repeats }) => (blocked ?? repeats) === undefined)) {
+    for (const cycle of this.filter((one) => !isDecided(one))) {
       const own = resultOf(cycle, parent);
       if (own === undefined || isDated(this.#parents, own) || !this.isCurrent(cycle)) continue;
-      if (haveSameAncestry(this.#parents, own, { parent, purpose }) !== false) this.#remove(cycle, parent);
+      if (haveSameAncestry(this.#parents, own, { parent, purpose }) !== false) this.remove(cycle, parent);
     }
-  }
-
-  /** Opens a cycle again, or marks a result in an open one, because its parent repeats the work. */
-  awaitRepetition(parent: number, work: RunPurpose, started: readonly Omit<Cycle, 'ordinal'>[]): readonly Cycle[] {
-    const isOpen = (purpose: RunPurpose | undefined): boolean =>
-      this.cycles.some(({ blocked, repeats = blocked }) => repeats && purpose && isSameWork(repeats, purpose));
-    for (const cycle of started) if (!isOpen(cycle.repeats)) this.put({ ...cycle, ordinal: this.#begin().ordinal });
-    return this.cycles.flatMap((cycle) => {
-      const own = resultOf(cycle, parent);
-      if (own === undefined || !isSameWork(own.purpose, work) || this.#isSpare(cycle)) return [];
-      return this.isWanted(own) ? this.#enter(cycle, { ...own, isRepeated: true }) : cycle;
-    });
   }
 
   /** `within` doesn't apply to repairs. Its default doesn't apply between the branches of a chain, however long they take. */
@@ -261,30 +220,29 @@ export class OpenCycles extends StoredCycles {
       return root.highWaterMs < leading.purpose.forMs && isFar(root.highWaterMs) && isFar(nextMs);
     };
     // A parent that was added during the night may have ended before that, and then never reports.
-    const isLost = (parent: number): boolean =>
-      cycle.isChanged === true && this.lines[parent]?.every(({ openRuns }) => openRuns === 0) === true;
-    const missing = [...this.lines.keys()].filter((parent) => resultOf(cycle, parent) === undefined);
-    if (this.#isSpare(cycle) && cycle.isChanged !== true) return [];
-    return missing.filter((one) => isDistant(one) || isLost(one)).map((one) => jobName(parentsOf(this.job)[one] ?? ''));
+    const isLost = (parent: number): boolean => cycle.isChanged === true && isIdle(this.lines[parent]);
+    return this.#missingParents(cycle, (parent) => isDistant(parent) || isLost(parent));
   }
 
-  override disabledParents(cycle: Cycle): readonly JobName[] {
+  disabledParents(cycle: Cycle): readonly JobName[] {
     // A spare only stands for a cycle if the leader can't begin one.
-    const isLeaderDisabled = this.lines[this.#parents.leader ?? -1]?.some(({ disabled }) => disabled) === true;
-    if (this.#isSpare(cycle)) return isLeaderDisabled ? super.disabledParents(cycle) : [];
-    const skipped = parentsOf(this.job).filter((_, parent) => this.#hasSkipped(cycle, parent));
-    return [...new Set([...super.disabledParents(cycle), ...skipped.map(jobName)])];
+    if (this.isSpare(cycle) && !isDisabled(this.lines[this.#parents.leader ?? -1])) return [];
+    return this.#missingParents(cycle, (parent) => isDisabled(this.lines[parent]) || this.#hasSkipped(cycle, parent));
+  }
+
+  #missingParents(cycle: Cycle, isChosen: (parent: number) => boolean): readonly JobName[] {
+    return [...this.lines.keys()].filter((at) => resultOf(cycle, at) === undefined && isChosen(at)).map(this.#nameOf);
   }
 
   /** Whoever pauses a daily job for a day doesn't mean to leave out a monthly report, so that must be listed. */
   #hasSkipped(cycle: Cycle, parent: number): boolean {
     const leading = cycle.results.find((one) => isLeading(this.#parents, one));
     const root = this.#rhythms[parent]?.root;
-    if (leading === undefined || root === undefined || resultOf(cycle, parent) !== undefined) return false;
+    if (leading === undefined || root === undefined) return false;
     const wantedMs = leading.purpose.forMs + (this.#parents.offsetsMs[parent] ?? 0);
     const hasPassed = wantedMs - root.highWaterMs <= wallMsOfInstant(root.next) - wantedMs;
     const isMoreFrequent = 2 * currentGapMs(root) <= leading.purpose.gapMs;
-    return hasPassed && isMoreFrequent && this.lines[parent]?.every(({ openRuns }) => openRuns === 0) === true;
+    return hasPassed && isMoreFrequent && isIdle(this.lines[parent]);
   }
 
   purposeOf({ results }: Cycle): RunPurpose {
@@ -301,7 +259,7 @@ export class OpenCycles extends StoredCycles {
       current.at(-1) ??
       this.cycles.findLast((one) => this.awaitsDisabledParent(one) || (one.isChanged && !one.blocked));
     if (latest === undefined) return null;
-    const cycles = this.#isSpare(latest) ? [latest, ...current.filter((one) => this.#isSpare(one))] : [latest];
+    const cycles = this.isSpare(latest) ? [latest, ...current.filter((one) => this.isSpare(one))] : [latest];
     const arrived = cycles.flatMap(({ results }) => results.filter(isArrived));
     const parents = [...this.lines.keys()].filter((parent) => arrived.every((one) => one.parent !== parent));
     if (parents.length === 0 || arrived.length === 0) return null;

@@ -11,6 +11,7 @@ import type { RunPurpose } from '../records.ts';
 import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { getParentWaitMs, isPoll, lineOf, parentsOf, startsChild } from './after.ts';
+import { unblock } from './blocked-runs.ts';
 import { hasDueTime } from './pairs.ts';
 import type { Cycle, ParentResult } from './records.ts';
 
@@ -61,6 +62,8 @@ export abstract class StoredCycles {
   abstract hasExpired(cycle: Cycle, arrived: ParentResult): boolean;
   /** Returns the parents without a result that weren't due around an expired one. */
   abstract distantParents(cycle: Cycle): readonly JobName[];
+  /** Returns the parents without a result that won't deliver one, for example because they or their ancestors are disabled. */
+  abstract disabledParents(cycle: Cycle): readonly JobName[];
   /** Returns the purpose of the run that a cycle starts. */
   abstract purposeOf(cycle: Cycle): RunPurpose;
   protected abstract waitsFor(): Progress['waitsFor'];
@@ -79,10 +82,20 @@ export abstract class StoredCycles {
     return this.cycles.filter((cycle) => this.#expiryOf(cycle) <= atMs);
   }
 
-  /** Returns the parents without a result that won't deliver one, for example because they or their ancestors are disabled. */
-  disabledParents(cycle: Cycle): readonly JobName[] {
-    const missing = this.lines.filter((_, parent) => resultOf(cycle, parent) === undefined);
-    return missing.filter((line) => line.some(({ disabled }) => disabled)).flatMap((line) => line[0]?.name ?? []);
+  begin(): Cycle {
+    return { ordinal: Math.max(this.stored.at(-1)?.ordinal ?? 0, this.cycles.at(-1)?.ordinal ?? 0) + 1, results: [] };
+  }
+
+  enter(cycle: Cycle, result: ParentResult): Cycle {
+    const others = cycle.results.filter(({ parent }) => parent !== result.parent);
+    return this.put({ ...cycle, results: [...others, result].sort((a, b) => a.parent - b.parent) });
+  }
+
+  /** A cycle that loses a result is no longer blocked, because a later run does its work. */
+  remove({ blocked, ...cycle }: Cycle, parent: number): void {
+    if (blocked !== undefined) unblock(this.ledger, this.job.name, blocked);
+    this.put({ ...cycle, results: cycle.results.filter((one) => one.parent !== parent) });
+    this.drop(({ results }) => results.length === 0);
   }
 
   put(cycle: Cycle): Cycle {

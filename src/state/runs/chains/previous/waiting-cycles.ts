@@ -5,7 +5,6 @@ import type { Ledger } from '../../../machine/ledger.ts';
 import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork, purposeOf } from '../../purposes.ts';
 import type { RunPurpose } from '../../records.ts';
 import { isPoll, parentsOf } from '../after.ts';
-import { unblock } from '../blocked-runs.ts';
 import { hasDueTime, haveSameAncestry, predatesCycle } from '../pairs.ts';
 import type { Cycle, ParentResult } from '../records.ts';
 import { resultOf, StoredCycles } from '../stored-cycles.ts';
@@ -67,6 +66,11 @@ export class PreviousCycles extends StoredCycles {
   #hasKnownGap(parent: number): boolean {
     const roots = (this.lines[parent] ?? []).filter(({ parentJob }) => parentJob === '');
     return roots.every(({ highWaterMs, effectiveFromMs }) => highWaterMs >= effectiveFromMs);
+  }
+
+  disabledParents(cycle: Cycle): readonly JobName[] {
+    const missing = this.lines.filter((_, parent) => resultOf(cycle, parent) === undefined);
+    return missing.filter((line) => line.some(({ disabled }) => disabled)).flatMap((line) => line[0]?.name ?? []);
   }
 
   purposeOf({ results }: Cycle): RunPurpose {
@@ -267,14 +271,9 @@ export class PreviousCycles extends StoredCycles {
     });
   }
 
-  /** A cycle that loses a result is no longer blocked, because a later cycle does its work. */
   #remove(result: ParentResult): void {
     const found = this.cycles.find(({ results }) => results.includes(result));
-    if (found === undefined) return;
-    const { blocked, ...cycle } = found;
-    if (blocked !== undefined) unblock(this.ledger, this.job.name, blocked);
-    this.put({ ...cycle, results: cycle.results.filter((one) => one !== result) });
-    this.drop(({ results }) => results.length === 0);
+    if (found !== undefined) this.remove(found, result.parent);
   }
 
   /**
