@@ -90,6 +90,7 @@ it('a burst that fails is one problem, and one rerun repeats it once although th
   expect(await progress()).toMatchObject({ succeeded: JOBS, failed: 0, cancelled: 0 });
   expect([successfulCalls.size, new Set(successfulCalls.values())]).toEqual([JOBS, new Set([1])]);
   expect((await ask(follower, '/v1/problems')).counts.failed).toBe(0);
-  expect(receivers.mails.length).toBeGreaterThan(0);
+  // If the leader was killed before its first email, the next one sends that within a minute.
+  await until('an email has arrived', () => receivers.mails.length > 0);
   expect(receivers.mails.length).toBeLessThan(10);
 });
