@@ -106,6 +106,24 @@ export const webhookRecipes: readonly WebhookRecipe[] = [
 "title":{{json .Headline}},"text":{{printf "\`\`\`\\n%s\\n\\n%s\\n\`\`\`\\nCarillon" .Headline .OutputEnd | json}}}}`,
   }),
   recipe({
+    service: 'Feishu',
+    secret: 'Webhook URL',
+    hint: 'In Feishu or Lark, add a custom bot to the group, with the keyword Carillon and without signature verification',
+    accepted: '"code":0',
+    body: `{"msg_type":"post","content":{"post":{"en_us":{"title":{{json .Headline}},"content":[
+{{if .OutputEnd}}[{"tag":"text","text":{{json .OutputEnd}}}],{{end}}
+{{if .Link}}[{"tag":"a","text":"Open in Carillon","href":{{json .Link}}}],{{end}}
+[{"tag":"text","text":"Carillon"}]]}}}}`,
+  }),
+  recipe({
+    service: 'WeCom',
+    secret: 'Webhook URL',
+    hint: 'Add a robot to the group, and copy its webhook URL',
+    accepted: '"errcode":0',
+    // A text has at most 2,048 bytes, which is too little for the output.
+    body: `{"msgtype":"text","text":{"content":{{printf "%.300s\\n%s" .Headline .Link | json}}}}`,
+  }),
+  recipe({
     service: 'PagerDuty',
     secret: 'Integration key',
     hint: 'Add the integration "Events API v2" to your service',

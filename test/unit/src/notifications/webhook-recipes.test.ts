@@ -99,6 +99,19 @@ const services: Readonly<Record<string, (request: Received) => Response>> = {
       text.includes('Carillon');
     return { status: 200, text: isValid ? '{"errcode":0,"errmsg":"ok"}' : '{"errcode":310000,"errmsg":"keywords"}' };
   },
+  Feishu({ bytes, body }) {
+    const parts: { tag: string; text: string; href?: string }[] = body.content?.post.en_us.content.flat() ?? [];
+    const isValid =
+      body.msg_type === 'post' &&
+      bytes <= 20_000 &&
+      parts.every(({ tag, href }) => tag === 'text' || isLink(href)) &&
+      parts.some(({ text }) => text.includes('Carillon'));
+    return { status: 200, text: isValid ? '{"code":0,"data":{},"msg":"success"}' : '{"code":19024}' };
+  },
+  WeCom({ body }) {
+    const isValid = body.msgtype === 'text' && Buffer.byteLength(body.text.content) <= 2_048;
+    return { status: 200, text: isValid ? '{"errcode":0,"errmsg":"ok"}' : '{"errcode":40058}' };
+  },
   PagerDuty({ path, body }) {
     const { summary, source, severity } = body.payload;
     need(path === '/v2/enqueue' && body.routing_key === 'secret', 'Invalid routing key');
@@ -260,10 +273,10 @@ describe('the recipes for webhooks', () => {
     },
   );
 
-  it('a message to DingTalk counts as failed if the response contains an error code', async () => {
-    const recipe = webhookRecipes.find((each) => each.service === 'DingTalk');
+  it.each(['DingTalk', 'Feishu', 'WeCom'])('a message to %s fails if the response has an error code', async (name) => {
+    const recipe = webhookRecipes.find((each) => each.service === name);
     if (recipe === undefined) throw new Error('there is no recipe');
     const wrong = { ...recipe, body: '{"msgtype":"markdown","markdown":{"title":"a","text":"b"}}' };
-    await expect(send(wrong, failureNotification(run), '')).rejects.toThrow('errcode":310000');
+    await expect(send(wrong, failureNotification(run), '')).rejects.toThrow(/code":[1-9]/);
   });
 });
