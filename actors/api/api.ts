@@ -5,7 +5,15 @@ import { isJobName } from '../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../src/state/jobs/former-names.ts';
 import { accessRules, admit, type Caller, isCrossSite, mayAccessJob, secretIn } from './access/authentication.ts';
 import { routes } from './routes.ts';
-import { badTarget, emptyError, jsonError, pageNotFound, redirect, textError } from './server/answers.ts';
+import {
+  badTarget,
+  emptyError,
+  jsonError,
+  pageNotFound,
+  redirect,
+  redirectTarget,
+  textError,
+} from './server/answers.ts';
 import { Call, messageOf } from './server/call.ts';
 import { sentenceOf } from './server/errors.ts';
 import type {
@@ -233,7 +241,8 @@ export class Api implements HttpHandler {
         redirect(
           request.method === 'GET' ? 301 : 307,
           request.method,
-          otherSlash(rawPath) + request.target.slice(rawPath.length),
+          redirectTarget(this.#services.access.publicUrl, rawPath, otherSlash(rawPath)) +
+            request.target.slice(rawPath.length),
         ),
       );
     } else if (!isInbound(match.route) && isCrossSite(request)) {

@@ -142,3 +142,13 @@ function sniffedType(text: string): string {
 export const timeOf = (atMs: WallMs): string => formatInstant(instantOfMs(atMs));
 
 export const timeOfNs = (at: WallNs): string => formatInstant(instantOfNs(at));
+
+/**
+ * Returns the location that leads from one path of this server to another. If the public URL has a path, a proxy
+ * removes it from requests, and only a relative location keeps it. Otherwise, the location is absolute, as in Dkron.
+ */
+export function redirectTarget(publicUrl: string, from: string, to: string): string {
+  if (publicUrl === '' || new URL(publicUrl).pathname === '/') return to;
+  const depth = from.split('/').length - 2;
+  return `${'../'.repeat(depth) || './'}${to.slice(1)}`;
+}

@@ -2,7 +2,7 @@ import { extname } from 'node:path';
 import { flag, named, objectOf, oneOf, optional } from '../../../src/encoding/json-schema.ts';
 import { findImpairment } from '../problems/impairment.ts';
 import { isStopping } from '../problems/stopping-servers.ts';
-import { emptyError, htmlAnswer, pageNotFound, redirect } from './answers.ts';
+import { emptyError, htmlAnswer, pageNotFound, redirect, redirectTarget } from './answers.ts';
 import type { Call } from './call.ts';
 import { answered, failures, htmlContent, location } from './documentation.ts';
 import type { Header } from './http.ts';
@@ -21,11 +21,13 @@ const getRoot = route('GET /', {
     ...failures('empty', ['not_acceptable']),
   },
   handle:
-    ({ call }) =>
-    () =>
+    ({ call }, { access }: Pick<Services, 'access'>) =>
+    () => {
+      const target = redirectTarget(access.publicUrl, '/', '/ui/');
       call.answer(
-        acceptsHtml(call.request.headers.accept) ? redirect(303, 'GET', '/ui/') : emptyError('not_acceptable'),
-      ),
+        acceptsHtml(call.request.headers.accept) ? redirect(303, 'GET', target) : emptyError('not_acceptable'),
+      );
+    },
 });
 
 /**

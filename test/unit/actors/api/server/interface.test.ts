@@ -60,3 +60,14 @@ describe('the web UI', () => {
     expect(textOf(api.send('GET', '/ui/'))).toContain('npm run build');
   });
 });
+
+it.each([
+  ['/', 'ui/'],
+  ['/ui', 'ui/'],
+  ['/v1/jobs/', 'v1/jobs'],
+])('the redirect from %s stays below the path of the public URL', (from, to) => {
+  const proxied = new ApiHarness();
+  Object.assign(proxied.services.access, { publicUrl: 'http://h/carillon/' });
+  const location = header(proxied.send('GET', from), 'Location') ?? '';
+  expect(new URL(location, `http://h/carillon${from}`).href).toBe(`http://h/carillon/${to}`);
+});
