@@ -1,6 +1,11 @@
 import { hashOf, labelOf } from '../../../src/state/notifications/channels.ts';
 import { type Addressee, DEFAULT, recipientSourceOf } from '../../../src/state/notifications/job-recipients.ts';
-import { alarmEvents, type ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
+import {
+  alarmEvents,
+  eventsForAll,
+  type ReportedEvent,
+  recoveryForPeople,
+} from '../../../src/state/notifications/notify-policy.ts';
 import {
   isMailbox,
   type Recipient,
@@ -95,6 +100,8 @@ function listenersOf(job: Addressee, channels: Channels): readonly Listener[] {
     const topics = new Set(wanted);
     // A job that hangs or doesn't start never fails. Programs only get the events that they have asked for.
     if (isPerson && topics.has('failure')) topics.add('hang');
+    // Only recipients without a prefix have the topic `absence`. The others ignore `notify.on`.
+    if (isPerson && topics.has('absence') && job.notify?.on.includes(recoveryForPeople)) topics.add('recovery');
     if (!isPerson) topics.delete('absence');
     return {
       recipient,
@@ -110,7 +117,8 @@ function listenersOf(job: Addressee, channels: Channels): readonly Listener[] {
 }
 
 function subscriptionsOf(job: Addressee, channels: Channels): readonly Subscription[] {
-  const { on = ['failure'], to = [] } = job.notify ?? {};
+  const { on: written = ['failure'], to = [] } = job.notify ?? {};
+  const on = eventsForAll(written);
   switch (recipientSourceOf(job)) {
     case 'job':
       return to.flatMap((text) =>

@@ -1,4 +1,5 @@
 import type { JobRecord } from '../jobs/records.ts';
+import { eventsForAll } from '../notifications/notify-policy.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { isNotDone } from '../runs/reason-rows.ts';
 import { because, type Reason, reasonCodes } from '../runs/reasons.ts';
@@ -10,10 +11,15 @@ import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';
 
 const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('left_by_pause') + 1));
 
-export const jobForPreviousRelease = (job: JobRecord): JobRecord =>
-  job.catchup?.window === defaultWindow
-    ? { ...job, catchup: { ...job.catchup, window: `${scheduleLimits.catchupWindowMs / 1_000}s` } }
-    : job;
+export function jobForPreviousRelease(job: JobRecord): JobRecord {
+  const { catchup, notify } = job;
+  const window = `${scheduleLimits.catchupWindowMs / 1_000}s`;
+  return {
+    ...job,
+    catchup: catchup?.window === defaultWindow ? { ...catchup, window } : catchup,
+    notify: notify && { ...notify, on: eventsForAll(notify.on) },
+  };
+}
 
 export const runForPreviousRelease = <Some extends Pick<Run, 'reason'>>(run: Some): Some =>
   run.reason === undefined ? run : { ...run, reason: reasonForPreviousRelease(run.reason) };

@@ -2,6 +2,7 @@ import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release011Level } from '../machine/command-levels.ts';
+import { recoveryForPeople } from '../notifications/notify-policy.ts';
 import { defaultWindow } from '../schedules/limits.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { hasPlaceholdersOff } from './executor-keys.ts';
@@ -65,9 +66,10 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export const jobLevel = ({ perNode, after, rollout, catchup, executorConfig }: SubmittedJob): number =>
+export const jobLevel = ({ perNode, after, rollout, catchup, notify, executorConfig }: SubmittedJob): number =>
   (perNode ?? after?.offsets ?? rollout?.atOncePercent ?? rollout?.stopAfterPercent ?? null) === null &&
   catchup?.window !== defaultWindow &&
+  !notify?.on.includes(recoveryForPeople) &&
   !hasPlaceholdersOff(executorConfig)
     ? oldestLevel
     : release011Level;

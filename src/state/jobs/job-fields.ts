@@ -1,7 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { Instant } from '../../common/units.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
-import { notifiedEvents } from '../notifications/notify-policy.ts';
+import { notifiedEvents, recoveryForPeople } from '../notifications/notify-policy.ts';
 import { runLimits } from '../runs/limits.ts';
 import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';
 import { jobLimits } from './limits.ts';
@@ -359,10 +359,10 @@ export const jobFields: Fields = {
       kind: 'parts',
       parts: {
         on: {
-          type: someOf(notifiedEvents),
+          type: someOf([...notifiedEvents, recoveryForPeople]),
           default: ['failure'],
           about:
-            '`failure`: a run has failed or was lost, after all retries; `recovery`: the first success after that; `missed`: a due time was missed or skipped; `not_run`: a due time was missed, or there was no node for it, which is not repeated until the job has run again; `stopped`: a user has stopped a run, or a newer run has replaced it; `late`: a run started more than 10 s after its due time; `output`: a run wrote any output; `start`; `success`',
+            '`failure`: a run has failed or was lost, after all retries; `recovery`: the first success after that; `recovery_for_people`: the same, but only for emails and chats that get failures; `missed`: a due time was missed or skipped; `not_run`: a due time was missed, or there was no node for it, which is not repeated until the job has run again; `stopped`: a user has stopped a run, or a newer run has replaced it; `late`: a run started more than 10 s after its due time; `output`: a run wrote any output; `start`; `success`',
         },
         to: {
           type: texts,

@@ -1,4 +1,6 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { recoveryForPeople } from '../../notifications/notify-policy.ts';
+import { readRecipient } from '../../notifications/recipients.ts';
 import { defaultWindow } from '../../schedules/limits.ts';
 import { canLoseBody } from '../definition/http-config.ts';
 import { interpreterFor, withUnixLines } from '../definition/script-config.ts';
@@ -90,14 +92,27 @@ export function withImpliedSettings(
 }
 
 /** Returns the parts of a key such as `catchup` whose default in files differs from that of the API. */
-export const impliedPartsOf = (key: string, parts: JsonObject): JsonObject =>
-  key === 'catchup' && parts.policy !== 'skip' ? { window: defaultWindow } : {};
+export function impliedPartsOf(key: string, parts: JsonObject): JsonObject {
+  if (key === 'catchup' && parts.policy !== 'skip') return { window: defaultWindow };
+  if (key === 'notify' && [parts.to].flat().some(mayBePerson)) return { on: ['failure', recoveryForPeople] };
+  return {};
+}
 
-/** A job that only names a policy must not get a shorter window than a job without `catchup`. */
+/** Whether an entry of `notify.to` follows `notify.on`, and can be an email or a chat. */
+function mayBePerson(entry: unknown): boolean {
+  const read = readRecipient(typeof entry === 'string' ? entry : '');
+  return read.ok && read.event === null && !['webhook', 'ping'].includes(read.recipient.type);
+}
+
+/** A job that names one part of a setting keeps what it would have in the other parts without this setting. */
 export function withImpliedParts(job: JsonObject): JsonObject {
-  const { catchup } = job;
-  if (!isJsonObject(catchup) || Object.keys(catchup).some((part) => part.toLowerCase() === 'window')) return job;
-  return { ...job, catchup: { ...catchup, ...impliedPartsOf('catchup', catchup) } };
+  const entries = Object.entries(job).map(([key, parts]) => {
+    if (!isJsonObject(parts)) return [key, parts];
+    const named = Object.keys(parts).map((part) => part.toLowerCase());
+    const missing = Object.entries(impliedPartsOf(key, parts)).filter(([part]) => !named.includes(part));
+    return [key, { ...parts, ...Object.fromEntries(missing) }];
+  });
+  return Object.fromEntries(entries);
 }
 
 /** Matches commands that begin with an assignment, or with a command that only exists within a shell. */

@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { wallMs } from '../../../../src/common/units.ts';
-
+import { jobForPreviousRelease } from '../../../../src/state/backups/previous-format.ts';
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
+import { readJob } from '../../../../src/state/jobs/spelling/read-job.ts';
 import { onlyInFull } from '../../../support/sample.ts';
 import { NotifiedWorld } from '../../../support/state/notified-world.ts';
 import type { StateHarness } from '../../../support/state/state-harness.ts';
@@ -140,4 +141,16 @@ describe('new default recipients', () => {
     world.killLeader();
     expect([await world.pass(20), events()]).toEqual([[failed], ['failure']]);
   });
+});
+
+it('a job file that only names its recipients sends the recovery to people, and not to programs', async () => {
+  const to = ['mail:ann@b.c', 'failure:mail:bob@b.c', 'webhook:http://pager/'];
+  const notify = { on: ['failure', 'recovery_for_people'], to } as const;
+  expect(readJob({ notify: { to } }).job).toEqual({ notify });
+  create('a', { notify });
+  run('a');
+  await world.pass(4);
+  run('a', null);
+  expect([await world.pass(4), events()]).toEqual([['a succeeded again on n0'], ['failure']]);
+  expect(jobForPreviousRelease(state.job('a')).notify?.on).toEqual(['failure']);
 });

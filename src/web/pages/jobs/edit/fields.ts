@@ -671,6 +671,7 @@ const sections: readonly Section[] = [
         options: [
           ['failure', 'a run fails after all retries'],
           ['recovery', 'the job succeeds again'],
+          ['recovery_for_people', 'it recovers (only emails and chats)'],
           ['not_run', 'a run is missed, or no node is available'],
           ['missed', 'a run is missed or skipped for any reason'],
           ['late', 'a run starts more than 10 s late'],
