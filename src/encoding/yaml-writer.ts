@@ -1,9 +1,13 @@
-import { Document, visit } from 'yaml';
+import { Document, isMap, visit } from 'yaml';
 import type { JsonObject } from './json-object.ts';
 
-/** Formats a value so that `YamlText` reads exactly the same value. */
-export function yamlOf(value: JsonObject): string {
+/** Formats a value so that `YamlText` reads exactly the same value. The maps under `inlineKeys` take one line each. */
+export function yamlOf(value: JsonObject, inlineKeys: readonly string[] = []): string {
   const document = new Document(value, { aliasDuplicateObjects: false });
+  for (const key of inlineKeys) {
+    const node = document.get(key, true);
+    if (isMap(node)) node.flow = true;
+  }
   visit(document, {
     Scalar: (_, node) => {
       if (typeof node.value === 'string' && needsQuotes.test(node.value)) node.type = 'QUOTE_DOUBLE';

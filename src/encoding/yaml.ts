@@ -152,7 +152,7 @@ function scalarOf(value: unknown, source: string | undefined, as: ReadAs): unkno
 }
 
 const quoteStar =
-  'in YAML, a value that starts with * is an alias; put quotes around the value, as in schedule: "0 * * * * *"';
+  'in YAML, a value that starts with * is an alias; put quotes around the value, as in schedule: "*/5 * * * *"';
 
 /** Removes the position and the excerpt that the library adds to its error messages. */
 function sentenceOf({ message, code }: YAMLError): string {

@@ -5,6 +5,7 @@ import { isJsonObject, type JsonObject } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { sixFields } from '../../schedule/parse.ts';
 import { crontabKey } from '../../state/crontabs/crontab-key.ts';
+import { importedYaml } from '../imported-yaml.ts';
 import { type Conclusion, describeHarmless, Refusal } from '../tracked-value.ts';
 import { type CronEntry, type Crontab, trackLine } from './crontab.ts';
 import { readable } from './foreign-bytes.ts';
@@ -107,11 +108,7 @@ export function importCrontab(
   const documents = lines.map(({ entry, job, problem }) => ({
     line: entry.line,
     text:
-      job !== null
-        ? `---\n${notesOf(entry, job)}${stringify(job, { lineWidth: 0 })}`
-        : problem === ''
-          ? ''
-          : comment(entry, problem),
+      job !== null ? `---\n${notesOf(entry, job)}${importedYaml(job)}` : problem === '' ? '' : comment(entry, problem),
   }));
   const others = crontab.unread.map((line) => ({ line: line.line, text: comment(line, line.reason) }));
   const sorted = [...documents, ...others].sort((a, b) => a.line - b.line).map(({ text }) => text);

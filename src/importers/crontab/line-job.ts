@@ -7,6 +7,7 @@ import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { hashKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
 import { conditionStart, falseConditionCode, guardedCondition } from '../../state/crontabs/line-conditions.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
+import { copiedCommandNotes } from '../../state/jobs/spelling/command-notes.ts';
 import { hasSetE } from '../../state/jobs/spelling/script-lists.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import { DEFAULT } from '../../state/notifications/job-recipients.ts';
@@ -127,6 +128,8 @@ export function jobOf(
   // Anacron and BusyBox give `%` no special meaning.
   const work =
     isAnacron(line) || cron.kind === 'busybox' ? { command: written, input: null } : splitAtPercent(written, cron.kind);
+  const notes = [...percentNotes(work), ...copiedCommandNotes(work.command)];
+  for (const note of notes) line.note(`${source}, line ${place.number}: ${note}`);
   const comments = textsIn(line.at('comments'));
   const what = line.at('anacron', 'name').text() || cronJobName({ command: readable(work.command), source, comments });
   const description = maskPasswords(readable(comments.join(' ')));
@@ -153,6 +156,17 @@ export function jobOf(
     executor: 'shell',
     executor_config: configOf(line, { ...work, user, id: place.id }, origin),
   };
+}
+
+/** A `%` in the format of `date`, in a URL or in quotes is hardly meant to begin the standard input. */
+function percentNotes({ command, input }: ReturnType<typeof splitAtPercent>): readonly string[] {
+  if (input === null) return [];
+  const isInArgument = /(?:\s\+|:\/\/)\S*$|\$[({][^)}]*$/.test(command.slice(-200));
+  const isInQuotes = /["'`]/.test(command.replace(/\\.|"[^"]*"|'[^']*'|`[^`]*`/g, ''));
+  if (!isInArgument && !isInQuotes) return [];
+  return [
+    'cron ends the command at its first %, and so does the job. If the rest belongs to the command, write \\% in the crontab, and import it again',
+  ];
 }
 
 const isAnacron = (line: TrackedValue): boolean => line.at('anacron').isSet;

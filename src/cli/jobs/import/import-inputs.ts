@@ -78,6 +78,18 @@ export function refuseWrappedData(input: ImportInput): void {
     throw new InputFileError(`${name} contains JSON after a comment: remove everything before line ${start + 1}`);
 }
 
+/** Schedulers for which there is no importer: a line by which their files are recognized, and what to do instead. */
+const otherSchedulers: readonly (readonly [line: RegExp, advice: string])[] = [
+  [
+    /^\[(?:Timer|Service)\]$/,
+    "a unit of systemd, which can't be imported. Write a job with the OnCalendar of the timer as its schedule, and the ExecStart of the service as its command. 'carillon jobs check FILE' then shows that schedule in Carillon's format",
+  ],
+  [
+    /^\[job-(?:exec|run|local|service-run)\s+".*"\]/,
+    'a configuration of Ofelia, which can\'t be imported. Write a job for each section, with its schedule and command. For job-run, add its image. For job-exec, write "command: docker exec CONTAINER COMMAND"',
+  ],
+];
+
 /** Throws if a text that no other importer has recognized is not a crontab either. */
 export function refuseOtherFormats(input: ImportInput): void {
   const lines = linesOf(input);
@@ -86,8 +98,10 @@ export function refuseOtherFormats(input: ImportInput): void {
   // A crontab may begin with a stray line, such as a message of the command that has printed it. Indented
   // lines don't count, because YAML may contain a crontab as a value.
   const unindented = input.text.replace(/^[ \t].*/gm, '');
-  if (format === null || parseCrontab(unindented, false).entries.length > 0) return;
+  const [, advice] = otherSchedulers.find(([pattern]) => lines.some((line) => pattern.test(line))) ?? [];
+  if ((advice ?? format) === null || parseCrontab(unindented, false).entries.length > 0) return;
   const name = nameOfInput(input.file);
+  if (advice !== undefined) throw new InputFileError(`${name} is not a crontab, but ${advice}`);
   if (format === 'JSON' && lines.slice(0, start).some((line) => line !== ''))
     throw new InputFileError(
       `${name} is not a crontab, but JSON after a comment: remove everything before line ${start + 1}`,

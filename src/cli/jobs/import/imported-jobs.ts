@@ -5,6 +5,7 @@ import { visible } from '../../../encoding/visible-text.ts';
 import { legal } from '../../../importers/crontab/cron-job-names.ts';
 import { hashOf, type ImportedJobs, unusedName } from '../../../importers/crontab/crontab-jobs.ts';
 import type { ForeignJob, ForeignJobs, RefusedJob } from '../../../importers/foreign-jobs.ts';
+import { importedYaml } from '../../../importers/imported-yaml.ts';
 import { readableName, withHash } from '../../../importers/readable-names.ts';
 import { describeHarmless } from '../../../importers/tracked-value.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
@@ -64,7 +65,7 @@ export function importForeignJobs(found: ForeignJobs, names: Set<string>): Writt
   const documents = written.flatMap(([{ title, comment }, jobs]) =>
     jobs.map((job, at) => {
       const lines = at === 0 && comment !== undefined ? [title, comment] : [title];
-      return `---\n${lines.map((line) => `# ${visible(line)}\n`).join('')}${yamlOf(job)}`;
+      return `---\n${lines.map((line) => `# ${visible(line)}\n`).join('')}${importedYaml(job)}`;
     }),
   );
   const comments = refused.map(

@@ -90,7 +90,7 @@ const examples: Readonly<Record<string, string>> = {
   catchupwindow: 'catchup:\n  policy: once\n  window: 6h',
   ...sameFor(
     'steps stages',
-    'jobs:\n  - name: first\n    schedule: 30 2 * * *\n    command: ./first.sh\n  - name: second\n    parent_job: first\n    placement: parent\n    command: ./second.sh',
+    'jobs:\n  - name: first\n    schedule: 30 2 * * *\n    command: ./first.sh\n  - name: second\n    after: first\n    placement: parent\n    command: ./second.sh',
   ),
   tasks: 'name: second\nafter: first',
   ...sameFor('team teams maintainer author contact responsible', 'owner: billing'),

@@ -4,6 +4,7 @@ import { readEnvironment } from '../definition/environment-config.ts';
 import { interpreterFor, interpreterOf } from '../definition/script-config.ts';
 import { isForWindows, SHELL, shellWordsOf, withoutQuotedText } from '../definition/shell-config.ts';
 import { importKeys } from '../import-keys.ts';
+import { copiedCommandNotes } from './command-notes.ts';
 import { hasInterpreterLine } from './implied-settings.ts';
 import { hasSetE } from './script-lists.ts';
 import { findBashSyntax, usesOfOwnPath } from './shell-idioms.ts';
@@ -33,6 +34,7 @@ export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
     isWindows || isImported ? null : (misplacedLineNote(config) ?? errorNote(config)),
     ...(isWindows || isImported ? [] : [bashNote(config), ...ownPathNotes(config)]),
     remoteNote(job, config),
+    ...(isWindows ? [] : copiedCommandNotes(config.command ?? '')),
   ];
   return [
     ...aboutCommand.flatMap((text) => (text === null ? [] : { field: 'executor_config.command', text })),

@@ -2,13 +2,13 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { parseAllDocuments } from 'yaml';
 import { needsOf } from '../../../../../src/importers/crontab/job-needs.ts';
 import { withoutLock } from '../../../../../src/importers/crontab/machine-lock.ts';
 import { system } from '../../../../../src/platform/system.ts';
 import { findServerZone } from '../../../../../src/schedule/time-zones.ts';
 import { withoutGuards } from '../../../../../src/state/crontabs/line-conditions.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
+import { jobsIn } from '../../../../support/cli/imports.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
@@ -42,7 +42,7 @@ async function importOf(
   const own = isContainer ? {} : { '/etc/localtime': '', '/run/systemd/system': '' };
   const machine = { files: { '/etc/passwd': accounts, ...own, ...files }, environment: { TZ: zone, LOGNAME: 'ann' } };
   const result = await cli(['jobs', 'import', '-', ...flags], machine, 0, noTerminal, crontab);
-  const documents: readonly object[] = [...parseAllDocuments(result.out)].map((document) => document.toJS());
+  const documents: readonly object[] = jobsIn(result.out);
   const jobs = documents.filter((document): document is ImportedJob => 'executor_config' in document);
   return { ...result, jobs };
 }
@@ -313,7 +313,7 @@ describe('the environment of imported cron jobs', () => {
   it('jobs from an anacrontab run in the root folder with /bin/sh, and with the PATH of a systemd service', async () => {
     const { jobs } = await importOf('SHELL=/bin/bash\n1 5 backup.daily run-parts /etc/cron.daily\n');
     expect(jobs[0]?.executor_config).toMatchObject({
-      shell: true,
+      shell: 'true',
       cwd: '/',
       env: expect.stringContaining(',SHELL=/bin/bash,PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:'),
     });

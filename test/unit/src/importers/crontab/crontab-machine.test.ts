@@ -1,11 +1,11 @@
 import { chmodSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parseAllDocuments } from 'yaml';
 import { findExpiredUsers } from '../../../../../src/importers/crontab/ignored-crontabs.ts';
 import { withoutLock } from '../../../../../src/importers/crontab/machine-lock.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { cli } from '../../../../support/cli/cli.ts';
+import { jobsIn } from '../../../../support/cli/imports.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 let folder: TemporaryFolder;
@@ -19,8 +19,8 @@ afterEach(() => folder.remove());
 const importMachine = (environment: Readonly<Record<string, string>> = {}, ...flags: readonly string[]) =>
   cli(['jobs', 'import', '--machine', '--root', folder.path, ...flags], { environment });
 const commandsIn = (yaml: string) =>
-  [...parseAllDocuments(yaml)]
-    .map((document) => document.toJS().executor_config?.command)
+  jobsIn(yaml)
+    .map((job) => job.executor_config?.command)
     .filter((command) => command !== undefined)
     .map(withoutLock);
 /** Returns the files whose lines are refused because cron ignores them, with the reason. */
@@ -116,7 +116,7 @@ describe('the settings of another machine', () => {
     writeOwnCrontab('ann', '0 1 * * * a\n');
     const { out } = await importMachine({ TZ: 'Europe/Berlin' });
     expect(commandsIn(out)).toEqual(['umask 002; a']);
-    expect(out).toContain(',PATH=/opt/bin\n');
+    expect(out).toContain('PATH: /opt/bin }\n');
     expect(out).toContain('\ntimezone: Asia/Tokyo\n');
   });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parseAllDocuments } from 'yaml';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
+import { jobsIn } from '../../../../support/cli/imports.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 const accounts =
@@ -17,7 +17,7 @@ async function imported(crontab: string, ...flags: readonly string[]) {
     noTerminal,
     crontab,
   );
-  const jobs: readonly Record<string, unknown>[] = [...parseAllDocuments(result.out)].map((job) => job.toJS());
+  const jobs: readonly Record<string, unknown>[] = jobsIn(result.out);
   return { ...result, jobs: jobs.filter((job) => job !== null && !('prune' in job)) };
 }
 
@@ -73,7 +73,7 @@ describe('carillon jobs import', () => {
         metadata: { crontab: 'belfry:ann', crontab_line: line },
         executor_config: {
           command: 'export HOSTS=\'a:1,b:2\'; mail -s "100% done" ann',
-          shell: true,
+          shell: 'true',
           su: 'ann',
           cwd: '/home/ann',
           env: 'HOME=/home/ann,LOGNAME=ann,USER=ann,SHELL=/bin/sh,PATH=/opt/bin:/bin,MAILTO=ops@example.com',

@@ -1,0 +1,38 @@
+import { withoutQuotedText } from '../definition/shell-config.ts';
+
+/* Commands that were copied from a terminal, a web page or a crontab, and do something else in a job. */
+
+/** Longer scripts were written for their purpose, and usually check their results themselves. */
+const MAX_CHARACTERS = 4_000;
+
+export function copiedCommandNotes(command: string): readonly string[] {
+  if (command.length > MAX_CHARACTERS) return [];
+  const joined = command.replace(/^[ \t]*#.*$/gm, '').replaceAll('\\\n', ' ');
+  const code = withoutQuotedText(joined);
+  const notes: string[] = [];
+  if (/[\u00a0\u2007\u202f]/.test(code))
+    notes.push('the command contains a no-break space, which does not separate words. Replace it with a normal space');
+  if (hasCronEscape(joined))
+    notes.push(
+      'only a crontab needs \\%. Here, date prints the backslash too. Write a plain %; below "command: |" in a file, nothing needs escaping',
+    );
+  if (ignoresHttpErrors(code))
+    notes.push('curl also succeeds if the server responds with an error such as 500. To let the job fail, add -f');
+  if (requestsTerminal.test(code))
+    notes.push('a job has no terminal, so docker fails with "the input device is not a TTY". Remove -it');
+  return notes;
+}
+
+/** Outside of quotes, the shell removes the backslash. */
+const hasCronEscape = (command: string): boolean =>
+  /\bdate\b[^\n;|&)`]{0,80}(?:\+["']|["']\+)[^"'\n]{0,40}\\%/.test(command);
+
+/** If the response is piped or its status is printed, the command probably checks it. */
+function ignoresHttpErrors(code: string): boolean {
+  const calls = code.split(/\n|;|&&|\|\|/).filter((part) => /^\s*(?:\S*\/)?curl\s[^|]*$/.test(part));
+  return calls.some((call) => !/\s(?:-[a-zA-Z]*[fwK]|--fail|--write-out|--config|--version)/.test(call));
+}
+
+/** Only the options before the name of the container belong to docker. */
+const requestsTerminal =
+  /\bdocker (?:container )?(?:exec|run) +(?:-[uewv] +[^\s-]\S* +|--(?:user|env|workdir|volume|name) +[^\s-]\S* +|-\S+ +){0,20}(?:-it|-ti|-i +-t|-t +-i|--interactive +--tty)\s/;
