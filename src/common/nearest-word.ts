@@ -1,7 +1,15 @@
 /** Returns a known key that is so similar to `key` that a typing error is likely. Undefined if there is none. */
 export function findNearest(key: string, known: readonly string[]): string | undefined {
   const plain = (text: string): string => text.toLowerCase().replace(/[^a-z]/g, '');
-  return known.find((other) => distance(plain(key), plain(other)) <= 1 + Math.floor(key.length / 8));
+  const near = known.find((other) => distance(plain(key), plain(other)) <= 1 + Math.floor(key.length / 8));
+  return near ?? known.find((other) => hasSwappedLetters(plain(key), plain(other)));
+}
+
+/** Whether two words only differ in the order of two neighbouring letters, like `retires` and `retries`. */
+function hasSwappedLetters(word: string, other: string): boolean {
+  if (word.length !== other.length) return false;
+  const at = [...word].findIndex((letter, index) => letter !== other[index]);
+  return other === word.slice(0, at) + word.charAt(at + 1) + word.charAt(at) + word.slice(at + 2);
 }
 
 /** Returns the Levenshtein distance between two words. */

@@ -19,6 +19,7 @@ import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-file
 import { OWN_TOKEN_FILE } from '../../state/access/access.ts';
 import { CliError, type CliHost, exitCodes, messageOf } from '../program/types.ts';
 import type { AnswerTo, ItemIn, ObjectIn } from './answer-types.ts';
+import { findMeantJob } from './meant-job.ts';
 import { withCommands } from './route-commands.ts';
 
 /**
@@ -45,9 +46,9 @@ const hints: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Converts a response with an error to the error that is shown to the user. */
-export function refusalOf(answer: ApiAnswer, about: string): CliError {
+export function refusalOf(answer: ApiAnswer, about: string, meantJob?: string): CliError {
   const code = codeOf(answer);
-  const hint = hints.get(code);
+  const hint = meantJob === undefined ? hints.get(code) : `did you mean ${meantJob}?`;
   const isMissing = code === '' ? answer.status === 404 : notFoundCodes.has(code);
   const said = withCommands(sentenceOf(answer)).replace(/\.$/, '');
   return new CliError(
@@ -463,8 +464,20 @@ export class ApiClient {
     request: ApiRequest<Used, Path>,
   ): Promise<ApiAnswer<AnswerTo<Used, Path>>> {
     const answer = await this.send(request);
-    if (answer.status >= 300) throw refusalOf(answer, request.about);
-    return answer;
+    if (answer.status < 300) return answer;
+    const isUnknownJob = codeOf(answer) === 'job_not_found';
+    const meantJob = isUnknownJob ? await findMeantJob(request.path, (part) => this.#jobNamesWith(part)) : undefined;
+    throw refusalOf(answer, request.about, meantJob);
+  }
+
+  /** The names only improve another error, so a failure of this request must not replace that error. */
+  async #jobNamesWith(part: string): Promise<readonly string[]> {
+    try {
+      const answer = await this.send({ method: 'GET', path: `v1/jobs?q=${part}&_end=100`, about: 'list of jobs' });
+      return objectsIn(answer).map((job) => textOf(job, 'name'));
+    } catch {
+      return [];
+    }
   }
 
   /**

@@ -66,13 +66,15 @@ const byGuess: ReadonlyMap<string, string> = new Map(
   Object.entries(guesses).flatMap(([command, words]) => words.map((word) => [word, command])),
 );
 
-/** Words whose meaning is certain, and that only read. They run their command instead of naming it. */
+/** Words whose meaning is certain, and that change nothing without a further flag. They run their command instead of naming it. */
 const synonyms: Readonly<Record<string, readonly string[]>> = {
   ls: ['jobs', 'list'],
   list: ['jobs', 'list'],
   nodes: ['members'],
   hosts: ['members'],
   export: ['jobs', 'export'],
+  import: ['jobs', 'import'],
+  rerun: ['jobs', 'rerun'],
 };
 
 export function withSynonym(args: readonly string[]): readonly string[] {

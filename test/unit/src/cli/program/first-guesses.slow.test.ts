@@ -107,7 +107,6 @@ describe('commands', () => {
     ['disable backup', 'carillon jobs disable'],
     ['next backup', 'carillon jobs next'],
     ['history backup', 'carillon jobs history'],
-    ['rerun', 'carillon jobs rerun'],
     ['jobs logs backup', 'carillon logs'],
     ['jobs pause backup', 'carillon pause'],
     ['jobs status backup', 'carillon status'],
