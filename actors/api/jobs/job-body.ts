@@ -2,6 +2,7 @@ import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object
 import { decodeJob, explain } from '../../../src/state/jobs/definition/job-json.ts';
 import { readJob } from '../../../src/state/jobs/spelling/read-job.ts';
 import { inShortSpelling } from '../../../src/state/jobs/spelling/short-keys.ts';
+import { usualSchedule } from '../../../src/state/jobs/spelling/usual-forms.ts';
 
 export type DecodedBody = ReturnType<typeof decodeJob> & {
   /** Warnings about the short spelling. */
@@ -25,12 +26,17 @@ export function decodeEitherSpelling(body: Uint8Array): DecodedBody {
   return { ...short, error: inShortSpelling(explain(short)), explanation: undefined };
 }
 
+/** A heartbeat has no executor in either spelling. So it only counts as short if the long one would refuse its schedule. */
+const isShortHeartbeat = ({ heartbeat, schedule }: JsonObject): boolean =>
+  heartbeat !== undefined && typeof schedule === 'string' && usualSchedule(schedule) !== schedule;
+
 function findShortJob(body: Uint8Array): JsonObject | null {
   try {
     const given: unknown = JSON.parse(new TextDecoder().decode(body));
     if (!isJsonObject(given)) return null;
     const keys = Object.keys(given).map((key) => key.toLowerCase());
-    return !keys.includes('executor') && actionKeys.some((key) => keys.includes(key)) ? given : null;
+    const isShort = actionKeys.some((key) => keys.includes(key)) || isShortHeartbeat(given);
+    return isShort && !keys.includes('executor') ? given : null;
   } catch {
     // Dkron's decoder describes the error.
     return null;
