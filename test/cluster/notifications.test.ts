@@ -163,7 +163,9 @@ describe('notifications and telemetry of a node', () => {
       ]);
       expect(await shell.report()).toBe('sleeps failed on n0: timed out after 1 s');
       expect(shell.run.output).toMatch(/^signal: killed\n.*execution time exceeding defined timeout 1s/s);
-      expect(await request.report()).toBe('waits failed on n0: no response within 1 s');
+      expect(await request.report()).toBe(
+        'waits failed on n0: no response within 1 s (the application may still be working. Raise "timeout")',
+      );
       expect(request.run.output).toContain('context deadline exceeded (Client.Timeout exceeded');
     });
 

@@ -13,6 +13,7 @@ import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.t
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
+import { blockedInstances } from './nodes/read-nodes.ts';
 import { findStoppedJob } from './stopped-job.ts';
 
 /**
@@ -43,8 +44,17 @@ export function healthJson(
     only_earlier: isUndecided || undefined,
     undone_due_time: undone && timeOf(undone.atMs),
     ...chainJson(services, name, json, progress),
+    ...(json.includes('"per_node":true') && instancesJson(state, name, timing.parentJob !== '')),
     first_due: job && firstDueOf(rules, job),
     actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timing }),
+  };
+}
+
+/** With `per_node`, the status of the job only changes when a failing node counts, and only instances are blocked. */
+function instancesJson(state: Services['state'], name: JobName, hasParent: boolean) {
+  return {
+    failing_nodes: state.get('nodeTotals', name)?.failing || undefined,
+    blocked_nodes: (hasParent && blockedInstances(state, name).length) || undefined,
   };
 }
 

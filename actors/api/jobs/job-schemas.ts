@@ -64,6 +64,11 @@ export const listedJobSchema = named('ListedJob', {
   ...objectOf({
     ...jobProperties,
     ...stateProperties,
+    failing_nodes: optional({ ...count, description: 'With `per_node`: number of nodes on which the job fails.' }),
+    blocked_nodes: optional({
+      ...count,
+      description: 'With `per_node`: number of nodes on which its parent blocks it.',
+    }),
     blocked_by: optional({
       ...listOf(text),
       description:

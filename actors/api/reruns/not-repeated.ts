@@ -42,6 +42,7 @@ import {
   unrepeatedRuns,
 } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
+import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
@@ -169,6 +170,7 @@ export const unrepeatedSchema = named(
     state: { ...oneOf(unrepeatedStates), description: '`blocked`: the job did not start because of its parents.' },
     ...listedMarks,
     scheduled_at: time,
+    ...cycleTimeProperties,
     expires_at: { ...time, description: 'When the run is no longer listed. In the year 9999 if it does not expire.' },
     run: optional({ ...text, description: 'Id of the latest run that has failed. It may no longer be stored.' }),
     key: optional({ ...text, description: 'The `Idempotency-Key` of the request, or the id of the planned run.' }),
@@ -193,6 +195,7 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
     state: run.state,
     ...listedMarksJson(run.reason),
     scheduled_at: timeOf(run.atMs),
+    ...cycleTimeJson(run.purpose, run.atMs),
     expires_at: timeOf(expiryOf(job, run)),
     run: run.runStamp === undefined || run.state === 'missed' ? undefined : runId(run.runStamp),
     key: run.follows === undefined ? run.purpose.key : undefined,

@@ -34,6 +34,7 @@ import { because } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { withVisibleNames } from '../jobs/job-selection.ts';
+import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
 import { explainedJson, listedMarksJson, perhapsExplained } from '../runs/launch-schemas.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
 import type { Clock } from '../server/clock.ts';
@@ -73,6 +74,7 @@ export const atOnce = {
 const step = {
   job: text,
   scheduled_at: time,
+  ...cycleTimeProperties,
   outcome: optional({ ...outcome, description: `${outcome.description} Only for the kinds rerun and pause.` }),
   params: { ...stringMap, description: 'The parameters of the original run.' },
   command: optional(text),
@@ -230,6 +232,7 @@ const requestFields = ({ fromMs, toMs, causes, selector, skipsRecovered }: Rerun
 const plannedFields = (sources: DateSources, { job, scheduledAtMs, cause, input, after, purpose }: PlannedStep) => ({
   job,
   scheduled_at: timeOf(scheduledAtMs),
+  ...cycleTimeJson(purpose, scheduledAtMs),
   outcome: cause ?? undefined,
   ...input,
   params: repeatedParams(sources, job, purpose ?? { forMs: scheduledAtMs }, input?.params),

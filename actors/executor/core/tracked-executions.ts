@@ -16,8 +16,7 @@ import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import { closingLine, encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
-import type { Ending } from '../../../src/state/runs/endings.ts';
-import { plainEnding } from '../../../src/state/runs/endings.ts';
+import { type Ending, plainEnding, shutdownLines } from '../../../src/state/runs/endings.ts';
 import { detailsOf } from '../../../src/state/runs/execution-result.ts';
 import type { SeenState, WorkerEvent, WorkerReport, WrittenOutput } from '../../../src/state/runs/node-messages.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
@@ -174,14 +173,15 @@ function endingOf(job: string, result: ExecutionResult, stop: StopCause): Ending
   if (success) return exitCode ? plainEnding(way) : undefined;
   const ending = explainEnding(way, { job, error, output, remark });
   const line = noteOf(result, stop);
-  return line !== '' && (stop !== null || ending.cause === '') ? { ...ending, line, context: [] } : ending;
+  // The problem is named after the shutdown, not after its signal or the last words of the job.
+  if (line !== '' && stop !== null) return { ...plainEnding(way, ending.error), line, cause: line, key: line };
+  return line !== '' && ending.cause === '' ? { ...ending, line, context: [] } : ending;
 }
 
 /** Explains a failure whose exit status doesn't show its cause. Empty if there is nothing to add. */
 function noteOf({ success, error, way }: ExecutionResult, stop: StopCause): string {
   if (success || (way !== undefined && way.code !== 'signal')) return '';
-  if (stop === 'node') return 'stopped because its node shut down';
-  if (stop === 'keeper') return 'stopped because its keeper process was shut down';
+  if (stop === 'node' || stop === 'keeper') return shutdownLines[stop];
   // A shell exits with 137 if its command was killed.
   const isKilled = way?.value === 'killed' || error === 'exit status 137';
   return isKilled ? 'killed, but not by Carillon: the host may have run out of memory' : '';

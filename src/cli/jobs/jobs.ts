@@ -250,7 +250,8 @@ function statusCell(job: AnyJob): Cell {
   const text = parts.filter((part) => part !== '').join(', ');
   if (text === '') return '';
   if (textOf(job, 'status').endsWith('failed')) return { text, style: 'red' };
-  return { text, style: missing > 0 || (job.blocked_by ?? job.stopped_job) !== undefined ? 'yellow' : 'green' };
+  const trouble = job.blocked_by ?? job.stopped_job ?? job.failing_nodes ?? job.blocked_nodes;
+  return { text, style: missing > 0 || trouble !== undefined ? 'yellow' : 'green' };
 }
 
 async function getJob(name: string, { api, json, secrets }: GetOptions, host: CliHost): Promise<void> {

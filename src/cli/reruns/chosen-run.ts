@@ -3,6 +3,7 @@ import { runLimits } from '../../state/runs/limits.ts';
 import { type ApiClient, objectIn } from '../client/api-client.ts';
 import { wordOf } from '../crontabs/switch-steps.ts';
 import { CliError } from '../program/types.ts';
+import { dueTimeOf } from '../runs/due-time.ts';
 import { shownParams } from '../runs/params.ts';
 import type { Unrepeated } from '../runs/unrepeated.ts';
 import { shownTime } from '../show/table.ts';
@@ -28,8 +29,10 @@ export const selectionOf = ({ job, scheduled_at, id }: Unrepeated) => ({ runs: [
 
 /** Tables show times without fractions of a second, so several deliveries can have the same one. */
 function findRun(runs: readonly Unrepeated[], given: string): Unrepeated {
-  const hasTime = ({ scheduled_at: at }: Unrepeated): boolean =>
-    [at, shownTime(at)].some((time) => Date.parse(time) === Date.parse(given));
+  const hasTime = (run: Unrepeated): boolean =>
+    [run.scheduled_at, dueTimeOf(run)]
+      .flatMap((at) => [at, shownTime(at)])
+      .some((time) => Date.parse(time) === Date.parse(given));
   const named = runs.filter(({ id, run }) => given === id || given === run);
   const found = named.length > 0 ? named : runs.filter(hasTime);
   const [first] = found;

@@ -12,6 +12,7 @@ import {
   selectorOf,
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { dueTimeOf } from '../runs/due-time.ts';
 import { shownReason } from '../runs/execution-requests.ts';
 import { singleRows } from '../show/groups.ts';
 import { type Column, Progress, painter, renderTable, shownTime } from '../show/table.ts';
@@ -254,7 +255,7 @@ async function showRerun(client: ApiClient, id: string, { json }: RerunOptions, 
   const paint = painter(host);
   const rows = objectsOf(rerun, 'steps')
     .slice(0, singleRows)
-    .map((step) => [shownTime(textOf(step, 'scheduled_at')), textOf(step, 'job'), stepState(step), shownReason(step)]);
+    .map((step) => [shownTime(dueTimeOf(step)), textOf(step, 'job'), stepState(step), shownReason(step)]);
   const remaining = remainingText(rerun.remaining_ms);
   host.output.out(renderTable(rerunColumns, [rerunRow(rerun)], paint));
   if (remaining !== '') host.output.out(`At this rate: ${remaining}\n`);

@@ -3,6 +3,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { listOf, objectsOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
+import { dueTimeOf } from '../runs/due-time.ts';
 import { shownParams } from '../runs/params.ts';
 import { largestGroups, singleRows, someJobs, someNames } from '../show/groups.ts';
 import { type Column, type Paint, painter, renderTable, shownTime } from '../show/table.ts';
@@ -50,13 +51,13 @@ function stepsText(steps: Readonly<Plan['steps']>, paint: Paint): string {
   if (steps.length === 0) return '';
   if (steps.length > singleRows) {
     const rows = largestGroups(steps, outcomeOf).groups.map(({ key, items }) => {
-      const times = items.map((step) => shownTime(textOf(step, 'scheduled_at'))).sort();
+      const times = items.map((step) => shownTime(dueTimeOf(step))).sort();
       return [key, String(items.length), times[0] ?? '', times.at(-1) ?? '', someJobs(items)];
     });
     return renderTable(['OUTCOME', runs, 'FIRST', 'LAST', 'JOBS'], rows, paint);
   }
   const rows = steps.map((step) => [
-    shownTime(textOf(step, 'scheduled_at')),
+    shownTime(dueTimeOf(step)),
     textOf(step, 'job'),
     outcomeOf(step),
     someNames(step.missing_nodes ?? []),

@@ -29,6 +29,7 @@ const styles: Readonly<Record<Group['state'], StyleName>> = {
   away: 'yellow',
   cordoned: 'yellow',
   slow: 'yellow',
+  blocked: 'yellow',
   overdue: 'yellow',
   new: 'yellow',
   fine: 'green',

@@ -18,6 +18,7 @@ import { type Cell, type Column, painter, renderTable, type StyleName } from '..
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
 import { daysText } from './days.ts';
+import { dueTimeOf } from './due-time.ts';
 import { executionsOf, jobPath, nestedText, shownReason } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
 import { readUnknownOwnerText } from './unknown-owner.ts';
@@ -243,7 +244,7 @@ function rowOf(run: Listed<'GET /v1/runs'>, time: TimeFormat): readonly Cell[] {
   const repeated = nestedText(run, 'repeated_by', 'text');
   return [
     textOf(run, 'job'),
-    time(textOf(run, 'scheduled_at')),
+    time(dueTimeOf(run)),
     { text: status, style: styles[status] },
     textOf(run, 'run'),
     visible([shownReason(run) || reasonOf(run), missing, repeated].filter((part) => part !== '').join('; ')),

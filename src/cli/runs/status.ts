@@ -96,9 +96,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       textOf(latest, 'outcome') === 'waiting' &&
       job.blocked_by === undefined &&
       !textOf(job, 'status').endsWith('failed');
-    // With `per_node`, a failure only changes the job's status when its node counts.
-    const hasFailingNodes = job.status === 'success' && nodes?.per_node === true && nodes.totals.failed > 0;
-    const health = hasFailingNodes ? 'partly failed' : healthText(job) || 'not run yet';
+    const health = healthText(job) || 'not run yet';
     const state = isWaiting ? 'waiting' : health;
     const lines = [
       `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,

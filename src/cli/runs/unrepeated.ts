@@ -1,4 +1,4 @@
-import { textOf } from '../../encoding/json-object.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { runWord } from '../../state/runs/explanations/run-words.ts';
 import type { Answer, AnyJob } from '../client/answer-types.ts';
@@ -8,6 +8,7 @@ import type { CliHost } from '../program/types.ts';
 import { painter, renderTable } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
+import { dueTimeOf } from './due-time.ts';
 import { jobPath } from './execution-requests.ts';
 import { shownParams } from './params.ts';
 
@@ -17,6 +18,9 @@ export function healthText(job: AnyJob): string {
   const stopped = textOf(job, 'stopped_job');
   if (stopped !== '') return stopped === job.name ? 'stopped' : `stopped with ${stopped}`;
   if (job.is_lost === true) return runWord('lost');
+  if (job.failing_nodes !== undefined && !status.endsWith('failed')) return runWord('partially_failed');
+  if (job.blocked_nodes !== undefined && !status.endsWith('failed'))
+    return `blocked on ${quantity(numberOf(job, 'blocked_nodes'), 'node')}`;
   if (job.undone_due_time !== undefined && !status.endsWith('failed')) return 'not done';
   if (job.blocked_by === undefined || status.endsWith('failed')) return runWord(status);
   return parents.length === 0 ? 'blocked' : `blocked by ${parents.join(' and ')}`;
@@ -36,9 +40,9 @@ function identifyRequest({ id, run, key, params }: Unrepeated): readonly string[
 /** Returns a table of runs whose work is not done. */
 export function unrepeatedTable(runs: readonly Unrepeated[], time: TimeFormat, host: CliHost): string {
   const rows = runs.slice(0, listedUnrepeated).map((run) => {
-    const { job, scheduled_at: at, state, nodes, reason } = run;
+    const { job, state, nodes, reason } = run;
     const details = [...identifyRequest(run), nodes && `on ${nodes.join(', ')}`, reason];
-    return [job, time(at), runWord(state, run), details.filter((text) => text).join('; ')];
+    return [job, time(dueTimeOf(run)), runWord(state, run), details.filter((text) => text).join('; ')];
   });
   return renderTable(['NOT DONE', 'DUE', 'STATE', 'DETAILS'], rows, painter(host));
 }

@@ -3,6 +3,7 @@ import type { NodeName } from '../../common/units.ts';
 import { secondOf } from '../../encoding/json-time.ts';
 import type { Cordon } from './records.ts';
 import {
+  bindingTag,
   describeCaseMismatch,
   kubernetesProblem,
   matchesTags,
@@ -81,6 +82,11 @@ export function explainMissingNode(job: PlacedJob, live: LiveTags): { text: stri
   if (cordoned !== undefined) return { text: cordonText(cordoned), title: cordonEffect(cordoned.node) };
   const problem = kubernetesProblem(wanted, live.all);
   if (problem !== null) return plain(problem);
+  const bound = needed?.[bindingTag];
+  if (bound !== undefined) {
+    const isRunning = live.all.some((own) => own[bindingTag] === bound);
+    return plain(`the node ${bound} ${isRunning ? 'no longer has the tags of the job' : 'is not running'}`);
+  }
   const mismatch = describeCaseMismatch(job.tags, live.all);
   const hint = mismatch === null ? '' : `; ${mismatch} (tags are case-sensitive)`;
   const missing = `${tags.map(([key, value]) => `${key}=${value}`).join(' and ')}${hint}`;

@@ -33,6 +33,12 @@ export const lostWithKeeper = 'was running when its keeper process died';
 /** The `key` in the ending of such an attempt. */
 export const deadKeeperKey = (node: string): string => `keeper ${node}`;
 
+/** The `line` in the ending of an attempt that a shutdown has ended, by the process that was shut down. */
+export const shutdownLines = {
+  node: 'stopped because its node shut down',
+  keeper: 'stopped because its keeper process was shut down',
+};
+
 const wayFields = { code: oneOf(...endingCodes), value: text() };
 
 /** What an executor knows about the end of an attempt. */

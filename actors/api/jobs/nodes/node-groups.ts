@@ -26,7 +26,7 @@ export const limits = {
 } as const;
 
 /** The states of a job on a node, in the order of the table. A node has the first one that applies. */
-export const nodeStates = ['failed', 'away', 'cordoned', 'lost', 'slow', 'overdue', 'new', 'fine'] as const;
+export const nodeStates = ['failed', 'away', 'cordoned', 'lost', 'slow', 'blocked', 'overdue', 'new', 'fine'] as const;
 export type NodeState = (typeof nodeStates)[number];
 
 const titles: Readonly<Record<Exclude<NodeState, 'failed'>, string>> = {
@@ -34,6 +34,7 @@ const titles: Readonly<Record<Exclude<NodeState, 'failed'>, string>> = {
   cordoned: 'Cordoned',
   lost: 'Lost, outcome unknown',
   slow: 'Running long',
+  blocked: 'Blocked by its parent',
   overdue: 'Overdue',
   new: 'No result yet',
   fine: 'Fine',
@@ -61,12 +62,13 @@ export interface NodeGroup {
 }
 
 /** A node that fails keeps its error while it is away, because going offline is no recovery. */
-export function jobNodeOf(row: NodeRow, absence: Absence | null): JobNode {
+export function jobNodeOf(row: NodeRow, absence: Absence | null, isBlocked = false): JobNode {
   const inState = (state: NodeState, sinceMs: WallMs | null): JobNode => ({ row, state, sinceMs, absence });
   if (isFailing(row)) return inState('failed', row.failingSinceMs);
   if (absence !== null) return inState(absence.state, absence.sinceMs);
   if (row.failuresInRow > 0) return inState('lost', row.failingSinceMs);
   const alarm = row.alarms.find(({ event }) => event === 'slow') ?? row.alarms[0];
+  if (isBlocked && alarm?.event !== 'slow') return inState('blocked', null);
   if (alarm !== undefined) return inState(alarm.event === 'slow' ? 'slow' : 'overdue', alarm.sinceMs);
   return inState(row.lastSuccess === null ? 'new' : 'fine', null);
 }

@@ -1,6 +1,7 @@
 import type { JobName, NodeName } from '../../../../src/common/units.ts';
 import { compareBytewise } from '../../../../src/encoding/bytes.ts';
 import type { ValueOf } from '../../../../src/encoding/json-schema.ts';
+import { instanceNames } from '../../../../src/state/jobs/instances/instance-reads.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { matchesTags, neededTags, parseTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
@@ -15,6 +16,7 @@ import {
   groupNodes,
   type JobNode,
   jobNodeOf,
+  jobOnNode,
   type nodeErrorsSchema,
   nodeGroupJson,
 } from './node-groups.ts';
@@ -32,10 +34,15 @@ export function readJobNodes(
     if (member?.status !== 'alive') return { state: 'away', sinceMs: member ? cluster.statusSince(node) : null };
     return member.cordon === undefined ? null : { state: 'cordoned', sinceMs: null };
   };
+  const blocked = new Set(job.parentJob === '' ? [] : blockedInstances(state, job.name));
   return [...rows, ...missingRows(job, rows, [...members.values()])]
     .sort((a, b) => compareBytewise(a.node, b.node))
-    .map((row) => jobNodeOf(row, absenceOf(row.node)));
+    .map((row) => jobNodeOf(row, absenceOf(row.node), blocked.has(jobOnNode(job, row.node))));
 }
+
+/** Returns the instances of a job with `per_node` that their parents have blocked in the latest cycle. */
+export const blockedInstances = (state: StateReads, job: JobName): readonly JobName[] =>
+  instanceNames(state, job).filter((name) => state.get('progress', name)?.blocked != null);
 
 /** Without `per_node`, a node only gets its row with its first result. It must still be among those without a success. */
 function missingRows(job: JobRecord, rows: readonly NodeRow[], members: readonly ClusterMember[]): readonly NodeRow[] {

@@ -7,6 +7,7 @@ import { instanceName } from '../../../../src/state/jobs/instances/names.ts';
 import { explainSkip } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
+import { keyOfRun } from '../../../../src/state/runs/records.ts';
 import type { ReportedRun, ReportQuery, RunStatus, StepTotals } from '../../../../src/state/runs/report/report.ts';
 import { isRepetition, isRequestedRun } from '../../../../src/state/runs/runs.ts';
 import { type Caller, mayAccessJob } from '../../access/authentication.ts';
@@ -18,6 +19,7 @@ import { pageWithin, readPastTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import { findJobOrInstance, type Services } from '../../server/services.ts';
+import { cycleTimeJson } from '../cycle-time.ts';
 import { durationMs, failureJson } from '../execution-texts.ts';
 import { explainedJson } from '../launch-schemas.ts';
 import { runListLimits } from '../limits.ts';
@@ -244,6 +246,7 @@ function* runsJson(
     const execution = record && {
       execution: executionId(record.stamp, record.node),
       ...runOf(services, record),
+      ...cycleTimeJson(state.get('runs', keyOfRun(job, record.runStamp))?.purpose, atMs),
       duration_ms: durationMs(record),
       ...failureJson(state, record),
     };

@@ -12,6 +12,7 @@ import {
 import { reportLimits } from '../../../../src/state/runs/report/limits.ts';
 import { repeatedBy } from '../../reruns/repetitions.ts';
 import { localTime } from '../../server/query.ts';
+import { cycleTimeProperties } from '../cycle-time.ts';
 import { endingSchema } from '../execution-texts.ts';
 import { perhapsExplained } from '../launch-schemas.ts';
 import { runResults, runStatuses, startedBy, trigger } from '../run-schemas.ts';
@@ -125,6 +126,7 @@ export const reportedRun = objectOf({
   job: text,
   owner: text,
   scheduled_at: time,
+  ...cycleTimeProperties,
   result: oneOf(runResults),
   status: {
     ...oneOf(runStatuses),

@@ -4,10 +4,12 @@ import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { noNode, onNodeOf } from '../../../../src/state/inbound/records.ts';
 import { hadNoResult } from '../../../../src/state/runs/ending-rows.ts';
+import { shutdownLines } from '../../../../src/state/runs/endings.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
 import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
-import { describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
+import { describeMark, describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
+import { NO_RESPONSE_ADVICE } from '../../../../src/state/runs/explanations/shown-failure.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { explainsResult, isBlocked } from '../../../../src/state/runs/reasons.ts';
 import type { ExecutionRecord, RunResult } from '../../../../src/state/runs/records.ts';
@@ -41,8 +43,10 @@ const trialText = ({ runs }: Situation): string =>
   runs.some(isTrialRun) ? '. The run had a different command or environment than the job' : '';
 
 /** Describes the run that has repeated this one, to be appended to the answer. */
-const repetitionText = ({ repetition, times }: Situation): string =>
-  repetition === null ? '' : `. ${capital(describeRepetition(repetition, (atMs) => times.at(atMs)))}`;
+const repetitionText = ({ record, repetition, times }: Situation): string =>
+  repetition === null || (record?.startedBy?.how === 'done' && repetition.runStamp === record.runStamp)
+    ? ''
+    : `. ${capital(describeRepetition(repetition, (atMs) => times.at(atMs)))}`;
 
 const LATE_MS = runLimits.lateStartThresholdMs;
 
@@ -98,13 +102,19 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
   const decidedBy = end === 'succeeded' ? lateKind(situation) : end === 'replaced' ? 'overlap' : 'run';
   if (last === undefined)
     return { outcome: end, answer: `${endTexts[end]}; details of this run are no longer stored`, decidedBy };
+  if (situation.record?.startedBy?.how === 'done')
+    return {
+      outcome: end,
+      answer: capital(describeMark(situation.record, situation.times.at(startOf(last)))),
+      decidedBy,
+    };
   const attempts = Math.max(...runs.map(({ attempt }) => attempt));
   const onNode = new Set(runs.map(({ node }) => node)).size === 1 ? onNodeOf(last) : '';
   const tries = end === 'succeeded' ? ` at attempt ${attempts}` : ` after ${attempts} attempts`;
   const took = attempts === 1 ? ` after ${ranFor(last)}` : tries;
   const answers: Readonly<Record<RunResult, string>> = {
     succeeded: `Succeeded${onNode}${took}`,
-    failed: `Failed${onNode}${took}`,
+    failed: `Failed${onNode}${took}${interruptionText(last)}`,
     partially_failed: runs.every(hasSucceeded) ? `Succeeded${onNode}${took}` : endTexts.partially_failed,
     lost: `Lost: ${lossText(last)}`,
     stopped: `Stopped by ${last.stoppedBy ?? 'a user'} after ${ranFor(last)}`,
@@ -113,6 +123,12 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
   const reason = situation.record?.reason;
   const leftOut = explainsResult(reason) ? `; ${reasonText(reason)}` : '';
   return { outcome: end, answer: `${answers[end]}${lateText(situation)}${leftOut}`, decidedBy };
+}
+
+/** Says why Carillon has ended a failed attempt, if the job itself may be fine. To be appended to the answer. */
+function interruptionText({ ending }: ExecutionRecord): string {
+  if (ending?.code === 'no_response') return `: ${describeEnding(ending)}, but ${NO_RESPONSE_ADVICE}`;
+  return ending !== undefined && Object.values(shutdownLines).includes(ending.line) ? `: ${ending.line}` : '';
 }
 
 function lossText(attempt: ExecutionRecord): string {

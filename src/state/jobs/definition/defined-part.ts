@@ -9,6 +9,8 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'usual_ms',
   'paused_after_failures',
   'blocked_by',
+  'blocked_nodes',
+  'failing_nodes',
   'not_repeated',
   'undone_due_time',
   'stopped_job',

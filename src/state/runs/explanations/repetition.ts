@@ -14,8 +14,16 @@ export const findRepetition = (runs: readonly StoredRun[], dueMs: WallMs, after:
       run.executions.length > 0 &&
       (after === null || (run.runStamp > after && (run.startedBy?.repeats ?? after) === after)) &&
       // A child that was blocked starts at a later time than that of its cycle.
-      (run.scheduledAtMs === dueMs ? isRepetition(run) : isBelated(run.purpose) && run.purpose?.forMs === dueMs),
+      (run.scheduledAtMs === dueMs
+        ? isRepetition(run) || isMark(run)
+        : isBelated(run.purpose) && run.purpose?.forMs === dueMs),
   ) ?? null;
+
+const isMark = ({ startedBy }: StoredRun): boolean => startedBy?.how === 'done';
+
+/** Describes the run with which a person has marked a step as done. */
+export const describeMark = ({ startedBy }: Pick<StoredRun, 'startedBy'>, time: string): string =>
+  `marked as done${startedBy?.who ? ` by ${startedBy.who}` : ''} at ${time}`;
 
 /** Returns when a run ended or, if it is still running, when it started. */
 export function endOrStartOf({ result, executions }: Pick<StoredRun, 'result' | 'executions'>): WallMs {
@@ -25,6 +33,7 @@ export function endOrStartOf({ result, executions }: Pick<StoredRun, 'result' | 
 
 /** Describes a run that has repeated another one, such as `rerun of 02:00 by ben succeeded at 07:12`. */
 export function describeRepetition(run: StoredRun, timeOf: (atMs: WallMs) => string): string {
+  if (isMark(run)) return describeMark(run, timeOf(endOrStartOf(run)));
   const ended = run.result === null ? 'has been running since' : `${endWords[run.result]} at`;
   const subject = nameRun(starterOf(run) ?? { how: 'rerun' }, () => timeOf(run.scheduledAtMs));
   return `${subject} ${ended} ${timeOf(endOrStartOf(run))}`;

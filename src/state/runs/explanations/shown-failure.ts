@@ -8,6 +8,9 @@ interface Failure {
 /** Dkron's error for an unexpected HTTP status, which doesn't name the status. */
 export const UNEXPECTED_STATUS = 'received response code does not match the expected code';
 
+/** Closing the connection doesn't stop the work, so a retry can overlap with it, even with `concurrency: forbid`. */
+export const NO_RESPONSE_ADVICE = 'the application may still be working. Raise "timeout"';
+
 /**
  * Returns the error and the line of output that pages and the command line show. After a loss or a timeout, both are
  * Carillon's own stored texts, in the words of Dkron or of the release that stored them, so the description of
@@ -16,6 +19,7 @@ export const UNEXPECTED_STATUS = 'received response code does not match the expe
 export function shownFailure({ error = '', last_line: line = '', ending }: Failure): { error: string; line: string } {
   if (ending?.text === undefined) return { error, line };
   if (error === UNEXPECTED_STATUS) return { error: ending.text, line: line === error ? '' : line };
+  if (ending.code === 'no_response') return { error: ending.text, line: NO_RESPONSE_ADVICE };
   if (ending.code === 'lost') return { error: `lost: ${ending.text}`, line: '' };
   return ending.code === 'time_limit' ? { error: ending.text, line: '' } : { error, line };
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, nodeName } from '../../../../../src/common/units.ts';
 import { withUsualForms } from '../../../../../src/state/jobs/spelling/usual-forms.ts';
+import { explainMissingNode, liveTags } from '../../../../../src/state/nodes/live-tags.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { commandLineOf } from '../../../../support/cli/command-line.ts';
 import { hostName, hostNames, matchNodes, runInstances } from '../../../../support/state/fleet-jobs.ts';
@@ -38,6 +39,23 @@ describe('a job with per_node', () => {
     const { api, cli } = await start(300_000);
     expect(api.state.job('dump').status).toBe('success');
     expect((await cli('status', 'dump')).out).toMatch(/^dump: partly failed\n/);
+    expect((await cli('jobs', 'list')).out).toMatch(/^dump .* partly failed/m);
+  });
+
+  it('shows on which nodes its parent blocks it', async () => {
+    const { api, cli } = await start();
+    const child = { name: 'upload', after: 'dump', per_node: true, placement: 'parent', command: 'work' };
+    api.send('POST', '/v1/jobs', { body: JSON.stringify(child) });
+    matchNodes(api.state, 'dump', { matched: hosts });
+    runInstances(api.state, 'dump', [hostName(0)], 86_400_000, () => 'Permission denied');
+    expect((await cli('status', 'upload', '--nodes')).out).toMatch(/^h-0000 +blocked/m);
+    expect((await cli('jobs', 'list')).out).toMatch(/^upload .* blocked on 1 node/m);
+  });
+
+  it('names a stopped node instead of the tag that binds its instance', async () => {
+    const { api } = await start();
+    const missing = explainMissingNode(api.state.job(`dump@${hostName(5)}`), liveTags([]));
+    expect(missing?.title).toBe('the node h-0005 is not running');
   });
 
   it('lists, explains and stops the attempts of its instances', async () => {

@@ -107,3 +107,20 @@ it('apply says where deliveries can be dropped or overtaken', async () => {
   ])
     expect(error).toMatch(text);
 });
+
+it('status says that the latest run was marked as done', async () => {
+  const { cli } = await afterBadNight();
+  await cli('jobs', 'done', 'b', '--for', '2027-03-01', '--run');
+  expect((await cli('status', 'b')).out).toMatch(/^Latest run: .*Marked as done/m);
+});
+
+it('lists a backfilled step with its date', async () => {
+  const { world, cli } = await afterBadNight();
+  const due = '2027-02-20T23:00:00Z';
+  world.behaviour = (job) => ({ fails: job === 'b' });
+  await cli('jobs', 'backfill', 'a', '--from', due, '--to', due, '--run');
+  world.pass(10);
+  expect((await cli('status', 'b')).out).toMatch(new RegExp(`^b +${due} +failed`, 'm'));
+  expect((await cli('runs', 'b')).out).toMatch(new RegExp(`^b +${due} +failed +\\w{12}`, 'm'));
+  expect((await cli('jobs', 'rerun', '--not-done', '--job', 'b', '--only', due)).out).toContain(due);
+});

@@ -26,6 +26,7 @@ export const shownNodeStates = {
   cordoned: 'paused',
   lost: 'lost',
   slow: 'running',
+  blocked: 'blocked',
   overdue: 'late',
   new: 'fresh',
   fine: 'succeeded',
