@@ -31,6 +31,7 @@ import { UnsupportedJobs, warningsOf } from '../jobs/job-notes.ts';
 import { CliError, type CliHost, type ExitCode, exitCodes, messageOf } from '../program/types.ts';
 import { Progress } from '../show/table.ts';
 import { checkVersion, disableFrame, disableList } from './disabled-jobs.ts';
+import { formerZoneWarning } from './former-zone.ts';
 
 interface Download {
   readonly path: string;
@@ -494,6 +495,7 @@ async function sendList(client: ApiClient, file: Uint8Array, host: CliHost): Pro
   const unsupported = new UnsupportedJobs();
   for (const job of jobs) unsupported.addJson(job);
   host.output.error(unsupported.notes + (await warningsOf(client, jobs, host)));
+  host.output.error(await formerZoneWarning(client, jobs));
   const failures = results.filter((result) => result.startsWith('fail '));
   return {
     jobs: results.length - failures.length,

@@ -1,7 +1,7 @@
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type ApiAnswer, type ApiClient, ConnectionFailedError, objectIn, sentenceOf } from '../client/api-client.ts';
-import { eachAtOnce } from '../jobs/apply/command.ts';
+import { eachAtOnce } from '../client/each-at-once.ts';
 import { type FiledJob, jobsInText } from '../jobs/apply/job-files.ts';
 import { originOf } from '../jobs/apply/scopes.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';

@@ -131,9 +131,7 @@ export async function warningsOf(
     // If several jobs send email, `mailNote` prints a single warning for all of them. Repeating it for each job would
     // hide the other warnings.
     hasMailServer: mailed.length > 1 ? undefined : hasMailServer,
-    rules: new ScheduleRules(new IntlZones(timezone), cronExtensions, {
-      days: (name) => dayNumbers(calendars?.get(name) ?? {}),
-    }),
+    rules: rulesOf(timezone, calendars),
     nowMs: wallMs(host.clock.nowMs()),
     nodes,
     hasSize: submitted.some(({ pool }) => pool !== null) ? orPlanned('pools', await sizedPools(client)) : undefined,
@@ -157,6 +155,19 @@ export async function warningsOf(
     stepNotes(submitted, stored, context);
   const aboutRates = await rateNotes(client, submitted, planned, context);
   return aboutMail + aboutWebhooks + warningLines(read, submitted, context, shortJobs) + aboutChains + aboutRates;
+}
+
+const rulesOf = (timezone: string, calendars: ReadonlyMap<string, StringMap> | null): ScheduleRules =>
+  new ScheduleRules(new IntlZones(timezone), cronExtensions, {
+    days: (name) => dayNumbers(calendars?.get(name) ?? {}),
+  });
+
+/** Returns the jobs and rules from which the cluster will compute due times, once the `planned` settings are stored. */
+export async function readTimings(client: ApiClient, given: readonly JsonObject[], planned: readonly Setting[]) {
+  const { timezone, clockChange = null } = await settingsOf(client, planned);
+  const jobs = readJobs(given).map(({ job }) => ({ ...job, clockChange: job.clockChange ?? clockChange }));
+  const calendars = jobs.some((job) => job.calendars !== null) ? await knownCalendars(client, planned) : null;
+  return { jobs, rules: rulesOf(timezone, calendars) };
 }
 
 /**

@@ -1,21 +1,13 @@
 import type { Command } from 'commander';
+import { wallMs } from '../../../common/units.ts';
 import { textOf } from '../../../encoding/json-object.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
 import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
-import {
-  type ApiAnswer,
-  type ApiClient,
-  codeOf,
-  connections,
-  objectsIn,
-  parentsIn,
-  refusalOf,
-  sentenceOf,
-  withApi,
-} from '../../client/api-client.ts';
+import { type ApiClient, codeOf, parentsIn, sentenceOf, withApi } from '../../client/api-client.ts';
+import { eachAtOnce } from '../../client/each-at-once.ts';
 import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
 import { type ApiOptions, addApiOptions, addSelector, answersYes, collect } from '../../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
@@ -25,6 +17,7 @@ import { Progress, painter } from '../../show/table.ts';
 import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
 import { refuseFormerNames } from '../rename.ts';
+import { findFirstRuns } from './first-runs.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
 import { pauseNotes } from './pause-notes.ts';
@@ -43,6 +36,7 @@ import {
 import { rehearsePlan } from './rehearsals.ts';
 import { refuseUnstorable } from './settings-checks.ts';
 import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-plan.ts';
+import { relevantJobs } from './stored-jobs.ts';
 import { permissionsOfCaller, storedSettings, storeSetting } from './stored-settings.ts';
 
 interface DiffOptions extends ApiOptions {
@@ -171,8 +165,9 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
   const prunesSettings = prune === true && selector === undefined;
   if (prunesSettings && read.blankSections.length > 0) throw new CliError(read.blankSections);
   await withApi(api, host, async (client) => {
-    const answer = await storedJobs(client, !dryRun);
-    const stored = await withoutKeptOffsets(client, objectsIn(answer), read.jobs);
+    const pruned = prune ? (selector ?? new Map()) : null;
+    const relevant = await relevantJobs(client, read, pruned, !dryRun);
+    const stored = await withoutKeptOffsets(client, relevant, read.jobs);
     const { files, maybeOutdated } = withStoredIds(read, stored);
     const caller = read.sections.size === 0 ? null : await permissionsOfCaller(client);
     const settings = planSettings({
@@ -185,7 +180,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
       files,
       stored,
       // Files that only contain settings say nothing about jobs.
-      prune: prune && files.jobs.length + files.scopes.length > 0 ? (selector ?? new Map()) : null,
+      prune: files.jobs.length + files.scopes.length > 0 ? pruned : null,
       rules: plainRules(),
     });
     const plan = { ...ofJobs, settings: settings.steps, unchanged: ofJobs.unchanged + settings.unchanged };
@@ -196,10 +191,12 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     if (!dryRun && (!client.hasToken || client.isTokenIgnored)) refuseLockout(plan.settings);
     if (!dryRun && caller !== null) await refuseUnstorable(plan.settings, caller, client);
     await refuseFormerNames(plan, client);
-    const rehearsals = await rehearsePlan(plan, client);
+    const firstRuns = await findFirstRuns(plan, read.settings, client, wallMs(host.clock.nowMs()));
+    const rehearsals = new Map([...firstRuns.effects, ...(await rehearsePlan(plan, client))]);
     showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
     for (const readNotes of [pauseNotes, ownerNotes])
       for (const note of await readNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);
+    host.output.error(firstRuns.notes.map((note) => `Note: ${visible(note)}\n`).join(''));
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);
@@ -236,19 +233,6 @@ function refuseUncertainDeletions(plan: Plan, { skipped }: FileContents): void {
     [...skipped, 'nothing was changed, because --prune could delete what is defined there: correct or remove it'],
     exitCodes.refused,
   );
-}
-
-/**
- * Requests all jobs, including their secrets, so that these can be compared too. If the token isn't allowed to see
- * secrets, requests the jobs without them. Then jobs with secrets always count as changed. `isLatest`: whether the
- * response must include all acknowledged changes, which requires a leader.
- */
-export async function storedJobs(client: ApiClient, isLatest: boolean): Promise<ApiAnswer> {
-  const request = { method: 'GET', about: 'list of jobs', timeoutMs: 0 } as const;
-  const answer = await client.send({ ...request, path: `v1/jobs?secrets=shown${isLatest ? '&consistent' : ''}` });
-  if (answer.status === 403) return await client.ask({ ...request, path: `v1/jobs${isLatest ? '?consistent' : ''}` });
-  if (answer.status >= 300) throw refusalOf(answer, request.about);
-  return answer;
 }
 
 function checkThatItCanAsk(isPiped: boolean, { terminal }: CliHost): void {
@@ -541,25 +525,4 @@ async function change(progress: Progress, send: () => Promise<Sent>): Promise<st
     throw new CliError(`${sentenceOf(answer).replace(/\.$/, '')}; ${goOnAdvice(progress)}`, exitCodes.refused);
   }
   return sentenceOf(answer);
-}
-
-/**
- * Runs `work` on all items, concurrently up to the number of connections. After the first error, no further items are
- * started.
- */
-export async function eachAtOnce<Item>(items: readonly Item[], work: (item: Item) => Promise<void>): Promise<void> {
-  const queue = items.values();
-  let isStopped = false;
-  const worker = async (): Promise<void> => {
-    for (const item of queue) {
-      if (isStopped) return;
-      try {
-        await work(item);
-      } catch (error) {
-        isStopped = true;
-        throw error;
-      }
-    }
-  };
-  await Promise.all(Array.from({ length: Math.min(connections, items.length) }, worker));
 }

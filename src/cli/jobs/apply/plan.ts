@@ -145,7 +145,7 @@ export interface Plan {
 
 interface PlanInput {
   readonly files: JobFiles;
-  /** All jobs on the server. */
+  /** The jobs on the server. Those that have nothing to do with the files may be missing. */
   readonly stored: readonly JsonObject[];
   /**
    * The value of `--selector`. Jobs with this metadata are deleted if they aren't in any file. Null without `--prune`:

@@ -19,7 +19,7 @@ import {
   parseTags,
 } from '../../nodes/targets.ts';
 import { namesDefault, recipientSourceOf } from '../../notifications/job-recipients.ts';
-import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
+import { alarmEvents, eventsForAll, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { mailAddressesIn, readAddresses, readRecipient } from '../../notifications/recipients.ts';
 import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
 import { runLimits } from '../../runs/limits.ts';
@@ -48,6 +48,7 @@ import {
   splitCommand,
   withoutQuotedText,
 } from './shell-config.ts';
+import { timeNotes } from './time-notes.ts';
 
 type CheckedJob = Pick<
   SubmittedJob,
@@ -75,7 +76,7 @@ type CheckedJob = Pick<
   | 'latestOnly'
   | 'retention'
 > &
-  Partial<Pick<SubmittedJob, 'after'>>;
+  Partial<Pick<SubmittedJob, 'after' | 'expiresAt'>>;
 
 export interface WarningContext {
   readonly rules: JobRules;
@@ -163,6 +164,7 @@ export function locateWarnings(
     ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
     ...findUnusedKeys(job).map(({ key, text, isHarmless }) => ({ text, field: key, isNote: isHarmless })),
     ...latestOnlyNotes(job),
+    ...timeNotes(job, rules, nowMs).map((note) => ({ ...note, isNote: true })),
     ...retentionNotes(job, rules, nowMs),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
@@ -289,7 +291,8 @@ function* unheardWarnings(notify: NotifyPolicy): Generator<string> {
       yield `the recipient that begins with "${event}:" is never notified: set ${key}`;
   }
   // A job that only reports its start or success to a monitor still has the default of `notify.on`.
-  const chosen = notify.on.join() === 'failure' ? [] : notify.on;
+  const events = eventsForAll(notify.on);
+  const chosen = events.join() === 'failure' ? [] : events;
   for (const event of chosen.filter(isUnheard)) yield unheard(`${event} in notify.on`, event);
 }
 

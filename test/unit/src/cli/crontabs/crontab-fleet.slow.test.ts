@@ -1,10 +1,10 @@
 import { chmodSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parseAllDocuments } from 'yaml';
 import { nodeName } from '../../../../../src/common/units.ts';
 import { testMember } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
+import { jobsIn } from '../../../../support/cli/imports.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 let api: HttpApi;
@@ -22,7 +22,7 @@ const run = (args: readonly string[], input = '') => api.cli(['jobs', ...args], 
 const imported = async (crontab: string, ...flags: readonly string[]) => run(['import', '-', ...flags], crontab);
 const apply = async (yaml: string) => (await run(['apply', '-f', '-'], yaml)).out.trim().split('\n');
 const jobOf = async (crontab: string, ...flags: readonly string[]) =>
-  [...parseAllDocuments((await imported(crontab, ...flags)).out)].map((document) => document.toJS()).at(-1);
+  jobsIn((await imported(crontab, ...flags)).out).at(-1);
 
 const shop = '0 1 * * * /srv/shop/run.sh\n0 2 * * * /srv/bank/run.sh\n';
 const later = '0 2 * * * /srv/bank/run.sh\n0 3 * * * /srv/new.sh\n';
@@ -32,7 +32,9 @@ describe('importing a changed crontab', () => {
   beforeEach(async () => {
     expect(await apply((await imported(shop, ...web1)).out)).toEqual([
       '+ web1-shop-run',
+      '    first run: 1970-01-01T01:00:00Z (UTC)',
       '+ web1-bank-run',
+      '    first run: 1970-01-01T02:00:00Z (UTC)',
       '2 to create, 0 to change, 0 to delete, 0 unchanged',
       'Applied',
     ]);
@@ -41,7 +43,10 @@ describe('importing a changed crontab', () => {
 
   it('applying a crontab again keeps the jobs of removed lines, and lists them', async () => {
     const { out, error, exitCode } = await run(['apply', '-f', '-'], (await imported(later, ...web1)).out);
-    expect([exitCode, out]).toEqual([0, '+ web1-new\n1 to create, 0 to change, 0 to delete, 1 unchanged\nApplied\n']);
+    expect([exitCode, out]).toEqual([
+      0,
+      '+ web1-new\n    first run: 1970-01-01T03:00:00Z (UTC)\n1 to create, 0 to change, 0 to delete, 1 unchanged\nApplied\n',
+    ]);
     expect(error).toContain(
       'Note: 1 job of crontab=web1:ann is missing from the input, but is not deleted: web1-shop-run. If Carillon runs them instead of cron now, keep them. ',
     );
@@ -130,7 +135,9 @@ describe('importing a changed crontab', () => {
       .replace('0 1 * * *', '0 12 * * *');
     folder.write('noon.yaml', copy);
     const applyCopy = () => run(['apply', '-f', 'noon.yaml', '--yes']);
-    expect((await applyCopy()).out).toContain('+ noon\n1 to create, 0 to change');
+    expect((await applyCopy()).out).toContain(
+      '+ noon\n    first run: 1970-01-01T12:00:00Z (UTC)\n1 to create, 0 to change',
+    );
     expect((await applyCopy()).out).toContain('0 to create, 0 to change, 0 to delete, 1 unchanged');
     const { reader } = api.harness.state;
     expect([reader.job('web1-shop-run')?.schedule, reader.job('noon')?.schedule]).toEqual([
@@ -144,7 +151,9 @@ describe('importing a changed crontab', () => {
     // The copy stays independent when the line of the original is removed.
     folder.write('shop.yaml', (await imported(later, ...web1)).out);
     const pruned = await run(['apply', '-f', '.', '--prune', '--yes']);
-    expect(pruned.out).toContain('- web1-shop-run\n+ web1-new\n1 to create, 0 to change, 1 to delete, 2 unchanged');
+    expect(pruned.out).toContain(
+      '- web1-shop-run\n+ web1-new\n    first run: 1970-01-01T03:00:00Z (UTC)\n1 to create, 0 to change, 1 to delete, 2 unchanged',
+    );
   });
 
   it('an imported job that is renamed in its file still belongs to its crontab line', async () => {
@@ -153,7 +162,9 @@ describe('importing a changed crontab', () => {
     const exported = (await Promise.all(api.names().map((name) => run(['get', name])))).map(({ out }) => out);
     folder.write('jobs.yaml', exported.join('---\n').replace('name: web1-shop-run', 'name: shop'));
     const { out } = await run(['apply', '-f', 'jobs.yaml', '--prune', '--yes']);
-    expect(out).toContain('- web1-shop-run\n+ shop\n1 to create, 0 to change, 1 to delete, 3 unchanged');
+    expect(out).toContain(
+      '- web1-shop-run\n+ shop\n    first run: 1970-01-01T01:00:00Z (UTC)\n1 to create, 0 to change, 1 to delete, 3 unchanged',
+    );
     expect(before).toMatchObject({ crontab: 'web1:ann' });
     expect(metadataOf('shop')).toEqual(before);
   });
@@ -210,7 +221,7 @@ describe('system crontabs of one host from standard input', () => {
     await run(['delete', 'web1-app', 'web1-report']);
     const edited = line.replace('backup.sh', 'backup.sh --full');
     const { out, error } = await importAndApply(edited);
-    expect(out).toContain('+ web1-backup-2\n1 to create, 0 to change');
+    expect(out).toContain('+ web1-backup-2\n    first run: 1970-01-01T03:00:00Z (UTC)\n1 to create, 0 to change');
     expect(error).toMatch(/ delete the outdated jobs .*: web1-backup$/m);
     expect((await importAndApply(edited)).error).not.toContain('outdated');
   });
@@ -439,7 +450,7 @@ describe('carillon jobs import --machine', () => {
     await apply(out);
     await run(['toggle', 'belfry-backup']);
     api.harness.services.jobJsonCache.clear();
-    const edited = await run(['apply', '-f', '-'], out.replace('0 0 2 * * *', '0 0 3 * * *'));
+    const edited = await run(['apply', '-f', '-'], out.replace('schedule: 0 2 * * *', 'schedule: 0 3 * * *'));
     expect(edited.out).toContain('0 to create, 1 to change');
     expect(edited.error).toMatch(
       /^Note: 1 job .* will stay enabled: belfry-backup\. If cron still runs their lines, /m,
@@ -521,7 +532,7 @@ describe('carillon jobs import --machine', () => {
   });
 
   it.each([
-    ['the job was edited', (yaml: string) => yaml.replace('0 0 2 * * *', '0 0 3 * * *')],
+    ['the job was edited', (yaml: string) => yaml.replace('schedule: 0 2 * * *', 'schedule: 0 3 * * *')],
     [
       'an older release has imported the crontab',
       (yaml: string) => yaml.replaceAll(/^ *(?:crontab_hash|timezone): .*\n/gm, ''),
@@ -680,7 +691,7 @@ describe('carillon jobs import --machine', () => {
   it("imported jobs run in the root folder if the user's home directory does not exist, as with Debian's cron", async () => {
     const cwdOf = async () => {
       const { out, error } = await run(['import', '--machine', '--root', folder.path]);
-      const [, cwd] = /su: ann\n {2}cwd: (.*)/.exec(out) ?? [];
+      const [, cwd] = /cwd: (.*)\nsu: ann/.exec(out) ?? [];
       return [cwd, error.includes("in the folder /, because the home directory /home/ann doesn't exist")];
     };
     // Without programs, the folder is an incomplete copy of the machine.

@@ -290,7 +290,8 @@ describe('carillon jobs apply', () => {
 
   it('only prints the differences with --dry-run, like `carillon jobs diff`', async () => {
     folder.write('a.json', job('a'));
-    const shown = '+ a\n1 to create, 0 to change, 0 to delete, 0 unchanged\n';
+    const shown =
+      '+ a\n    first run: 1970-01-01T01:00:00Z (UTC)\n1 to create, 0 to change, 0 to delete, 0 unchanged\n';
     expect((await run('diff')).out).toBe(shown);
     expect((await run('apply', '--dry-run')).out).toBe(shown);
     expect(JSON.parse((await run('diff', '--json')).out)).toEqual({
@@ -485,8 +486,8 @@ describe('the confirmation prompt of carillon jobs apply', () => {
     api.create(job('extra') as Record<string, unknown>);
     const { out } = await apply(answering('n'), '--prune');
     expect(out.split('\n')[0]).toContain('- extra');
-    expect(out).toContain('… and 41 more lines; --dry-run shows all');
-    expect((await apply(answering('n'), '--dry-run')).out.split('\n')).toHaveLength(102);
+    expect(out).toContain('… and 141 more lines; --dry-run shows all');
+    expect((await apply(answering('n'), '--dry-run')).out.split('\n')).toHaveLength(202);
   });
 
   it('no confirmation is requested with --yes, or if there are no changes', async () => {

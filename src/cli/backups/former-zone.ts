@@ -1,0 +1,51 @@
+import { wallMs } from '../../common/units.ts';
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { firstDueMs, followsClock } from '../../state/jobs/definition/time-notes.ts';
+import type { SubmittedJob } from '../../state/jobs/records.ts';
+import { formatClock } from '../../state/schedules/local-time.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { readTimings } from '../jobs/job-notes.ts';
+import { quantity } from '../show/words.ts';
+
+/** The offsets of time zones in minutes. Whole hours and small offsets come first, because they are more likely. */
+const offsetsMinutes = Array.from({ length: 105 }, (_, at) => at * 15 - 12 * 60).sort(
+  (a, b) => Number(a % 60 !== 0) - Number(b % 60 !== 0) || Math.abs(a) - Math.abs(b) || b - a,
+);
+
+/** Number of jobs from which the offset is estimated. Each is compared with every offset. */
+const sampledJobs = 200;
+
+/**
+ * Dkron runs a job without `timezone` in the zone of its server, which an export doesn't name. Only `next` reveals it.
+ * Returns a warning if these jobs are due at other times in this cluster.
+ */
+export async function formerZoneWarning(client: ApiClient, exported: readonly JsonObject[]): Promise<string> {
+  const nextTimes = new Map(exported.map((job) => [textOf(job, 'name'), Date.parse(textOf(job, 'next'))]));
+  const nextMsOf = ({ name }: SubmittedJob): number => nextTimes.get(name) ?? 0;
+  const { jobs, rules } = await readTimings(client, exported, []);
+  const isDue = (job: SubmittedJob, atMs: number): boolean => firstDueMs(job, rules, wallMs(0), atMs) === atMs;
+  const moved = jobs.filter((job) => dependsOnServerZone(job) && nextMsOf(job) > 0 && !isDue(job, nextMsOf(job)));
+  const sample = moved.slice(0, sampledJobs).map((job) => ({ ...job, timezone: 'UTC' }));
+  const candidates = offsetsMinutes.map((minutes) => ({
+    minutes,
+    matching: sample.filter((job) => isDue(job, nextMsOf(job) + minutes * 60_000)),
+  }));
+  const likely = candidates.reduce((best, one) => (one.matching.length > best.matching.length ? one : best));
+  const [example] = likely.matching;
+  if (example === undefined) return '';
+  return (
+    `Warning: ${quantity(moved.length, 'job')} without a time zone, such as ${visible(example.name)}, will run at other times than before. ` +
+    `The former server probably used ${offsetText(likely.minutes)}, but this cluster uses ${rules.defaultTimezone()}. ` +
+    'Set timezone in these jobs, or change the default time zone in Settings\n'
+  );
+}
+
+/** Before `starts_at`, `next` is that time instead of a due time. */
+const dependsOnServerZone = (job: SubmittedJob): boolean =>
+  job.timezone === '' && job.startsAt === null && followsClock(job) && !/TZ=|^@at/.test(job.schedule);
+
+function offsetText(minutes: number): string {
+  const clock = formatClock(Math.abs(minutes) * 60_000);
+  return minutes === 0 ? 'UTC' : `UTC${minutes < 0 ? '-' : '+'}${clock}`;
+}
