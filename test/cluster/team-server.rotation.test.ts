@@ -43,13 +43,10 @@ async function prepare(folder: TemporaryFolder) {
     });
     const ended = once(node, 'close');
     try {
+      const isReady = async () => (await fetch(`http://127.0.0.1:${apiPort}/health/ready`)).ok;
+      await waitUntil(() => isReady().catch(() => false), { what: 'the server is ready', deadlineMs: 120_000 });
       const [, program, ...words] = server.healthcheck.test;
-      const isHealthy = () =>
-        execute(program, words, { env }).then(
-          () => true,
-          () => false,
-        );
-      await waitUntil(isHealthy, { what: 'the server is healthy', deadlineMs: 120_000 });
+      await execute(program, words, { env });
       await carillon(apply.command.map((word: string) => (word.startsWith('/') ? inImage(word) : word)));
       await work();
     } finally {

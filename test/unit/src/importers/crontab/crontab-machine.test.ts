@@ -100,7 +100,7 @@ it.each(['lib', 'usr/lib'])(
     folder.write(`${parent}/apk/db/installed`, packages('cronie'));
     const { out } = await importMachine();
     expect(commandsIn(out)).toEqual(['echo system', 'echo shop', "date '+%F'"]);
-    expect(out.match(/- output:mail:root$/gm)).toHaveLength(3);
+    expect(out.match(/ output:mail:root,/g)).toHaveLength(3);
   },
 );
 
