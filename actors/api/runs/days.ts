@@ -1,9 +1,10 @@
+import { runInSlices } from '../../../src/common/time-slices.ts';
 import { count, flag, listOf, named, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { dateOfDay, dayOfDate } from '../../../src/schedule/calendars.ts';
-import { type JobDay, readDays } from '../../../src/state/runs/days/read-days.ts';
+import { type JobDay, type JobDays, readDaysInSlices } from '../../../src/state/runs/days/read-days.ts';
 import { type DayOutcome, dayOutcomes } from '../../../src/state/runs/days/records.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { fromLocal, localDay, type Zone } from '../../../src/state/schedules/local-time.ts';
+import { fromLocal, localDay, type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { timeOf } from '../server/answers.ts';
 import { localTime, readPastTime } from '../server/query.ts';
 import { reject } from '../server/refusals.ts';
@@ -79,9 +80,10 @@ const listDays = route('GET /v1/jobs/:job/days', {
   },
   answers: { 200: ['The days.', daysSchema] },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ path, query: { from, to } }, services: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
+  handle({ path, query: { from, to } }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>) {
     const job = findJobOrInstance(services, path.job);
-    const { zone, today, completeSinceDay, days } = readDays(services.state, services.rules, job, services.nowMs());
+    const zone = zoneOfJob(services.rules, job);
+    const today = localDay(zone, services.nowMs());
     const readTime = (field: string, given: string): number => {
       const day = dayOfDate(given);
       return day === null ? readPastTime(services, field, given) : fromLocal(zone, day * DAY_MS);
@@ -92,18 +94,22 @@ const listDays = route('GET /v1/jobs/:job/days', {
     if (fromMs >= toMs) reject('from', '`from` must be in the past, and before `to`');
     const firstDay = localDay(zone, fromMs);
     const lastDay = localDay(zone, toMs - 1);
-    const selected = days.filter(({ day }) => day >= firstDay && day <= lastDay);
-    return {
-      job: job.name,
-      has_parents: job.parentJob !== '',
-      timezone: zone.name,
-      first_day: dateOfDay(firstDay),
-      last_day: dateOfDay(lastDay),
-      complete_since: dateOfDay(completeSinceDay),
-      is_complete: firstDay >= completeSinceDay,
-      runs: countRuns(selected),
-      days: selected.map((day) => dayJson(zone, day)),
+    const jsonOf = ({ completeSinceDay, days }: JobDays) => {
+      const selected = days.filter(({ day }) => day >= firstDay && day <= lastDay);
+      return {
+        job: job.name,
+        has_parents: job.parentJob !== '',
+        timezone: zone.name,
+        first_day: dateOfDay(firstDay),
+        last_day: dateOfDay(lastDay),
+        complete_since: dateOfDay(completeSinceDay),
+        is_complete: firstDay >= completeSinceDay,
+        runs: countRuns(selected),
+        days: selected.map((day) => dayJson(zone, day)),
+      };
     };
+    const reading = readDaysInSlices(services.state, services.rules, job, services.nowMs());
+    return ({ answer }) => runInSlices(reading, services.after, (days) => answer(jsonOf(days)));
   },
 });
 

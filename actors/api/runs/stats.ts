@@ -1,3 +1,4 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { parseGoDuration } from '../../../src/encoding/go-text.ts';
 import {
@@ -11,6 +12,7 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
+import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import {
   addStats,
@@ -30,6 +32,9 @@ import { findJobOrInstance, type Services } from '../server/services.ts';
 
 /** Maximum number of jobs whose statistics are added up for a caller who may only see some jobs. */
 const JOBS_OF_PREFIX = 1_000;
+
+/** Number of jobs or instances whose statistics are read in one slice, which takes a few milliseconds. */
+const JOBS_PER_SLICE = 20;
 
 export const limits = {
   /** Maximum number of data points in a response with statistics. Screens can't show more. */
@@ -111,61 +116,70 @@ const getStats = route('GET /v1/stats', {
   query: statsParameters,
   answers: { 200: ['The steps, oldest first.', statsSchema] },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ query, caller }, services: Pick<Services, 'state' | 'nowMs'>) {
-    const asked = statsQuery(query, services.nowMs());
-    const { from, to, step } = asked;
+  handle({ query, caller }, services: Pick<Services, 'state' | 'nowMs' | 'after'>) {
+    const { state, after } = services;
+    const nowMs = services.nowMs();
+    const asked = statsQuery(query, nowMs);
     const job = query.job === undefined ? null : findJobOrInstance(services, query.job).name;
-    const steps = new Map<number, MinuteStats>();
-    for (const stats of minutesOf(services.state, job, caller?.jobs ?? '', asked)) {
-      const start = floorTo(stats.minute, step);
-      steps.set(start, addStats(steps.get(start) ?? emptyMinute(start), stats));
-    }
+    const jobs = countedJobs(state, job, caller?.jobs ?? '');
     const hasDays = query.days !== undefined || Object.values(query).every((value) => value === undefined);
-    return {
-      from: startOfMinute(from),
-      to: startOfMinute(to),
-      step_seconds: step * 60,
-      total: stepJson([...steps.values()].reduce(addStats, emptyMinute(from))),
-      steps: [...steps.values()].sort((a, b) => a.minute - b.minute).map(stepJson),
-      stats: hasDays ? daysJson(services, job, caller?.jobs ?? '', query.days ?? '') : undefined,
-    };
+    function* read() {
+      const steps = yield* readSteps(state, jobs, asked);
+      return {
+        from: startOfMinute(asked.from),
+        to: startOfMinute(asked.to),
+        step_seconds: asked.step * 60,
+        total: stepJson(steps.reduce(addStats, emptyMinute(asked.from))),
+        steps: steps.map(stepJson),
+        stats: hasDays ? yield* daysJson(state, jobs, query.days ?? '', nowMs) : undefined,
+      };
+    }
+    return ({ answer }) => runInSlices(read(), after, answer);
   },
 });
 
-/**
- * Returns the statistics of one job, or of all jobs. If the caller may only see jobs with a prefix, returns the separate
- * statistics of each of these jobs.
- */
-function minutesOf(
-  state: StateReads,
-  job: JobName | null,
-  prefix: string,
-  { from, to }: Pick<StatsQuery, 'from' | 'to'>,
-): readonly MinuteStats[] {
-  if (job !== null || prefix === '') return state.minutesBetween(job, from, to);
+/** The jobs and instances whose statistics are added up. Null for the statistics of the whole cluster. */
+type CountedJobs = readonly JobName[] | null;
+
+function countedJobs(state: StateReads, job: JobName | null, prefix: string): CountedJobs {
+  if (job !== null) return withInstances(state, job);
+  if (prefix === '') return null;
   const names = state.job(jobName(prefix)) === undefined ? [] : [jobName(prefix)];
   const others = state.jobNamesAfter(prefix, JOBS_OF_PREFIX).filter((name) => name.startsWith(prefix));
-  return [...names, ...others].flatMap((name) => state.minutesBetween(name, from, to));
+  return [...new Set([...names, ...others].flatMap((name) => withInstances(state, name)))];
+}
+
+/** Returns the steps with activity, oldest first. */
+function* readSteps(
+  state: StateReads,
+  jobs: CountedJobs,
+  { from, to, step }: StatsQuery,
+): TimeSliced<readonly MinuteStats[]> {
+  const steps = new Map<number, MinuteStats>();
+  for (const [at, job] of (jobs ?? [null]).entries()) {
+    for (const stats of state.minutesBetween(job, from, to)) {
+      const start = floorTo(stats.minute, step);
+      steps.set(start, addStats(steps.get(start) ?? emptyMinute(start), stats));
+    }
+    if ((at + 1) % JOBS_PER_SLICE === 0) yield;
+  }
+  return [...steps.values()].sort((a, b) => a.minute - b.minute);
 }
 
 /** Like Dkron, this uses the default if the number of days is invalid. */
-function daysJson(
-  { state, nowMs }: Pick<Services, 'state' | 'nowMs'>,
-  job: JobName | null,
-  prefix: string,
-  asked: string,
-) {
+function* daysJson(state: StateReads, jobs: CountedJobs, asked: string, nowMs: WallMs) {
   const length = Math.min(runLimits.statDays, (/^\d+$/.test(asked) && Number(asked)) || defaultDays);
-  const to = startOfDay(minuteOf(nowMs())) + minutesPerDay;
+  const to = startOfDay(minuteOf(nowMs)) + minutesPerDay;
   const from = to - length * minutesPerDay;
   const days = Array.from({ length }, (_, at) => ({
     date: startOfMinute(from + at * minutesPerDay),
     success_count: 0,
     failed_count: 0,
   }));
-  const older = job === null && prefix === '' ? state.list('days') : [];
+  const older = jobs === null ? state.list('days') : [];
   // Reads the whole ring of minutes, because a minute stays there until another one with activity replaces it.
-  for (const { minute, succeeded, failed, lost } of [...older, ...minutesOf(state, job, prefix, { from: 0, to })]) {
+  const recent = yield* readSteps(state, jobs, { from: 0, to, step: minutesPerDay });
+  for (const { minute, succeeded, failed, lost } of [...older, ...recent]) {
     const day = days[(startOfDay(minute) - from) / minutesPerDay];
     if (day === undefined) continue;
     day.success_count += succeeded;

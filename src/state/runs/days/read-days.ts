@@ -1,5 +1,7 @@
-import { type WallMs, wallMs } from '../../../common/units.ts';
+import { runToCompletion, type TimeSliced } from '../../../common/time-slices.ts';
+import { type JobName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
+import { instanceNames } from '../../jobs/instances/instance-reads.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
@@ -33,19 +35,34 @@ type DayRules = Pick<JobRules, 'defaultTimezone' | 'offsetSeconds' | 'dueTimes'>
 
 const DAY_MS = 86_400_000;
 
-/** Returns the days for which a job has lines. */
-export function readDays(
-  state: Pick<StateReads, 'list' | 'scan'>,
+/** Number of instances whose runs are read in one slice, which takes a few milliseconds. */
+const INSTANCES_PER_SLICE = 50;
+
+type DayReads = Pick<StateReads, 'list' | 'scan'>;
+
+export const readDays = (state: DayReads, rules: DayRules, job: JobRecord, nowMs: WallMs): JobDays =>
+  runToCompletion(readDaysInSlices(state, rules, job, nowMs));
+
+/** Returns the days for which a job has lines. With `per_node`, they are the sums of its instances. */
+export function* readDaysInSlices(
+  state: DayReads,
   rules: DayRules,
   job: JobRecord,
   nowMs: WallMs,
-): JobDays {
+): TimeSliced<JobDays> {
   const zone = zoneOfJob(rules, job);
   const today = localDay(zone, nowMs);
-  const firstDay = today - lineDaysOf(job.name) + 1;
-  const stored = byDay(linesOfStoredRuns(state, rules, job, nowMs));
-  const deleted = state.list('jobDays', `${job.name}\0`).flat();
-  const lines = [...byDay([...deleted, ...stored.values()]).values()].sort((a, b) => a.day - b.day);
+  const instances = job.perNode === true ? instanceNames(state, job.name) : [];
+  const firstDay = today - lineDaysOf(instances[0] ?? job.name) + 1;
+  const stored = new Map<number, DayLine>();
+  const all = new Map<number, DayLine>();
+  for (const [at, name] of [job.name, ...instances].entries()) {
+    addByDay(stored, linesOfStoredRuns(state, rules, { name, zone }, nowMs));
+    addByDay(all, state.list('jobDays', `${name}\0`).flat());
+    if ((at + 1) % INSTANCES_PER_SLICE === 0) yield;
+  }
+  addByDay(all, stored.values());
+  const lines = [...all.values()].sort((a, b) => a.day - b.day);
   const days = lines
     .filter(({ day, counts }) => day >= firstDay && day <= today && counts.length > 0)
     .map((line) => dayOf(line, stored.get(line.day)));
@@ -55,10 +72,10 @@ export function readDays(
 function linesOfStoredRuns(
   state: Pick<StateReads, 'scan'>,
   rules: DayRules,
-  job: JobRecord,
+  job: { readonly name: JobName; readonly zone: Zone },
   nowMs: WallMs,
 ): readonly DayLine[] {
-  const zone = zoneOfJob(rules, job);
+  const { zone } = job;
   const period = { fromMs: wallMs(nowMs - (runLimits.lineDays + 1) * DAY_MS), toMs: wallMs(nowMs + 1) };
   const lines: (DayLine | null)[] = [];
   state.scan('runs', `${job.name}\0`, (_, run) => {
@@ -73,10 +90,8 @@ function linesOfStoredRuns(
   return lines.filter((line) => line !== null);
 }
 
-function byDay(lines: readonly DayLine[]): ReadonlyMap<number, DayLine> {
-  const days = new Map<number, DayLine>();
+function addByDay(days: Map<number, DayLine>, lines: Iterable<DayLine>): void {
   for (const line of lines) days.set(line.day, addLines(days.get(line.day) ?? emptyLine(line.day), line));
-  return days;
 }
 
 /**
