@@ -28,6 +28,23 @@ export function foldNodesDown<One extends ProblemWithJobs>(all: readonly One[]):
   return all.filter((one) => !folded.has(one)).map((one) => ({ ...one, downWith: followers.get(one) ?? [] }));
 }
 
+/**
+ * A run that several nodes have missed is filed under the problem of only one of them. This finds that problem for the
+ * others. `prefix` selects the jobs that the caller may see.
+ */
+export function sharedOutageJson(open: readonly ProblemWithJobs[], id: string, prefix: string) {
+  const bursts = burstsOf(open.filter(({ problem }) => problem.downTags !== null));
+  const burst = bursts.find((one) => one.some(({ problem }) => problem.id === id)) ?? [];
+  const visible = burst.map(({ problem, jobs }) => ({
+    problem,
+    jobs: jobs.filter(({ job }) => job.startsWith(prefix)),
+  }));
+  const [lead] = visible.sort((a, b) => b.jobs.length - a.jobs.length);
+  const first = lead?.jobs[0];
+  if (lead === undefined || first === undefined) return undefined;
+  return { problem: lead.problem.id, nodes: burst.length, job: first.job, job_count: lead.jobs.length };
+}
+
 function burstsOf<One extends ProblemWithJobs>(down: readonly One[]): readonly (readonly One[])[] {
   const bursts: One[][] = [];
   let lastMs = Number.NEGATIVE_INFINITY;

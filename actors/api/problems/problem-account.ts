@@ -33,6 +33,7 @@ import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf, timeOrNull } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
+import { sharedOutageJson } from './down-together.ts';
 import { type JobSources, type OwnedJob, type ProblemWithJobs, readJobs } from './open-problems.ts';
 import { accountSchema, problemHeadSchema, timezoneOfTexts } from './problem-schemas.ts';
 import { acknowledgementJson, causeJson, isRunning, jobProblemJson, type Situation } from './problem-views.ts';
@@ -69,8 +70,9 @@ const getProblem = route('GET /v1/problems/:problem', {
             const situation = { state, nowMs: nowMs(), prefix, times, activity };
             // If none of its jobs has recovered, the list of open problems already has them all.
             const known = open.find((one) => one.problem.id === problem.id && one.jobs.length === problem.jobs)?.jobs;
+            const outage = problem.jobs === 0 ? sharedOutageJson(open, problem.id, prefix) : undefined;
             runInSlices(readAccount(services, problem, situation, known), after, (account) =>
-              reply(() => account ?? refuse('problem_not_found')),
+              reply(() => ({ ...(account ?? refuse('problem_not_found')), shared_outage: outage })),
             );
           },
         ),

@@ -216,6 +216,10 @@ export const accountSchema = named(
   'ProblemAccount',
   objectOf({
     ...head,
+    shared_outage: optional({
+      ...objectOf({ problem: text, nodes: count, job: text, job_count: count }),
+      description: 'If the node went down together with others: the problem that lists their jobs, and its first job.',
+    }),
     timezone: { ...text, description: 'The time zone of the times in the texts.' },
     node: optional({ ...text, description: 'The node that the problem is about.' }),
     acknowledged: acknowledgedSchema,

@@ -18,7 +18,7 @@ import { NotRepeated, RerunButton, useAskedFor } from '../reruns/not-repeated.ts
 import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from './acknowledge.tsx';
 import { useProblem, useRenewProblems } from './count.tsx';
 import { isSolvedByRerun, Solution } from './solution.tsx';
-import { detailOf, relapseOf, runbookLabel, stateOfCause, statusOf, workOf } from './words.ts';
+import { detailOf, problemPath, relapseOf, runbookLabel, stateOfCause, statusOf, workOf } from './words.ts';
 
 /** Shows what happened, to which jobs, and what was done. After the end of the problem, this is its account. */
 export default function ProblemPage() {
@@ -65,7 +65,11 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
           <div>
             <h2>{statusOf(problem)}</h2>
             {problem.reopened_at !== undefined && <p>{relapseOf(problem)}</p>}
-            <p>{effectOf(problem)}</p>
+            {problem.shared_outage === undefined ? (
+              <p>{effectOf(problem)}</p>
+            ) : (
+              <SharedOutage {...problem.shared_outage} />
+            )}
             {count > 0 && <p>{missingWorkOf(problem)}</p>}
             {resolvedAt === null && <p>{workOf(acknowledged)}</p>}
             {refusal !== '' && (
@@ -198,6 +202,16 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
   );
 }
 
+const SharedOutage = ({ problem, nodes, job, job_count: count }: NonNullable<ProblemAccount['shared_outage']>) => (
+  <p>
+    It is one of {countText(nodes, 'node')} that went down together. Their outage affects <JobLink job={job} />
+    {count > 1 && ` and ${countText(count - 1, 'other job')}`}.{' '}
+    <Link className="link" href={problemPath(problem)}>
+      View the affected runs
+    </Link>
+  </p>
+);
+
 const Section = ({
   title,
   note,
@@ -321,7 +335,8 @@ function effectOf({
   if (kind === 'expiry') return resolvedAt === null ? 'It must be renewed.' : 'It was renewed, or is no longer used.';
   if (kind === 'keeper')
     return resolvedAt === null ? 'New runs use another keeper.' : 'The keeper has resumed or ended.';
-  if (count === 0) return resolvedAt === null ? 'No job is affected.' : 'No job was affected.';
+  // If several nodes were down, their jobs may be listed under the problem of another one.
+  if (count === 0) return resolvedAt === null ? 'No job is affected.' : 'No job is listed under this problem.';
   const open = cause?.job_count ?? 0;
   const sentences = [
     open === 0 ? `It affected ${countText(count, 'job')}.` : `It affects ${countText(open, 'job')}.`,

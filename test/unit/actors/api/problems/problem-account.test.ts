@@ -228,6 +228,19 @@ it('nodes that go down together are listed as one problem, and one that goes dow
   expect(titles.toSorted()).toEqual(['4 nodes are down: r7-[01–04]', 'Node gpu1 is down']);
 });
 
+it('the page of each node that went down with others names the job that their outage affects', () => {
+  api.state.setJob('train', { tags: { gpu: 'yes' }, schedule: '@manually' });
+  const rack = ['r7-01', 'r7-02', 'r7-03'].map(
+    (name) => ({ ...gpuNode, name: nodeName(name), status: 'failed' }) as const,
+  );
+  api.members = [testMember, ...rack];
+  api.watchProblems();
+  api.state.run('train', []);
+  const [{ id, down_with: others }] = get('/v1/problems').causes;
+  const outage = { problem: id, nodes: 3, job: 'train', job_count: 1 };
+  expect(others.map((one: { id: string }) => get(`/v1/problems/${one.id}`).shared_outage)).toEqual([outage, outage]);
+});
+
 it('the acknowledgement of nodes that went down together applies to each of them', () => {
   const rack = ['r7-01', 'r7-02', 'r7-03'].map(
     (name) => ({ ...gpuNode, name: nodeName(name), status: 'failed' }) as const,
