@@ -49,6 +49,8 @@ describe('scripts in the job form', needsBrowser, () => {
     await visit('/ui/new', async (page) => {
       await nameIn(page).fill('live');
       await commandIn(page).fill(`echo "length \${#PROD_DB}"; until [ -e ${gate} ]; do sleep 0.1; done`);
+      await page.getByText('On n0, the only node').waitFor();
+      await page.getByRole('button', { name: 'Choose nodes…' }).click();
       await page.getByLabel('Host', { exact: true }).selectOption('n0');
       await open(page, 'Environment');
       await page.getByLabel('Add a secret').selectOption('prod-db');
@@ -66,6 +68,7 @@ describe('scripts in the job form', needsBrowser, () => {
     await visit('/ui/new', async (page) => {
       await nameIn(page).fill('nowhere');
       await commandIn(page).fill('date');
+      await page.getByRole('button', { name: 'Choose nodes…' }).click();
       await addChip(page, 'Add tag', 'web1');
       await page.getByRole('button', { name: 'Save and run' }).click();
       await page.getByRole('alert').getByText('Saved, but not run.').waitFor();

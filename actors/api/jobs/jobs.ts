@@ -54,6 +54,7 @@ import { order, page, parseLenientInteger, type Query } from '../server/query.ts
 import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
 import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
+import { chainNoteTexts } from './chain-notes.ts';
 import { healthJson } from './health-json.ts';
 import { type DecodedBody, decodeEitherSpelling } from './job-body.ts';
 import { changeHeader } from './job-changes.ts';
@@ -348,6 +349,7 @@ const savingParameters = {
     },
   }),
   check: { ...flag, description: 'Only validate the job, without storing it.' },
+  notes: { ...flag, description: 'With `check`: also return notes about the chain, such as the next pair of a join.' },
   secrets_from: { ...text, description: 'For a copy: the job whose hidden secrets replace `***`.' },
 };
 
@@ -368,6 +370,7 @@ const saving = {
       {
         ...warning,
         'Carillon-Warnings': { description: 'All warnings, as a JSON array.', schema: text },
+        'Carillon-Notes': { description: 'The notes that `notes` has requested, as a JSON array.', schema: text },
         'Carillon-Warning-Fields': {
           description:
             'A JSON array with the `field` of each warning and, if a secret is missing, its name as `secret`. `untagged` marks the warning that a job without tags runs on all nodes.',
@@ -404,7 +407,11 @@ const saving = {
       const warnings = headersOf(found.map(({ text }) => text));
       if (query.check === true) {
         checkOutcome(namingParent(refuseParent(services.state, job)));
-        return () => call.json(200, draftJson(draft), [...warnings, allWarnings(warnings), warningFields(found)]);
+        const headers = [...warnings, allWarnings(warnings), warningFields(found)];
+        const notes = query.notes === true ? chainNoteTexts(services, job, caller?.jobs ?? '') : [];
+        if (notes.length > 0)
+          headers.push(['Carillon-Notes', JSON.stringify(notes.slice(0, maxWarnings).map(headerText))]);
+        return () => call.json(200, draftJson(draft), headers);
       }
       return ({ whenDone }) => {
         const saved = whenDone(() => {

@@ -1,3 +1,4 @@
+import { useCatchupWindow } from '../../api/catchup-window.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { type Fact, Facts } from '../../components/facts.tsx';
@@ -6,6 +7,7 @@ import { type Fact, Facts } from '../../components/facts.tsx';
 export function ClusterDefaults() {
   const { answer, error } = useLiveQuery('GET /v1/settings', {}, { concerns: () => false });
   const settings = answer?.body;
+  const catchupWindow = useCatchupWindow();
   const facts: readonly Fact[] =
     settings === undefined
       ? []
@@ -16,12 +18,7 @@ export function ClusterDefaults() {
             'When clocks change',
             settings.clock_change === 'once' ? 'A daily job runs once' : 'A daily job may be skipped, or run twice',
           ],
-          [
-            'Late runs',
-            settings.catchup_window === 'half_interval'
-              ? 'Start within half the time to the next run, between a minute and an hour'
-              : 'Start within a minute',
-          ],
+          ['Late runs', `Start within ${catchupWindow}`],
         ];
   return (
     <section id="cluster" aria-labelledby="cluster-title">

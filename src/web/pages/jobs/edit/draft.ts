@@ -3,6 +3,7 @@ import { notForHeartbeats } from '../../../../state/inbound/job-rules.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { importKeys } from '../../../../state/jobs/import-keys.ts';
 import { keyOf } from '../../../../state/jobs/job-fields.ts';
+import { impliedPartsOf } from '../../../../state/jobs/spelling/implied-settings.ts';
 import { DEFAULT, NOBODY } from '../../../../state/notifications/job-recipients.ts';
 import { readAddresses } from '../../../../state/notifications/recipients.ts';
 import { readInterval } from '../../../format/schedule-text.ts';
@@ -132,6 +133,14 @@ export function withTeamRecipients(draft: Draft, before: Draft): Draft {
   const follows =
     draft.owner_email !== before.owner_email && isSame(valueAt(before, 'notify.to'), recipientsFor(before));
   return follows ? withValue(draft, 'notify.to', recipientsFor(draft)) : draft;
+}
+
+/** As in a file, choosing a policy for catch-up keeps the window of the cluster. A job that has its own window keeps that. */
+export function withClusterWindow(draft: Draft, before: Draft): Draft {
+  const { catchup } = draft;
+  const hadWindow = isMap(before.catchup) && before.catchup.policy !== 'skip';
+  if (hadWindow || !isMap(catchup)) return draft;
+  return { ...draft, catchup: { ...impliedPartsOf('catchup', catchup), ...catchup } };
 }
 
 /** The events that are selected automatically when the user adds the first recipient of notifications. */

@@ -82,6 +82,22 @@ export const latestOnlyField: Field = {
   ],
 };
 
+export const bodyField: Field = {
+  path: 'executor_config.body',
+  label: 'Body',
+  kind: 'area',
+  width: 'full',
+  hint: 'JSON that you enter here is sent as application/json, unless a header sets another type',
+  words: () => 'with a body',
+};
+
+export const windowField: Field = {
+  path: 'catchup.window',
+  label: 'Catch-up window',
+  kind: 'duration',
+  empty: 'default',
+};
+
 export const poolField: Field = { path: 'pool', label: 'Pool', empty: 'none' };
 export const priorityField: Field = {
   path: 'priority',
@@ -267,7 +283,7 @@ const sections: readonly Section[] = [
     executor: 'http',
     fields: [
       { path: 'executor_config.headers', label: 'Headers', kind: 'headers', width: 'full' },
-      { path: 'executor_config.body', label: 'Body', kind: 'area', width: 'full', words: () => 'with a body' },
+      bodyField,
       {
         path: 'executor_config.expectCode',
         label: 'Expected status codes',
@@ -290,7 +306,14 @@ const sections: readonly Section[] = [
         example: '30 min',
         executor: programs,
       },
-      { path: 'executor_config.timeout', label: 'Timeout in seconds', kind: 'duration', empty: '30', executor: 'http' },
+      {
+        path: 'executor_config.timeout',
+        label: 'Timeout in seconds',
+        kind: 'duration',
+        empty: '30',
+        hint: 'The call then fails, but the application may still be working',
+        executor: 'http',
+      },
       {
         path: 'retries',
         label: 'Retries',
@@ -372,6 +395,13 @@ const sections: readonly Section[] = [
     fields: [
       environmentField,
       secretsField,
+      {
+        path: 'executor_config.env_file',
+        label: 'Environment file',
+        kind: 'code',
+        width: 'half',
+        example: '/srv/shop/.env',
+      },
       shellField,
       folderField("the node's directory"),
       userField('executor_config.su', "the node's user"),
@@ -610,7 +640,7 @@ const sections: readonly Section[] = [
   },
   {
     title: 'Dates, outages',
-    none: 'No end date; runs missed in the last 60 s are started',
+    none: 'No end date; late runs start within the default window',
     noneIfWatched: 'No end date',
     fields: [
       {
@@ -623,7 +653,7 @@ const sections: readonly Section[] = [
           ['skip', 'Skip'],
         ],
       },
-      { path: 'catchup.window', label: 'Catch-up window', kind: 'duration', empty: 'default' },
+      windowField,
       { path: 'catchup.cap', label: 'Catch-up limit', kind: 'number', empty: `${catchupCap}` },
       { path: 'starts_at', label: 'First run after', kind: 'time', width: 'half' },
       { path: 'expires_at', label: 'Last run before', kind: 'time', width: 'half' },

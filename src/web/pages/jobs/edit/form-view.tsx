@@ -14,6 +14,7 @@ import {
   shellField,
   storedPathsOf,
   valuesIn,
+  windowField,
 } from './fields.ts';
 import { Folded } from './folded.tsx';
 import { OwnerName, PoolName } from './job-names.tsx';
@@ -25,6 +26,7 @@ import { ScheduleFields } from './schedule-fields.tsx';
 import { ShellField } from './script-field.tsx';
 import { SecretName, SecretVariables } from './secret-fields.tsx';
 import type { JobForm } from './use-form.ts';
+import { WindowField } from './window-field.tsx';
 
 interface Props {
   readonly form: JobForm;
@@ -129,6 +131,7 @@ function PickedField({ field, form }: { readonly field: Field; readonly form: Jo
   if (field === poolField) return <PoolName form={form} />;
   if (field === ownerField) return <OwnerName form={form} />;
   if (field === recipientsField) return <Recipients form={form} />;
+  if (field === windowField) return <WindowField form={form} />;
   if (field === shellField) return <ShellField form={form} />;
   if (field === secretsField) return <SecretVariables form={form} />;
   if (field.kind === 'secret') return <SecretName field={field} form={form} />;

@@ -2,10 +2,21 @@ import { useId, useState } from 'react';
 import { useJobNames } from '../../../api/job-names.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { type Draft, textAt, valueAt } from './draft.ts';
+import { FieldView } from './field.tsx';
+import type { Field } from './fields.ts';
 import type { FormState } from './form-state.ts';
 import { parentsIn, withValidOffsets } from './parents.ts';
 import { Chips, FieldError, Row } from './parts.tsx';
 import { useDebounced } from './use-form.ts';
+
+const offsetsField: Field = {
+  path: 'after.offsets',
+  label: 'Offsets',
+  kind: 'pairs',
+  width: 'full',
+  empty: 'the closest scheduled times belong together',
+  example: 'prices=14h',
+};
 
 const results = [
   ['success', 'succeeded'],
@@ -94,6 +105,7 @@ export function ParentFields({ form }: { readonly form: FormState }) {
         </Row>
       )}
       <FieldError>{withinError}</FieldError>
+      {names.length > 1 && when === 'all' && <FieldView field={offsetsField} form={form} />}
     </>
   );
 }

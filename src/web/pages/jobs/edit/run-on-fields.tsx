@@ -1,3 +1,4 @@
+import { useState } from 'react';
 import { useMembers, usePlacement } from '../../../api/targets.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { Matches } from '../../../components/matches.tsx';
@@ -35,8 +36,24 @@ function tagsIn(draft: Draft): Tags {
 export function RunOnFields({ form }: { readonly form: JobForm }) {
   const placement = usePlacement();
   const members = useMembers() ?? [];
+  const [isOpen, setOpen] = useState(false);
   if (placement === null) return null;
   const runOn = readRunOn(tagsIn(form.draft), placement);
+  const hasChoice =
+    members.length > 1 || Object.keys(runOn.tags).length > 0 || 'placement' in form.draft || 'per_node' in form.draft;
+  // The fields stay when the user removes the last tag.
+  if (hasChoice && !isOpen) setOpen(true);
+  if (!isOpen)
+    return (
+      <Line label="Where?">
+        <div className="inline">
+          {members[0] !== undefined && <span>On {members[0].Name}, the only node</span>}
+          <button className="button low plain" type="button" onClick={() => setOpen(true)}>
+            Choose nodes…
+          </button>
+        </div>
+      </Line>
+    );
   const set = (next: RunOn): void => form.set('tags', writeRunOn(next, placement));
   const counts = [...new Set([1, null, runOn.count])];
   /** Adds the hosts and tags that the user has typed. Tags may contain the number of nodes, as in `role=web:2`. */

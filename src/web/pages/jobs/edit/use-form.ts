@@ -1,14 +1,25 @@
 import { queryOptions, useQuery, useQueryClient } from '@tanstack/react-query';
-import { type RefObject, useEffect, useRef, useState } from 'react';
+import { type RefObject, useEffect, useMemo, useRef, useState } from 'react';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { chosenShellOf, withScript } from '../../../../state/jobs/spelling/edit-job.ts';
+import { withJsonContentType } from '../../../../state/jobs/spelling/json-body.ts';
 import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime } from '../../../components/due-times.tsx';
 import { scheduleGap } from '../../../format/schedule-text.ts';
-import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withTeamRecipients, withValue } from './draft.ts';
-import { commandField } from './fields.ts';
+import {
+  bodyOf,
+  type Draft,
+  type Kind,
+  kindOf,
+  textAt,
+  withClusterWindow,
+  withEvents,
+  withTeamRecipients,
+  withValue,
+} from './draft.ts';
+import { bodyField, commandField } from './fields.ts';
 import type { FormState, SavingQuery, Warning } from './form-state.ts';
 import { inWordsOfForm } from './form-words.ts';
 import { gapsIn, type Mistake } from './gaps.ts';
@@ -59,7 +70,14 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
   const [isRestored, setRestored] = useState(false);
   const aside = useRef<Aside>(new Map());
   const client = useQueryClient();
-  const answer = useCheck(draft, isNew, query);
+  // The header isn't added to the fields, where it would come and go while the body is typed.
+  const [isBodyEdited, setBodyEdited] = useState(false);
+  const completed = useMemo(
+    () => (isBodyEdited ? withJsonContentType(draft, draft.executor_config, true).job : draft),
+    [draft, isBodyEdited],
+  );
+  const answer = useCheck(completed, isNew, query);
+  const chainNotes = (answer.notes ?? []).map((text) => ({ field: 'schedule', text: inWordsOfForm(text) }));
   const gaps = [...gapsIn(draft, kind), ...(isRestored ? forgottenIn(draft) : [])];
   const mistakes = withGaps(answer.mistakes, gaps, kind);
   // Omits warnings that the form doesn't need: those about a setting that has an error, and the one about missing tags,
@@ -72,7 +90,7 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
   const form: JobForm = {
     draft,
     warnings,
-    notes: scriptNotes(draft, 'form'),
+    notes: [...scriptNotes(draft, 'form'), ...chainNotes],
     shell,
     setScript: (script, chosen) => {
       setShell(chosen);
@@ -82,7 +100,11 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
     setKind,
     set: (path, given) => {
       const value = path === 'latest_only' && given !== '' ? given === 'true' : given;
-      setDraft((before) => withEvents(withTeamRecipients(withValue(before, path, value), before), before, isNew));
+      if (path === bodyField.path) setBodyEdited(true);
+      setDraft((before) => {
+        const changed = withClusterWindow(withValue(before, path, value), before);
+        return withEvents(withTeamRecipients(changed, before), before, isNew);
+      });
     },
     swap: (paths, from, to, initial) => {
       aside.current = new Map([...aside.current, [from, Object.fromEntries(paths.map((path) => [path, draft[path]]))]]);
@@ -97,9 +119,10 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
     },
   };
   const check = async (): Promise<readonly Mistake[]> =>
-    withGaps((await client.fetchQuery({ ...checkOf(draft, isNew, query), staleTime: 0 })).mistakes, gaps, kind);
+    withGaps((await client.fetchQuery({ ...checkOf(completed, isNew, query), staleTime: 0 })).mistakes, gaps, kind);
   const replace = (next: Draft): void => {
     setDraft(next);
+    setBodyEdited(false);
     setKind(kindOf(next));
     setShell(chosenShellOf(next));
   };
@@ -108,7 +131,7 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
     setRestored(true);
     replace(next);
   };
-  return { draft, replace, aside, restore, form, mistakes, check, showAll: () => setAllShown(true) };
+  return { draft: completed, replace, aside, restore, form, mistakes, check, showAll: () => setAllShown(true) };
 }
 
 /** Adds errors about missing settings to those from the server. Each field has at most one error. */
@@ -134,6 +157,8 @@ export function useDebounced<Value>(value: Value): Value {
 }
 
 interface Check {
+  /** Remarks about the job's chain, such as the next pair of a join. */
+  readonly notes?: readonly string[];
   readonly mistakes: readonly Mistake[];
   readonly warnings: readonly ServerWarning[];
 }
@@ -154,11 +179,11 @@ const checkOf = (draft: Draft, isNew: boolean, query: SavingQuery) =>
   queryOptions({
     queryKey: ['check', isNew, draft, query],
     queryFn: async ({ signal }): Promise<Check> => {
-      const [{ mistakes, warnings }, taken] = await Promise.all([
+      const [found, taken] = await Promise.all([
         checked(draft, query, signal),
         isNew ? takenName(draft, signal) : null,
       ]);
-      return { mistakes: taken === null ? mistakes : [taken, ...mistakes], warnings };
+      return taken === null ? found : { ...found, mistakes: [taken, ...found.mistakes] };
     },
     retry: false,
   });
@@ -174,8 +199,9 @@ async function checked(draft: Draft, query: SavingQuery, signal: AbortSignal): P
   const mistakes: Mistake[] = [];
   let copy = draft;
   for (let checks = 0; checks < mostMistakes; checks += 1) {
-    const { mistake, warnings } = await checkedOnce(copy, query, signal);
-    if (mistake === null) return { mistakes, warnings: mistakes.every(({ path }) => path === 'name') ? warnings : [] };
+    const { mistake, ...remarks } = await checkedOnce(copy, query, signal);
+    if (mistake === null)
+      return mistakes.every(({ path }) => path === 'name') ? { mistakes, ...remarks } : { mistakes, warnings: [] };
     const isKnown = mistakes.some(({ path }) => path === mistake.path);
     if (!isKnown) mistakes.push(mistake);
     if (mistake.path === null) break;
@@ -188,16 +214,15 @@ const needed: Draft = { name: 'x', schedule: '@manually' };
 
 const without = (draft: Draft, path: string): Draft => withValue(draft, path, needed[path]);
 
-interface CheckedOnce {
+interface CheckedOnce extends Omit<Check, 'mistakes'> {
   /** The first error, or null if the server would accept the job. */
   readonly mistake: Mistake | null;
-  readonly warnings: readonly ServerWarning[];
 }
 
 async function checkedOnce(draft: Draft, query: SavingQuery, signal: AbortSignal): Promise<CheckedOnce> {
   try {
     const { headers } = await request('POST /v1/jobs', {
-      query: { ...query, check: true },
+      query: { ...query, check: true, notes: true },
       body: bodyOf(draft),
       signal,
     });
@@ -207,7 +232,8 @@ async function checkedOnce(draft: Draft, query: SavingQuery, signal: AbortSignal
       const { field = '', secret, untagged } = fields[at] ?? {};
       return { text: textOfHeader(text), field, untagged, secret: secret && textOfHeader(secret) };
     });
-    return { mistake: null, warnings };
+    const notes: readonly string[] = JSON.parse(headers.get('Carillon-Notes') ?? '[]');
+    return { mistake: null, warnings, notes: notes.map(textOfHeader) };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return { mistake: mistakeOf(error), warnings: [] };

@@ -1,0 +1,59 @@
+import type { Page } from 'playwright-core';
+import { describe, expect, it } from 'vitest';
+import { needsBrowser } from './support/browser.ts';
+import { startInterface } from './support/interface.ts';
+import { open, select } from './support/job-form.ts';
+import { takePicture } from './support/pictures.ts';
+
+describe('a job means the same in the form as in a file', needsBrowser, () => {
+  const { node, visit, create } = startInterface(() => ['--catchup-window=half_interval']);
+
+  async function save(page: Page, job: string) {
+    await page.getByRole('button', { name: /^(Save changes|Create job)$/ }).click();
+    await page.waitForURL(`**/ui/jobs/${job}`);
+    return JSON.parse((await node().request({ method: 'GET', path: `/v1/jobs/${job}` })).text);
+  }
+
+  it("a policy for catch-up keeps the cluster's window, and a stored job keeps its minute", async () => {
+    await create({ name: 'plain' }, { name: 'stored', catchup: { policy: 'all', cap: 5 } });
+    for (const [job, window] of [
+      ['plain', 'default'],
+      ['stored', '60s'],
+    ] as const)
+      await visit(`/ui/jobs/${job}/edit`, async (page) => {
+        await open(page, 'Dates, outages');
+        await page.getByText('"default" is half the time to the next run').waitFor();
+        await page.getByLabel('Runs missed during an outage').selectOption('once');
+        expect((await save(page, job)).catchup).toMatchObject({ policy: 'once', window });
+      });
+  });
+
+  it('a call shows its default timeout, and a JSON body gets its content type', async () => {
+    await visit('/ui/new', async (page) => {
+      await page.getByRole('textbox', { name: 'Name', exact: true }).fill('call');
+      await select(page, 'Call a URL');
+      await select(page, 'Manually');
+      await page.getByLabel('Method').selectOption('POST');
+      await page.getByRole('textbox', { name: 'URL', exact: true }).fill(`${node().url}/health`);
+      await page.getByRole('textbox', { name: 'Body', exact: true }).fill('{"full": true}');
+      expect(await page.getByLabel('Timeout in seconds').getAttribute('placeholder')).toBe('30');
+      await takePicture(page, 'form-call');
+      expect((await save(page, 'call')).executor_config.headers).toBe('["Content-Type: application/json"]');
+    });
+  });
+
+  it('a join shows its next pair, offers the other one, and warns about a schedule beside it', async () => {
+    await create(
+      { name: 'orders', schedule: '0 0 6 * * *', timezone: 'UTC' },
+      { name: 'prices', schedule: '0 0 20 * * *', timezone: 'UTC' },
+      { name: 'revenue', schedule: '0 0 6 1 6 *', after: { jobs: ['orders', 'prices'], within: '18h' } },
+    );
+    await visit('/ui/jobs/revenue/edit', async (page) => {
+      await page.getByText(/^Schedule is ignored/).waitFor();
+      await page.getByText('instead, add prices=14h to "Offsets"').waitFor();
+      await takePicture(page, 'form-join');
+      await page.getByLabel('Offsets').fill('prices=14h');
+      await page.getByText(/combines orders of (\S+) 06:00 with prices of \1 20:00/).waitFor();
+    });
+  });
+});
