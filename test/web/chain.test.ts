@@ -23,7 +23,7 @@ describe('the page of a chain', needsBrowser, () => {
     );
     await node().request({ method: 'POST', path: '/v1/jobs/extract/run?wait' });
     await visit('/ui/jobs/load', async (page) => {
-      await page.getByRole('link', { name: 'Chain', exact: true }).click();
+      await page.getByRole('link', { name: 'Graph', exact: true }).click();
       await page.getByText('load failed. report did not run.').waitFor();
       const rows = page.locator('.chain-run li');
       expect(await rows.locator('a').allTextContents()).toEqual(['extract', 'load', 'report']);
@@ -138,7 +138,7 @@ describe('the page of a chain', needsBrowser, () => {
     await node().request({ method: 'POST', path: '/v1/jobs/split/run?wait' });
     await visit('/ui/jobs/split', async (page) => {
       await page.setViewportSize({ width: 844, height: 390 });
-      await page.getByRole('link', { name: 'Chain', exact: true }).click();
+      await page.getByRole('link', { name: 'Graph', exact: true }).click();
       await page.getByText(/^Finished at /).waitFor();
       await page.getByRole('button', { name: /more successful jobs$/ }).click();
       const last = page.locator('.chain-run li').last();

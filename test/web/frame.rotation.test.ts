@@ -172,7 +172,7 @@ describe('the web UI', needsBrowser, () => {
     const { page } = await openPage(browser, node.url, { dark: true });
     await page.emulateMedia({ media: 'print' });
     await page.goto('/ui/jobs/palette-job');
-    await page.getByRole('heading', { name: 'Next runs' }).waitFor();
+    await page.getByRole('heading', { name: /^Next/ }).waitFor();
     expect(await page.locator('button, nav').filter({ visible: true }).count()).toBe(0);
     expect(await page.evaluate('getComputedStyle(document.documentElement).colorScheme')).toBe('light');
     await page.context().close();

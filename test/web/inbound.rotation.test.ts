@@ -58,10 +58,7 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
         const line = promisify(execFile)('sh', ['-c', command.replace('your-command', '(exit 3)')]);
         await expect(line).rejects.toMatchObject({ code: 3 });
         await panel.getByText('Last ping: ').waitFor();
-        await page
-          .getByRole('region', { name: 'Current problem' })
-          .getByRole('heading', { name: 'Exit code 3' })
-          .waitFor();
+        await page.getByRole('region', { name: 'Status' }).getByRole('heading', { name: 'Exit code 3' }).waitFor();
         expect((await fetch(url)).status).toBe(405);
         await panel.getByRole('list', { name: 'Refused pings' }).waitFor();
         expect(await starters(page).allTextContents()).toEqual([]);

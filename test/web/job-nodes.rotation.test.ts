@@ -81,6 +81,8 @@ describe('the table of nodes', needsBrowser, () => {
       await page.getByRole('button', { name: /^Rerun.*No space left/ }).click();
       await expect.poll(() => totalsOf('own')).toMatchObject({ failed: 0, fine: 2 });
       expect(await ask('GET', '/v1/jobs/own')).toMatchObject({ success_count: 2, error_count: 1 });
+      await page.locator('.shares a[title*="1 failed"]').click();
+      await page.getByRole('region', { name: 'Selected day' }).getByText('No space left on device').waitFor();
     });
   });
 });

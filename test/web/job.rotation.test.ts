@@ -31,7 +31,7 @@ describe('a job in the web UI', needsBrowser, () => {
       expect(await page.locator('img').count()).toBe(0);
       await page.getByRole('button', { name: 'Stop…', exact: true }).first().click();
       await page.getByRole('button', { name: 'Stop run' }).click();
-      await page.getByRole('heading', { level: 1 }).getByText('Stopped').waitFor();
+      await page.getByRole('heading', { level: 2, name: 'Stopped' }).waitFor();
       await output.getByText('[carillon: stopped by request]').waitFor();
     });
   });
@@ -396,7 +396,7 @@ describe('a job in the web UI', needsBrowser, () => {
       await node().request({ method: 'POST', path: `/v1/jobs/${name}/run?wait` });
     await visit('/ui/jobs/report', async (page) => {
       await page.getByText('Waiting for clicks').waitFor();
-      await page.getByRole('link', { name: 'Chain', exact: true }).click();
+      await page.getByRole('link', { name: 'Graph', exact: true }).click();
       await page.getByText('clicks failed. report and mail did not run.').waitFor();
       expect(await barriersOf(page, 'chain')).toEqual([]);
       if (isPhone) await page.getByRole('link', { name: 'mail' }).focus();
@@ -467,7 +467,7 @@ describe('a job in the web UI', needsBrowser, () => {
         await route.fulfill({ json: runs.map((run) => ({ ...run, node_name: name })) });
       });
       await page.reload();
-      await page.getByText('Total attempts').waitFor();
+      await page.getByRole('heading', { name: 'Definition' }).waitFor();
       const facts = (await page.locator('.fact').allInnerTexts()).map((text) => text.replace(/\n/g, '|'));
       expect(facts).toEqual(
         expect.arrayContaining([

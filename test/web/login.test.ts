@@ -230,7 +230,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     expect((await page.request.post('/v1/login', { data: { token } })).status()).toBe(200);
     await page.goto('/ui/jobs/guarded');
     await page.getByRole('button', { name: 'Logged in as vera, viewer' }).waitFor();
-    await page.getByRole('heading', { name: 'Activity' }).waitFor();
+    await page.getByRole('heading', { name: 'Definition' }).waitFor();
     const changing = /^(?:Run|Rerun|Disable|Enable|Add|Stop|Delete|Drain|Select|Undo|Restore)/;
     const offered = () => page.getByRole('main').getByRole('button', { name: changing }).allTextContents();
     expect(await offered()).toEqual([]);

@@ -158,7 +158,7 @@ describe('the Nodes page', needsBrowser, () => {
       .waitFor();
     await page.getByText(/^As of \d\d:\d\d:\d\d, from /).waitFor({ state: 'attached' });
     await Promise.all(others.map((node) => node.boot()));
-    await page.getByRole('region', { name: 'Active runs' }).waitFor();
+    await page.getByRole('region', { name: 'Open problems' }).waitFor();
     await page.close();
   });
 });

@@ -58,9 +58,10 @@ describe('work that was not done', needsBrowser, () => {
       await rowOf(page, 'orders').waitFor({ state: 'detached' });
 
       await page.getByRole('link', { name: 'report', exact: true }).click();
-      await page.getByRole('heading', { level: 1, name: /Blocked by orders and prices/ }).waitFor();
+      await page.getByRole('heading', { level: 2, name: /Blocked by orders and prices/ }).waitFor();
       await page.getByRole('img', { name: 'Last runs: 4 blocked' }).waitFor();
-      await region(page, 'Not done').getByRole('button', { name: 'Rerun…' }).waitFor();
+      await region(page, 'Status').getByRole('button', { name: 'Rerun…' }).waitFor();
+      await page.getByRole('button', { name: '4 runs not done' }).click();
       expect(await barriersOf(page, 'blocked job')).toEqual([]);
       await takePicture(page, 'unrepeated-job');
 
@@ -79,6 +80,7 @@ describe('work that was not done', needsBrowser, () => {
         .locator('.runs')
         .getByText(/^No server started it in time/)
         .waitFor({ state: 'attached' });
+      await page.getByRole('button', { name: '1 run not done' }).click();
       await region(page, 'Not done').getByRole('link', { name: /^Why/ }).click();
       await page.getByRole('heading', { name: /^Missed: no server (?:at|from) \d\d:\d\d/ }).waitFor();
       await page.getByRole('link', { name: 'View problem' }).click();
@@ -118,6 +120,7 @@ describe('work that was not done', needsBrowser, () => {
         .waitFor({ state: 'detached' });
       await page.goto('/ui/problems');
       await page.getByText('No problems').waitFor();
+      await page.getByRole('radio', { name: 'Resolved' }).press('Space');
       await region(page, 'Recently resolved').getByTitle('Succeeded').nth(1).waitFor();
     });
     const inputs = linesOf(reports).map((line) => line.split(' ').map(Date.parse));
@@ -137,7 +140,7 @@ describe('work that was not done', needsBrowser, () => {
     for (const order of ['4', '5']) await run('refund', order);
     rmSync(broken);
     for (const name of names) await run(name, '9');
-    await visit('/ui/problems', async (page) => {
+    await visit('/ui/problems?tab=resolved', async (page) => {
       const resolved = region(page, 'Recently resolved').getByRole('listitem').filter({ hasText: 'the bank is down' });
       await resolved.getByText(/5 runs not done$/).waitFor();
       await resolved.getByRole('link').click();

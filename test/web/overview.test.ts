@@ -13,9 +13,8 @@ describe('the pages about all jobs', needsBrowser, () => {
     const gate = `${node().dataDir}/gate`;
     await create({ name: 'long', ...shell(`while [ ! -e ${gate} ]; do sleep 0.1; done`) });
     await visit('/ui/problems', async (page) => {
-      await page.getByText('No active runs').waitFor();
+      await page.getByText('No problems').waitFor();
       await run('long', '');
-      await page.getByRole('region', { name: 'Active runs' }).getByRole('link', { name: 'Running 1' }).waitFor();
       await page.getByRole('navigation').getByRole('link', { name: 'Nodes' }).click();
       const row = page.getByRole('row').filter({ hasText: node().name });
       await row.getByText('Leader').waitFor();

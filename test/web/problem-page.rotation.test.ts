@@ -110,7 +110,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
         .first()
         .waitFor();
       await page.goto('/ui/jobs/orders');
-      await page.getByRole('region', { name: 'Current problem' }).getByRole('link', { name: 'View problem' }).click();
+      await page.getByRole('region', { name: 'Status' }).getByRole('link', { name: 'View problem' }).click();
       await page.waitForURL(`**${path}`);
       const jobs = page.getByRole('region', { name: 'Jobs', exact: true }).getByRole('listitem');
       await post('/v1/jobs/orders/run?wait');

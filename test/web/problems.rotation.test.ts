@@ -210,30 +210,17 @@ describe('the Problems page', needsBrowser, () => {
       expect(await barriersOf(page, 'acknowledge')).toEqual([]);
       await takePicture(page, 'problems-acknowledge');
       await page.getByRole('button', { name: 'Acknowledge', exact: true }).click();
+      await page.getByRole('dialog').waitFor({ state: 'detached' });
+      await page.mouse.move(0, 0);
+      await full.waitFor({ state: 'detached' });
+      await page.getByRole('radio', { name: 'Acknowledged' }).press('Space');
       const acknowledged = page.getByRole('region', { name: 'Acknowledged' });
       await acknowledged.getByText(/^Mira Voss, \d\d:\d\d: <b>New disk<\/b> ordered$/).waitFor();
       await acknowledged.getByText(/^2 jobs since \d\d:\d\d$/).waitFor();
-      await page.mouse.move(0, 0);
-      await full.waitFor({ state: 'detached' });
       await run('dump-c');
+      await page.getByText('No acknowledged problems').waitFor();
+      await page.getByRole('radio', { name: 'Open' }).press('Space');
       await full.getByText(/^3 jobs failed since/).waitFor();
-      await acknowledged.waitFor({ state: 'detached' });
-    });
-  });
-
-  it('shows the number of active runs, with links to them', async () => {
-    const gate = `${node().dataDir}/gate-of-long`;
-    await create({ ...job('long', `while [ ! -e ${gate} ]; do sleep 0.1; done`), max_executions: 1 });
-    for (let count = 0; count < 2; count += 1) await node().request({ method: 'POST', path: '/v1/jobs/long/run' });
-    await visit('/ui/problems', async (page) => {
-      const active = page.getByRole('region', { name: 'Active runs' });
-      const waiting = active.getByRole('link', { name: 'Waiting for a slot 1' });
-      expect(await waiting.getAttribute('href')).toContain('/runs?result=waiting');
-      const running = active.getByRole('link', { name: 'Running 1' });
-      expect(await running.getAttribute('href')).toContain('/runs?result=running');
-      await create(job('ends-long', `touch ${gate}`));
-      await run('ends-long');
-      await active.getByText('No active runs').waitFor();
     });
   });
 

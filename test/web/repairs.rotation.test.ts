@@ -27,8 +27,11 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
   it('is repaired by the main button, while Run now asks first', async () => {
     await createFailed('payout');
     await visit('/ui/jobs/payout', async (page) => {
-      const main = page.locator('.job-head .button.main');
+      const main = page.locator('.job-status .button.main');
       await main.getByText(/^Rerun /).waitFor();
+      await page.getByRole('region', { name: 'Chain' }).getByRole('link', { name: 'payout-receipt Blocked' }).waitFor();
+      expect(await page.getByRole('button', { name: /^Rerun/ }).count()).toBe(1);
+      expect(await page.getByText('Undone for').count()).toBe(0);
       await takePicture(page, 'repair-button');
       await button(page, 'Run now').click();
       await page.getByRole('dialog', { name: 'Start an additional run of payout?' }).waitFor();
@@ -37,7 +40,7 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
       await button(page, 'Cancel').click();
       await main.click();
       await button(page, 'Start').click();
-      await main.getByText('Run now').waitFor();
+      await main.waitFor({ state: 'detached' });
       await expect.poll(() => owedBy('payout-receipt')).toBe(0);
       expect((await read('payout')).success_count).toBe(1);
     });
@@ -106,6 +109,7 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
     await visit(
       `/ui/jobs/${name}`,
       async (page) => {
+        await button(page, '1 run not done').click();
         await button(page, 'Dismiss').click();
         await page.getByRole('checkbox', { name: /that this work blocks/, checked: false }).waitFor();
         await page.getByRole('checkbox', { name: /that this work blocks/ }).setChecked(isChecked);
@@ -129,7 +133,7 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
     const [attempt] = await call<{ id: string }[]>(node(), 'GET', '/v1/jobs/dump/executions');
     await call(node(), 'POST', `/v1/jobs/dump/executions/${attempt?.id}/stop?wait`);
     await visit('/ui/jobs/upload', async (page) => {
-      await page.getByRole('heading', { level: 1, name: /Stopped with dump/ }).waitFor();
+      await page.getByRole('heading', { level: 2, name: /Stopped with dump/ }).waitFor();
       await page.goto('/ui/runs?range=day');
       await page.getByRole('region', { name: 'Summary' }).getByRole('link', { name: '1 stopped' }).waitFor();
     });

@@ -30,10 +30,7 @@ describe('the dialogs to run a job with options and to backfill it', needsBrowse
             await page.getByRole('button', { name: `More for ${job}` }).click();
             await page.getByRole('menuitem', { name: item }).click();
           };
-          const button = page.getByRole('button', { name: 'Run with options…' });
-          await page.getByRole('button', { name: 'Run now' }).waitFor();
-          if (await button.isVisible()) await button.click();
-          else await choose('Run with options…');
+          await choose('Run with options…');
           const dialog = page.getByRole('dialog', { name: job });
           const day = dialog.getByRole('textbox', { name: 'day' });
           await day.fill('<b>1');

@@ -42,7 +42,7 @@ describe('tasks of users', needsBrowser, () => {
     expect(answer.status, answer.text).toBe(201);
   };
   /** The current problem on the page of a job. */
-  const problemOn = (page: Page) => page.getByRole('region', { name: 'Current problem' });
+  const problemOn = (page: Page) => page.getByRole('region', { name: 'Status' });
   const logIn = async (page: Page, who: string): Promise<void> => {
     const dialog = page.getByRole('dialog', { name: 'Log in' });
     await dialog.getByLabel('Token').fill(tokens.get(who) ?? '');
@@ -84,9 +84,9 @@ describe('tasks of users', needsBrowser, () => {
         await page.getByRole('link', { name: 'invoices' }).first().click();
         const problem = problemOn(page);
         await problem.getByText('Failed 2 times in a row').waitFor();
-        await problem.getByText('Nobody has acknowledged this problem.').waitFor();
-        const activity = page.getByRole('region', { name: 'Activity' });
-        await activity.getByRole('listitem').filter({ hasText: 'oli' }).getByText('Started manually, failed').waitFor();
+        await page.getByRole('link', { name: 'View activity' }).click();
+        await page.getByRole('listitem').filter({ hasText: 'oli' }).getByText('Started manually, failed').waitFor();
+        await page.goBack();
         const runbook = problem.getByRole('link', { name: 'Runbook' });
         expect(await runbook.getAttribute('href')).toBe('https://wiki.example.com/invoices');
 
@@ -97,16 +97,15 @@ describe('tasks of users', needsBrowser, () => {
         await dialog.getByLabel('Your name').fill('Mira');
         await dialog.getByRole('button', { name: 'Acknowledge' }).click();
         await problem.getByText(/^Mira is working on it since \d\d:\d\d, until .*08:00: restarting db-4$/).waitFor();
-        await activity
-          .getByRole('listitem')
-          .filter({ hasText: /Acknowledged the problem until .*08:00/ })
-          .waitFor();
+        await page.getByRole('link', { name: 'View activity' }).click();
+        await page.getByText(/Acknowledged the problem until .*08:00/).waitFor();
+        await page.goBack();
         await problem.getByRole('button', { name: 'Unacknowledge' }).click();
-        await problem.getByText('Nobody has acknowledged this problem.').waitFor();
+        await problem.getByRole('button', { name: /^Acknowledge/ }).waitFor();
 
         await change('invoices', { executor_config: { command: 'true' } });
         await page.getByRole('button', { name: 'Run now' }).click();
-        await problem.waitFor({ state: 'detached' });
+        await problem.getByRole('heading', { name: 'Succeeded' }).waitFor();
       },
       phone,
     );

@@ -208,10 +208,9 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
 
   walk('the page of a job and its dialogs', `jobs?q=${job}`, async (page, look) => {
     await page.getByRole('link', { name: job }).click();
-    await page.getByRole('heading', { name: 'Activity' }).waitFor();
+    await page.getByRole('heading', { name: 'Definition' }).waitFor();
     await look('job');
-    if (isPhone) await choose(page, job, 'Run with options…');
-    else await page.getByRole('button', { name: 'Run with options…' }).click();
+    await choose(page, job, 'Run with options…');
     await dialogOf(page).waitFor();
     await look('job run with');
     await close(page);
@@ -232,7 +231,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
   });
 
   walk('a chain and the page of a run', `jobs/${job}`, async (page, look) => {
-    await page.getByRole('link', { name: 'Chain', exact: true }).click();
+    await page.getByRole('link', { name: 'Graph', exact: true }).click();
     await page.getByRole('heading', { name: /^Chain of/ }).waitFor();
     await look('chain');
     await page.goBack();
@@ -316,6 +315,8 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await look('now acknowledge');
     await page.getByLabel('Your name').fill('Mira');
     await page.getByRole('button', { name: 'Acknowledge', exact: true }).click();
+    await dialogOf(page).waitFor({ state: 'detached' });
+    await page.getByRole('radio', { name: 'Acknowledged' }).press('Space');
     await page.getByRole('region', { name: 'Acknowledged' }).waitFor();
     await look('now acknowledged');
     await open(page, 'Schedule');
@@ -420,7 +421,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
   });
 
   walk('the current problem on the page of a job', 'jobs/copy-a', async (page, look) => {
-    const problem = page.getByRole('region', { name: 'Current problem' });
+    const problem = page.getByRole('region', { name: 'Status' });
     await problem.getByText('db-4 is full').first().waitFor();
     await look('job with a problem');
   });

@@ -124,7 +124,7 @@ function rebootSentences({ cluster }: AgendaServices, { member, prefix, onlyHere
   else sentences.push(`A reboot now would interrupt ${running === 1 ? '1 run' : `${running} runs`} on ${name}.`);
   if (cordon !== undefined) sentences.push('It is cordoned, so it starts no new runs.');
   if (onlyHere.length > 0)
-    sentences.push(`${onlyHere.length === 1 ? '1 job' : `${onlyHere.length} jobs`} can't run while it is away.`);
+    sentences.push(`${onlyHere.length === 1 ? '1 job' : `${onlyHere.length} jobs`} can run on no other node.`);
   if (tags.server === 'true') {
     const others = cluster
       .regionMembers()

@@ -168,13 +168,12 @@ export function UnacknowledgeButton({ cause, renew }: { readonly cause: Named; r
 
 /** Lists acknowledged problems. */
 export function Acknowledged({ causes, renew }: AcknowledgedProps) {
-  if (causes.length === 0) return null;
+  if (causes.length === 0) return <p className="quiet foot">No acknowledged problems</p>;
   return (
     <section aria-labelledby="acknowledged">
-      <div className="section-head">
-        <h2 id="acknowledged">Acknowledged</h2>
-        <span className="quiet">{causes.length.toLocaleString(locale)}</span>
-      </div>
+      <h2 className="only-reader" id="acknowledged">
+        Acknowledged
+      </h2>
       <ul>
         {causes.map((cause) => (
           <li className="item" key={cause.id} data-row>

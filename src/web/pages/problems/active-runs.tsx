@@ -1,5 +1,4 @@
 import { Link } from 'wouter';
-import type { Problems } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { leaseMs } from '../../api/server-limits.ts';
 import { Progress } from '../../components/progress.tsx';
@@ -8,36 +7,6 @@ import { useNow } from '../../components/use-now.ts';
 import { duration, roughly } from '../../format/duration.ts';
 import { locale, percent } from '../../format/formats.ts';
 import { runPath } from '../../format/job-state.ts';
-
-const rows = [
-  ['running', 'running', 'Running'],
-  ['slot', 'waiting', 'Waiting for a slot'],
-  ['retry', 'waiting', 'Waiting for a retry'],
-  ['previous', 'waiting', 'Waiting for the previous run'],
-] as const;
-
-/** The number of active runs, with links to them. */
-export function ActiveRuns({ active }: Pick<Problems, 'active'>) {
-  const shown = rows.filter(([key]) => active[key] > 0);
-  return (
-    <section aria-labelledby="active">
-      <div className="section-head">
-        <h2 id="active">Active runs</h2>
-      </div>
-      {shown.length === 0 && <p className="quiet foot">No active runs</p>}
-      <ul className="links">
-        {shown.map(([key, state, label]) => (
-          <li key={key} data-row>
-            <Link href={`/runs?result=${state}`}>
-              <State state={state} label={label} />
-              <span className="push">{active[key].toLocaleString(locale)}</span>
-            </Link>
-          </li>
-        ))}
-      </ul>
-    </section>
-  );
-}
 
 const few = 6;
 

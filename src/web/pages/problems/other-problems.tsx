@@ -23,9 +23,7 @@ interface Line {
 const Lines = ({ title, lines }: { readonly title: string; readonly lines: readonly Line[] }) =>
   lines.length > 0 && (
     <section aria-label={title}>
-      <div className="section-head">
-        <h2>{title}</h2>
-      </div>
+      <h2 className="only-reader">{title}</h2>
       <ul>
         {lines.map(({ id, title, detail, state }) => (
           <li className="item" key={id}>
@@ -71,7 +69,8 @@ const linesOf = (problems: Problems['nodes'], effect: string): readonly Line[] =
   }));
 
 export function Resolved({ owner }: { readonly owner: string }) {
-  const problems = (useResolvedProblems(owner).answer?.body ?? []).slice(0, LISTED_RESOLVED);
+  const { answer } = useResolvedProblems(owner);
+  const problems = (answer?.body ?? []).slice(0, LISTED_RESOLVED);
   const counts = useUnrepeatedCounts(problems, owner);
   const lines = problems.map(({ id, title, ...problem }, at): Line => {
     const { opened_at: first, reopened_at: again, resolved_at: to, job, job_count: count } = problem;
@@ -86,6 +85,7 @@ export function Resolved({ owner }: { readonly owner: string }) {
       detail: `${problem.kind === 'channel' ? 'A channel' : (job ?? countText(count, 'job'))}, ${period}${work}`,
     };
   });
+  if (answer?.body.length === 0) return <p className="quiet foot">No problem was resolved recently</p>;
   return <Lines title="Recently resolved" lines={lines} />;
 }
 

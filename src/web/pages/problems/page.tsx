@@ -2,16 +2,17 @@ import { Redirect, useSearchParams } from 'wouter';
 import { everyJob } from '../../api/job-selection.ts';
 import { HeldContext } from '../../components/action-button.tsx';
 import { Notice } from '../../components/notice.tsx';
+import { Segments } from '../../components/segments.tsx';
 import { TeamFilter } from '../../components/team-filter.tsx';
 import { useRowKeys } from '../../components/use-row-keys.ts';
 import { useTeam } from '../../components/use-team.ts';
 import { useTitle } from '../../components/use-title.ts';
+import { withParameters } from '../../format/address.ts';
 import { locale } from '../../format/formats.ts';
 import { PauseButton } from '../pauses/pauses.tsx';
 import { NotRepeated } from '../reruns/not-repeated.tsx';
 import { Queues } from '../runs/list/queues.tsx';
 import { Acknowledged } from './acknowledge.tsx';
-import { ActiveRuns } from './active-runs.tsx';
 import { countOf, useProblems, useRenewProblems } from './count.tsx';
 import { NodeProblems, Resolved } from './other-problems.tsx';
 import { OutagePage } from './outage.tsx';
@@ -31,7 +32,21 @@ export default function ProblemsPage() {
   return <ProblemsView />;
 }
 
+const tabs = [
+  ['', 'Open'],
+  ['acknowledged', 'Acknowledged'],
+  ['resolved', 'Resolved'],
+] as const;
+
+function useTab() {
+  const [parameters, setParameters] = useSearchParams();
+  const [tab] = tabs.find(([name]) => name === parameters.get('tab')) ?? tabs[0];
+  const select = (name: string): void => setParameters(withParameters(parameters, { tab: name }), { replace: true });
+  return [tab, select] as const;
+}
+
 function ProblemsView() {
+  const [tab] = useTab();
   const [team] = useTeam();
   useRowKeys();
   const { answer, isPrevious, error } = useProblems(2_000, team);
@@ -75,30 +90,37 @@ function ProblemsView() {
       <Queues team={team} />
       <div className="columns single">
         <div className="stack">
-          <NodeProblems nodes={body.nodes} />
-          <section aria-labelledby="open">
-            <h2 className="only-reader" id="open">
-              Open problems
-            </h2>
-            <HeldContext value={isPrevious ? 'Loading' : null}>{list}</HeldContext>
-          </section>
+          {tab === '' && (
+            <div>
+              <NodeProblems nodes={body.nodes} />
+              <section aria-labelledby="open">
+                <h2 className="only-reader" id="open">
+                  Open problems
+                </h2>
+                <HeldContext value={isPrevious ? 'Loading' : null}>{list}</HeldContext>
+              </section>
+            </div>
+          )}
+          {tab === 'acknowledged' && (
+            <Acknowledged causes={body.causes.filter(({ acknowledged }) => acknowledged !== null)} renew={renew} />
+          )}
+          {tab === 'resolved' && <Resolved owner={team} />}
           <NotRepeated scope={{ owner: team, by_job: true }} />
-        </div>
-        <div className="side-by-side">
-          <Acknowledged causes={body.causes.filter(({ acknowledged }) => acknowledged !== null)} renew={renew} />
-          <Resolved owner={team} />
-          <ActiveRuns active={body.active} />
         </div>
       </div>
     </>
   );
 }
 
-const Head = ({ team }: { readonly team: string }) => (
-  <div className="head wraps">
-    <h1>Problems</h1>
-    <span className="push" />
-    <TeamFilter />
-    <PauseButton selection={{ ...everyJob, owner: team }} />
-  </div>
-);
+function Head({ team }: { readonly team: string }) {
+  const [tab, select] = useTab();
+  return (
+    <div className="head wraps tabbed">
+      <h1>Problems</h1>
+      <Segments label="Problems" options={tabs} value={tab} onSelect={select} />
+      <span className="push" />
+      <TeamFilter />
+      <PauseButton selection={{ ...everyJob, owner: team }} />
+    </div>
+  );
+}

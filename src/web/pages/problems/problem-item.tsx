@@ -96,7 +96,7 @@ function Blocked({ jobs }: { readonly jobs: Cause['blocked'] }) {
 }
 
 /** Lines of the output of the latest run, and a link to the whole output. */
-function Output({ cause, about }: { readonly cause: Cause; readonly about: string }) {
+export function Output({ cause, about }: { readonly cause: Cause; readonly about: string }) {
   const { state, context, latest } = cause;
   const { job, execution } = latest;
   if (execution === undefined) return null;

@@ -68,10 +68,7 @@ export function ProblemList({ problems, owner, renew }: Props) {
           />
         ))}
       </ul>
-      <p className="quiet foot">
-        {left > 0 && `${left.toLocaleString(locale)} older problems are not listed. `}A problem is resolved when its
-        jobs succeed again.
-      </p>
+      {left > 0 && <p className="quiet foot">{left.toLocaleString(locale)} older problems are not listed.</p>}
       {acknowledging !== null && <Acknowledge cause={acknowledging} onClose={close} renew={renew} />}
     </InUseContext>
   );

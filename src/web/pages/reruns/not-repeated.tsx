@@ -89,11 +89,13 @@ interface Props {
   readonly className?: string;
   /** False if the page has its own button for these runs. */
   readonly hasButton?: boolean;
+  /** Whether the runs from before a success are listed without a further click. */
+  readonly isWhole?: boolean;
 }
 
 /** Answers which work is not done, and offers to repeat or dismiss it. Shows nothing if all work was done. */
-export function NotRepeated({ scope, ...props }: Props) {
-  const [showsEarlier, setShowsEarlier] = useState(false);
+export function NotRepeated({ scope, isWhole = false, ...props }: Props) {
+  const [showsEarlier, setShowsEarlier] = useState(isWhole);
   // All runs of a problem belong together.
   const current = scope.problem === undefined ? { ...scope, earlier: false } : scope;
   const { earlier = 0, earlier_with_input: withInput } = useNotRepeated(current).answer?.body ?? {};
@@ -101,7 +103,7 @@ export function NotRepeated({ scope, ...props }: Props) {
   return (
     <>
       <Runs scope={current} {...props} />
-      {hasEarlier && showsEarlier && <Runs scope={{ ...scope, earlier: true }} {...props} />}
+      {hasEarlier && showsEarlier && <Runs scope={{ ...scope, earlier: true }} {...props} hasButton />}
       {hasEarlier && (
         <p className="quiet">
           {!showsEarlier && (
@@ -132,18 +134,28 @@ const Setting = ({ job }: { readonly job: string | undefined }) =>
     </FormLink>
   );
 
+/** Returns the label of the button that repeats these runs. Null if none of them can be repeated. */
+export function rerunLabel(list: {
+  readonly runs: readonly NotRepeatedRun[];
+  readonly repeatable: number;
+}): string | null {
+  if (list.repeatable > 0) return `Rerun ${countText(list.repeatable, 'run')}`;
+  // The rerun of a blocked run repeats its parents, whose number only the plan knows.
+  return list.runs.some(({ state, actions }) => state === 'blocked' && actions.includes('rerun')) ? 'Rerun…' : null;
+}
+
 function Runs({ scope, className = '', hasButton = true }: Props) {
   const [limit, setLimit] = useState(scope.by_job === true ? fewJobs : fewRuns);
   const { answer } = useNotRepeated(scope, limit);
   const all = useAskedFor(scope);
   if (answer === undefined || answer.body.total === 0) return null;
-  const { runs, total, jobs, repeatable, older } = answer.body;
+  const { runs, total, jobs, older } = answer.body;
   const asked = total === 1 && runs.length === 1 ? { runs } : all;
   const job = jobs === 1 ? runs[0]?.job : undefined;
   const left = (scope.by_job === true ? jobs : total) - runs.length;
   const title = scope.earlier === true ? 'Earlier runs' : 'Not done';
-  // The rerun of a blocked run repeats its parents, whose number only the plan knows.
-  const isBlocked = runs.some(({ state, actions }) => state === 'blocked' && actions.includes('rerun'));
+  const label = rerunLabel(answer.body);
+  const counts = countText(total, 'run') + (jobs > 1 ? ` of ${countText(jobs, 'job')}` : '');
   return (
     <section
       className={`not-repeated ${className}`}
@@ -152,15 +164,12 @@ function Runs({ scope, className = '', hasButton = true }: Props) {
     >
       <div className="section-head">
         <h2>{title}</h2>
-        <span className="quiet">
-          {countText(total, 'run')}
-          {jobs > 1 && ` of ${countText(jobs, 'job')}`}
-        </span>
+        <span className="quiet">{scope.by_job === true ? 'Runs that were due and still have to succeed' : counts}</span>
         <span className="push" />
         <DismissButton asked={asked} count={total} job={job} className="button low plain" />
-        {hasButton && (repeatable > 0 || isBlocked) && (
+        {hasButton && label !== null && (
           <RerunButton asked={asked} job={job} className="button low">
-            {repeatable === 0 ? 'Rerun…' : `Rerun ${countText(repeatable, 'run')}`}
+            {scope.by_job === true ? 'Rerun all…' : label}
           </RerunButton>
         )}
       </div>

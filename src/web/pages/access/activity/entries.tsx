@@ -102,13 +102,7 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
   );
 }
 
-export function Title({
-  entry: { job, execution, problem },
-  title,
-}: {
-  readonly entry: Entry;
-  readonly title: string;
-}) {
+function Title({ entry: { job, execution, problem }, title }: { readonly entry: Entry; readonly title: string }) {
   if (problem !== undefined) return <Link href={problemPath(problem)}>{title}</Link>;
   if (job === undefined) return title;
   return <Link href={execution === undefined ? activityPath(job) : runPath(job, execution)}>{title}</Link>;

@@ -1,4 +1,5 @@
 import type { ReactNode } from 'react';
+import { Link } from 'wouter';
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { interpreterOf } from '../../../../state/jobs/definition/script-config.ts';
@@ -7,16 +8,19 @@ import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
 import { RunsOn } from '../../../components/runs-on.tsx';
-import { capital, locale } from '../../../format/formats.ts';
+import { capital } from '../../../format/formats.ts';
+import { activityPath } from '../../../format/job-state.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { isWebPage } from '../../../format/web-page.ts';
 import { useJobRecipients } from '../../notifications/channels.ts';
 import { recipientWords } from '../../notifications/recipient-words.ts';
 import { type Draft, isMap, settings, textAt, valueAt, withValue } from '../edit/draft.ts';
 import {
+  commandField,
   exceptField,
   type Field,
   hasValue,
+  latestOnlyField,
   mainFieldsOf,
   paramsIn,
   rowsIn,
@@ -29,6 +33,14 @@ import {
 /** Settings that other parts of the page show. */
 const shownElsewhere =
   /^(?:name|displayname|schedule|timezone|parent_job|after|executor|tags|disabled|owner|owner_email|metadata|per_node)\b/;
+
+const maxShortCommandLength = 120;
+
+/** Returns the command if it fits under the job's name. Longer ones are part of the definition. */
+export function shortCommandOf({ executor, executor_config: config }: Job): string | null {
+  const command = executor === 'shell' ? (config?.command ?? '').trim() : '';
+  return command === '' || command.includes('\n') || command.length > maxShortCommandLength ? null : command;
+}
 
 /**
  * Shows all settings of the job, so that users who may not edit it can read them, too. The fields of the form define
@@ -50,22 +62,23 @@ export function Definition({ job }: { readonly job: Job }) {
   const placement = job.placement === 'parent' ? whereParentRan : <RunsOn tags={job.tags} />;
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const facts: readonly Fact[] = [
-    ...main.map(factOf),
+    ...main.filter((field) => field !== commandField || shortCommandOf(job) === null).map(factOf),
     ['Run on', mayRun && (job.tags?.[bindingTag] ?? placement)],
     ['Independently', job.per_node === true && 'Each node has its own runs'],
-    ...fields.filter(({ path }) => !shownElsewhere.test(path)).map(factOf),
+    ...fields.filter((field) => field !== latestOnlyField && !shownElsewhere.test(field.path)).map(factOf),
+    ['Needed runs', typeof job.latest_only === 'boolean' && (job.latest_only ? 'Only the latest' : 'Each one')],
     ...useGeneralRecipients(job),
     ['Metadata', job.metadata && <Tags tags={job.metadata} />],
     ...others.map(([path, value]): Fact => [labelOf(path), value === '{}' ? 'Yes' : <Text key={path} text={value} />]),
-    [
-      'Total attempts',
-      `${job.success_count.toLocaleString(locale)} succeeded, ${job.error_count.toLocaleString(locale)} failed`,
-    ],
   ];
   return (
     <section>
       <div className="section-head">
         <h2>Definition</h2>
+        <span className="push" />
+        <Link className="button low plain" href={activityPath(job.name)}>
+          View activity
+        </Link>
       </div>
       <Facts facts={facts} />
     </section>
@@ -83,8 +96,7 @@ function wordsAt(field: Field, draft: Draft): ReactNode {
   if (kind === 'environment') return hasValue(field, draft) && <Text text={linesOf(field, draft).join('\n')} />;
   // The times of a heartbeat decide when it fails, so they are shown even if they are the defaults.
   const isDefault = String(value) === field.empty && !path.startsWith('heartbeat.');
-  const isDecided = value === false && kind === 'choice';
-  if (!isDecided && (!value || String(value) === '' || isDefault)) return null;
+  if (!value || String(value) === '' || isDefault) return null;
   const text = textAt(draft, path);
   const optionOf = (name: string): string => options.find(([option]) => option === name)?.[1] ?? name;
   if (isLong(field)) return <Text text={linesOf(field, draft).join('\n')} />;

@@ -1,5 +1,5 @@
 import { Link } from 'wouter';
-import type { ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { allows } from '../../../api/job-actions.ts';
@@ -8,30 +8,26 @@ import { ActionButton } from '../../../components/action-button.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
-import { nextAttemptWords } from '../../../format/follow-up.ts';
 import { countText } from '../../../format/formats.ts';
-import { definingJob, jobChainPath, jobPath, jobStateWords, nightsPath } from '../../../format/job-state.ts';
+import { definingJob, jobPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
-import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { zoneLabel } from '../../../format/zone.ts';
-import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { JobMenu } from '../list/job-menu.tsx';
 import type { ActionKind } from '../list/use-job-actions.ts';
+import { shortCommandOf } from './facts.tsx';
 
 interface Props {
   readonly job: ListedJob;
-  readonly state: StateName;
-  /** The retry of the latest run, if one is planned. */
-  readonly next: RecentExecution['next_attempt'];
   readonly start: (kind: ActionKind) => void;
   readonly runWith: () => void;
   readonly backfill: () => void;
   readonly rename: () => void;
 }
 
-export function JobHead({ job, state, next, start, runWith, backfill, rename }: Props) {
-  const { name, displayname, owner, owner_email: email, disabled, undone_due_time: undone } = job;
+export function JobHead({ job, start, runWith, backfill, rename }: Props) {
+  const { name, displayname, owner, owner_email: email, disabled } = job;
+  const command = shortCommandOf(job);
   const defining = definingJob(name);
   const isStartable = allows(job, 'run');
   const zone = zoneLabel(job, useClusterZone());
@@ -41,7 +37,6 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
       <div>
         <h1>
           <span className="one-line">{name}</span>
-          <State state={state} label={next === undefined ? jobStateWords(state, job) : nextAttemptWords(next)} />
           {job.paused_after_failures !== undefined && !disabled && <State state="paused" />}
           {job.waiting_deliveries !== undefined && (
             <State
@@ -75,7 +70,7 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
           {zone !== '' && <>, {zone}</>}
           {owner !== '' && (
             <>
-              {' · '}
+              {' · Team '}
               <Link
                 className="link short"
                 href={`/jobs?owner=${encodeURIComponent(owner)}`}
@@ -85,49 +80,19 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
               </Link>
             </>
           )}
-          {' · '}
-          <Link className="link" href={jobChainPath(name)}>
-            Chain
-          </Link>
-          {job.per_node !== true && (job.parent_job !== '' || (job.dependent_jobs ?? []).length > 0) && (
-            <>
-              {' · '}
-              <Link className="link" href={nightsPath(name)}>
-                Nights
-              </Link>
-            </>
-          )}
         </p>
+        {command !== null && <code className="job-command">{command}</code>}
       </div>
       <span className="push only-wide" />
       {isStartable && (
-        <>
-          {undone !== undefined && (
-            <RerunButton
-              asked={{ runs: [{ job: name, scheduled_at: undone, id: '' }] }}
-              job={name}
-              className="button main"
-            >
-              Rerun {timeOfDay(undone)}
-            </RerunButton>
-          )}
-          <ActionButton
-            needs="runner"
-            job={name}
-            className={undone === undefined ? 'button main' : 'button'}
-            onClick={() => start('run')}
-          >
-            <Icon name="run" />
-            Run now
-          </ActionButton>
-          <ActionButton needs="runner" job={name} className="button only-wide" onClick={runWith}>
-            Run with options…
-          </ActionButton>
-        </>
+        <ActionButton needs="runner" job={name} className="button" onClick={() => start('run')}>
+          <Icon name="run" />
+          Run now
+        </ActionButton>
       )}
-      {defining === name && (
-        <ActionButton job={name} className="button" onClick={() => start(disabled ? 'enable' : 'disable')}>
-          {disabled ? 'Enable' : 'Disable'}
+      {disabled && defining === name && (
+        <ActionButton job={name} className="button" onClick={() => start('enable')}>
+          Enable
         </ActionButton>
       )}
       <FormLink job={name} className="button" href={`${jobPath(defining)}/edit`}>
@@ -137,6 +102,7 @@ export function JobHead({ job, state, next, start, runWith, backfill, rename }: 
         name={name}
         onRunWith={isStartable ? runWith : undefined}
         onBackfill={allows(job, 'backfill') ? backfill : undefined}
+        onDisable={disabled ? undefined : () => start('disable')}
         onRename={rename}
         onDelete={() => start('delete')}
         isLarge

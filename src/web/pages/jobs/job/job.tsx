@@ -22,8 +22,6 @@ import { withParameters } from '../../../format/address.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
 import { definingJob, historyOf, jobPath, jobState, stateCounts } from '../../../format/job-state.ts';
 import { useKeys } from '../../../layout/keys.ts';
-import { JobActivity } from '../../access/activity/job-activity.tsx';
-import { NotRepeated } from '../../reruns/not-repeated.tsx';
 import { runOrAsk } from '../../reruns/run-now.tsx';
 import { ConfirmDeletion } from '../list/confirm-deletion.tsx';
 import { Refusal } from '../list/refusal.tsx';
@@ -33,17 +31,19 @@ import { Definition } from './facts.tsx';
 import { JobHead } from './head.tsx';
 import { History } from './history.tsx';
 import { Inbound } from './inbound.tsx';
-import { Incident } from './incident.tsx';
+import { Neighbours } from './neighbours.tsx';
 import { NextRuns } from './next-runs.tsx';
+import { DayBars } from './nodes/day-bars.tsx';
 import { NodeHistory } from './nodes/node-history.tsx';
 import { NodeTable } from './nodes/node-table.tsx';
-import { ShareBars, SharedRunTable, useSharedRuns } from './nodes/shared-runs.tsx';
+import { RunBars, SharedRunTable, useSharedRuns } from './nodes/shared-runs.tsx';
 import { useJobNodes } from './nodes/use-nodes.ts';
 import { OutputPane } from './output.tsx';
 import { PastRuns } from './past-runs.tsx';
 import { PlannedRuns } from './planned-runs.tsx';
 import { Rename } from './rename.tsx';
 import { isExecution, isUnrun, isWaiting, Runs } from './runs.tsx';
+import { Status } from './status.tsx';
 import { Warnings } from './warnings.tsx';
 
 const drawnRuns = 60;
@@ -100,9 +100,6 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
     r: () => mayRun && start('run'),
     e: () => mayChange && navigate(`${jobPath(definingJob(name))}/edit`),
   });
-  // The button in the head, or the one for the failing nodes, repeats the same work.
-  const hasOtherRerun =
-    job.not_repeated === 1 && (job.undone_due_time !== undefined || (hasNodes && nodes?.totals.failed !== 0));
   const state = jobState({
     ...job,
     missed_runs: missedAmong(unrun),
@@ -110,23 +107,14 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   });
   return (
     <>
-      <JobHead
-        job={job}
-        state={state}
-        next={runs[0]?.next_attempt}
-        start={start}
-        runWith={runWith}
-        backfill={backfill}
-        rename={() => setRenaming(true)}
-      />
+      <JobHead job={job} start={start} runWith={runWith} backfill={backfill} rename={() => setRenaming(true)} />
       <Refusal refused={refused} start={start} forget={forget} />
       {mayRun && <WithValues job={job} renew={renew} />}
       <Warnings job={job} />
       <NoNode job={job} />
       <Paused job={job} renew={renew} />
-      <Incident job={job} nodes={hasNodes ? nodes : undefined} />
+      <Status job={job} state={state} latest={runs[0]} nodes={hasNodes ? nodes : undefined} />
       <PastRuns name={name} />
-      <NotRepeated scope={{ job: name }} className="panel" hasButton={!hasOtherRerun} />
       <div className="columns">
         <div className="stack">
           {(job.heartbeat ?? job.trigger) !== undefined && <Inbound job={job} />}
@@ -137,7 +125,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
             <NextRuns job={job} renew={renew} />
             <PlannedRuns name={name} hasPast={runs.some((run) => run.started_by?.how === 'plan')} />
             <Definition job={job} />
-            <JobActivity name={definingJob(name)} />
+            <Neighbours job={job} />
           </div>
         )}
       </div>
@@ -210,16 +198,20 @@ function OnOneNode({ job, loaded, isWhole }: OneNodeProps) {
   const [parameters, setParameters] = useSearchParams();
   const run = runs.find(({ id }) => id === parameters.get('run')) ?? runs[0];
   const pane = useRef<HTMLDivElement>(null);
+  const [hasSelected, setHasSelected] = useState(false);
   const select = (id: string): void => {
+    setHasSelected(true);
     setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
     pane.current?.scrollIntoView({ block: 'nearest' });
   };
   // The history comes first, unless there is something to watch. The output doesn't move away when its run ends.
   const [isOutputFirst, setOutputFirst] = useState(parameters.has('run'));
   if (!isOutputFirst && runs[0]?.state === 'running') setOutputFirst(true);
-  const output = run !== undefined && (
+  // The output of a lost run is usually only the reason that the status already gives.
+  const hasOutput = run !== undefined && (run.state !== 'lost' || hasSelected || isOutputFirst);
+  const output = (
     <div key="output" ref={pane}>
-      <OutputPane key={run.id} execution={run} />
+      {hasOutput && <OutputPane key={run.id} execution={run} />}
     </div>
   );
   const history = historyOf(runs, missedAmong(unrun), drawnRuns);
@@ -264,11 +256,10 @@ function OnNodes({ job, unrun }: { readonly job: ListedJob; readonly unrun: Load
   const node = useSearchParams()[0].get('node');
   const runs = useSharedRuns(name, isPerNode || node !== null);
   if (node !== null) return <NodeHistory key={node} job={name} node={node} />;
-  if (isPerNode) return <NodeTable job={name} />;
   return (
     <>
       <HistoryViews job={name} summary="">
-        <ShareBars job={name} runs={runs} />
+        {isPerNode ? <DayBars job={name} /> : <RunBars job={name} runs={runs} />}
       </HistoryViews>
       <NodeTable job={name} />
       <SharedRunTable job={name} runs={runs} unrun={unrun} />

@@ -12,7 +12,7 @@ import { nextRun } from '../../../format/job-state.ts';
 import { unscheduledWords } from '../../../format/schedule.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 
-const few = 3;
+const few = 2;
 const many = 20;
 
 /** Shows the next due times as computed by the server. */
@@ -51,7 +51,7 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
   return (
     <section>
       <div className="section-head">
-        <h2>Next runs</h2>
+        <h2>Next</h2>
         <span className="push" />
         <span className="quiet">
           <ZoneWords times={times} zone={timezone} />

@@ -9,10 +9,9 @@ import { activityPath, jobPath, whyPath } from '../../../format/job-state.ts';
 interface Props {
   readonly name: string;
   readonly onDelete: () => void;
-  /**
-   * Opens the dialog to run the job with options. The menu only contains this action on narrow screens, because wide
-   * ones have a separate button for it.
-   */
+  /** Undefined in lists, and if the job is disabled. */
+  readonly onDisable?: (() => void) | undefined;
+  /** Opens the dialog to run the job with options. */
   readonly onRunWith?: (() => void) | undefined;
   /** Opens the dialog for a backfill. Undefined if the job has no schedule. */
   readonly onBackfill?: (() => void) | undefined;
@@ -49,7 +48,7 @@ export function JobMenu(props: Props) {
 const buttonClass = ({ isLarge = false }: Props): string => (isLarge ? 'button square' : 'button square plain low');
 
 function OpenedMenu(props: Props) {
-  const { name, onDelete, onRunWith, onBackfill, onRename, isLarge = false } = props;
+  const { name, onDelete, onDisable, onRunWith, onBackfill, onRename, isLarge = false } = props;
   const [, navigate] = useLocation();
   const mayChange = useRefusal('operator', name) === null && !isInstanceName(name);
   const mayRun = useRefusal('runner', name) === null;
@@ -82,7 +81,7 @@ function OpenedMenu(props: Props) {
           </MenuItem>
         )}
         {mayRun && onRunWith !== undefined && (
-          <MenuItem className="menu-item only-narrow" onClick={() => fromButton(onRunWith)}>
+          <MenuItem className="menu-item" onClick={() => fromButton(onRunWith)}>
             Run with options…
           </MenuItem>
         )}
@@ -108,6 +107,11 @@ function OpenedMenu(props: Props) {
               </MenuItem>
             )}
             <MenuSeparator className="menu-line" />
+            {onDisable !== undefined && (
+              <MenuItem className="menu-item" onClick={onDisable}>
+                Disable
+              </MenuItem>
+            )}
             <MenuItem className="menu-item failed" onClick={() => fromButton(onDelete)}>
               Delete…
             </MenuItem>

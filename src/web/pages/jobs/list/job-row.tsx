@@ -129,7 +129,7 @@ function NameLink({ name, children }: { readonly name: string; readonly children
 
 function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
   const { name, runs = [], missed_runs: missed = [] } = job;
-  const history = historyOf(runs, missed, shownRuns);
+  const history = job.per_node === true ? [] : historyOf(runs, missed, shownRuns);
   return (
     <>
       <td className="cell-words" title={shortSchedule(job.schedule)}>
@@ -140,6 +140,7 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
         </span>
       </td>
       <td className="cell-strip">
+        {job.per_node === true && <span className="quiet">On each node</span>}
         {history.length > 0 && <RunStrip entries={history} places={shownRuns} nowMs={Date.now()} />}
       </td>
       <td className="only-wide">
@@ -186,7 +187,12 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
 
 function LastRun({ job, isBad }: { readonly job: ListedJob; readonly isBad: boolean }) {
   const [last] = job.runs ?? [];
-  if (last === undefined) return <span className="quiet">not yet</span>;
+  if (last === undefined) {
+    // A job with `per_node` has no runs of its own, but knows when its instances last ended.
+    const ends = [job.last_success, job.last_error].filter((end) => end !== null);
+    const [latest] = ends.sort((a, b) => Date.parse(b) - Date.parse(a));
+    return latest === undefined ? <span className="quiet">not yet</span> : <FromNow at={latest} zone={job.timezone} />;
+  }
   const startedMs = Date.parse(last.started_at);
   if (last.duration_ms === undefined) return <SoFar sinceMs={startedMs} />;
   return (

@@ -11,12 +11,16 @@ import { DayGrid } from './grid.tsx';
 import { type ShownDay, shownDaysOf } from './shown-days.ts';
 import { DurationTrend } from './trend.tsx';
 
+export function useDays(job: string) {
+  const concerns = (event: ServerEvent): boolean =>
+    event.job === job && event.topic === 'launch' && event.type !== 'began';
+  return useLiveQuery('GET /v1/jobs/{job}/days', {}, { path: { job }, concerns, restMs: 10_000 });
+}
+
 /** Shows how each day of the last year went. */
 export function Days({ job }: { readonly job: string }) {
   const [parameters, setParameters] = useSearchParams();
-  const concerns = (event: ServerEvent): boolean =>
-    event.job === job && event.topic === 'launch' && event.type !== 'began';
-  const { answer, error } = useLiveQuery('GET /v1/jobs/{job}/days', {}, { path: { job }, concerns, restMs: 10_000 });
+  const { answer, error } = useDays(job);
   const body = answer?.body;
   const days = useMemo(() => (body === undefined ? [] : shownDaysOf(body)), [body]);
   // During an upgrade, the request may reach a server that doesn't have the route.

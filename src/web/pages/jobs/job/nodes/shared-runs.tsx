@@ -3,14 +3,14 @@ import { Link } from 'wouter';
 import type { SharedRun, UnrunLaunch } from '../../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../../api/live.ts';
 import { State } from '../../../../components/state.tsx';
-import { countText, locale, percent } from '../../../../format/formats.ts';
+import { countText, locale } from '../../../../format/formats.ts';
 import { runPath, whyPath } from '../../../../format/job-state.ts';
 import { shownRunStates } from '../../../../format/states.ts';
 import { minuteWords, whenWords } from '../../../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../../../format/trigger.ts';
+import { ShareBars } from './share-bars.tsx';
 
 const fewRuns = 10;
-const fewestBars = 30;
 
 /** Loads the runs of a job on many nodes, latest first. */
 export function useSharedRuns(name: string, isOff: boolean): readonly SharedRun[] {
@@ -44,43 +44,20 @@ function countsOf(run: SharedRun): string {
   return counts.flatMap(([count, word]) => (count === 0 ? [] : `${count.toLocaleString(locale)} ${word}`)).join(', ');
 }
 
-/** One bar for each run, with the share of its nodes that failed or were away. The scale fits the worst run. */
-export function ShareBars({ job, runs }: Props) {
-  const [latest, oldest] = [runs[0], runs.at(-1)];
-  if (latest === undefined || oldest === undefined) return null;
-  const worst = Math.max(0.01, ...runs.map((run) => (run.failed + run.away) / nodesOf(run)));
-  const top = Math.ceil(worst * 100) / 100;
-  const width = `${100 / Math.max(fewestBars, runs.length)}%`;
-  const part = (run: SharedRun, count: number, className: string) =>
-    count > 0 && <i className={className} style={{ height: `${(count / nodesOf(run) / top) * 100}%` }} />;
-  return (
-    // The table of runs has the same links, also for the keyboard and screen readers.
-    <div className="shares" aria-hidden="true">
-      <span className="scale">
-        <span>{percent(top)}</span>
-        <span>0</span>
-      </span>
-      <div>
-        {runs.toReversed().map((run) => (
-          <Link
-            key={run.run}
-            href={pathOf(job, run)}
-            tabIndex={-1}
-            title={`${minuteWords(run.scheduled_at)}: ${countsOf(run)}`}
-            style={{ width }}
-          >
-            {part(run, run.failed, 'share-failed')}
-            {part(run, run.away, 'share-away')}
-          </Link>
-        ))}
-      </div>
-      <p>
-        <span>Share of nodes since {minuteWords(oldest.scheduled_at).replace('Today ', '')}:</span>
-        <i className="share-failed" /> Failed
-        <i className="share-away" /> Away
-      </p>
-    </div>
-  );
+/** One bar for each run, with the share of its nodes that failed or were away. */
+export function RunBars({ job, runs }: Props) {
+  const oldest = runs.at(-1);
+  if (oldest === undefined) return null;
+  const bars = runs.toReversed().map((run) => ({
+    key: run.run,
+    href: pathOf(job, run),
+    title: `${minuteWords(run.scheduled_at)}: ${countsOf(run)}`,
+    failed: run.failed,
+    absent: run.away,
+    total: nodesOf(run),
+  }));
+  const since = minuteWords(oldest.scheduled_at).replace('Today ', '');
+  return <ShareBars bars={bars} caption={`Share of nodes since ${since}`} absentLabel="Away" />;
 }
 
 /** One row for each run, and for due times that were missed or skipped. */

@@ -1,0 +1,147 @@
+import { useState } from 'react';
+import { Link } from 'wouter';
+import type { JobNodes, ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { Icon } from '../../../components/icon.tsx';
+import { State } from '../../../components/state.tsx';
+import { nextAttemptWords } from '../../../format/follow-up.ts';
+import { countText } from '../../../format/formats.ts';
+import { jobStateWords, runState } from '../../../format/job-state.ts';
+import { problemSentence } from '../../../format/problem.ts';
+import type { StateName } from '../../../format/states.ts';
+import { minuteWords } from '../../../format/time-of-day.ts';
+import { isWebPage } from '../../../format/web-page.ts';
+import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from '../../problems/acknowledge.tsx';
+import { useProblemsOf, useRenewProblems } from '../../problems/count.tsx';
+import { Output } from '../../problems/problem-item.tsx';
+import {
+  type Cause,
+  hasPage,
+  othersOf,
+  problemPath,
+  stateOfCause,
+  textOf,
+  titleOf,
+  workOf,
+} from '../../problems/words.ts';
+import { NotRepeated, useNotRepeated } from '../../reruns/not-repeated.tsx';
+import { failingWords, RerunFailing } from './nodes/failing-nodes.tsx';
+import { Repair, UndoneWords } from './undone-work.tsx';
+
+interface Props {
+  readonly job: ListedJob;
+  readonly state: StateName;
+  readonly latest: RecentExecution | undefined;
+  /** Undefined unless the job runs on all of several nodes. */
+  readonly nodes: JobNodes | undefined;
+}
+
+const tones: Partial<Record<StateName, string>> = {
+  failed: 'bad',
+  partly: 'bad',
+  stopped: 'bad',
+  lost: 'unknown',
+  missed: 'warn',
+  blocked: 'warn',
+  unrepeated: 'warn',
+};
+
+/** The most urgent state of a job, and the one button that repairs it. */
+export function Status(props: Props) {
+  const { job, nodes } = props;
+  const [isListed, setListed] = useState(false);
+  const undone = useNotRepeated({ job: job.name, earlier: false }).answer?.body;
+  const { state, title, details, cause } = useHeadline(props);
+  const hasFailingNodes = nodes !== undefined && nodes.totals.failed > 0;
+  const tone = cause?.acknowledged ? '' : (tones[state] ?? '');
+  return (
+    <>
+      <section className={`job-status ${tone}`} aria-label="Status">
+        <State state={state} iconOnly />
+        <div>
+          <h2>{title}</h2>
+          {details.map((text) => (
+            <p key={text}>{text}</p>
+          ))}
+          <p>
+            {undone && <UndoneWords undone={undone} isListed={isListed} toggle={() => setListed(!isListed)} />}
+            {cause && <ProblemLink cause={cause} />}
+          </p>
+        </div>
+        <div className="do">
+          {cause && <ProblemActions cause={cause} runbook={job.metadata?.runbook ?? ''} />}
+          {hasFailingNodes && <RerunFailing nodes={nodes} hasParents={job.parent_job !== ''} />}
+          {!hasFailingNodes && undone && <Repair job={job} undone={undone} />}
+        </div>
+        {cause?.latest.job === job.name && nodes === undefined && <Output cause={cause} about={job.name} />}
+      </section>
+      {isListed && <NotRepeated scope={{ job: job.name }} className="panel" hasButton={hasFailingNodes} isWhole />}
+    </>
+  );
+}
+
+interface Headline {
+  readonly state: StateName;
+  readonly title: string;
+  readonly details: readonly string[];
+  readonly cause?: Cause;
+}
+
+/** Failing nodes come first, then the job's problem, then its latest run. */
+function useHeadline({ job, state, latest, nodes }: Props): Headline {
+  const { problems = [], causes: [cause] = [] } = useProblemsOf(job.name).answer?.body ?? {};
+  const problem = problems.find((one) => one.job === job.name);
+  const failing = nodes?.totals.failed ? failingWords(nodes.totals) : undefined;
+  const retry = latest?.next_attempt && nextAttemptWords(latest.next_attempt);
+  if (problem === undefined || cause === undefined) {
+    // A few failures among many nodes are no problem yet.
+    if (failing !== undefined) return { state: 'partly', title: failing, details: [] };
+    const isOfLatest = latest !== undefined && runState(latest) === state;
+    const details = isOfLatest ? [minuteWords(latest.started_at)] : [];
+    return { state, title: retry ?? jobStateWords(state, job), details };
+  }
+  const sentence = problemSentence(problem, cause);
+  const details = [
+    failing !== undefined && cause.kind !== 'failure' && sentence,
+    problem.alarm !== undefined && problem.alarm !== problem.error && `Overdue: ${problem.alarm}`,
+    cause.acknowledged !== null && workOf(cause.acknowledged),
+    retry,
+  ];
+  return {
+    state: stateOfCause({ ...cause, state: problem.state }),
+    title: failing ?? (state === 'blocked' ? jobStateWords(state, job) : sentence),
+    details: details.filter((text) => typeof text === 'string'),
+    cause,
+  };
+}
+
+const ProblemLink = ({ cause }: { readonly cause: Cause }) =>
+  hasPage(cause) && (
+    <>
+      {cause.blocked.length > 0 && `Blocks ${countText(cause.blocked.length, 'job')}. `}
+      {othersOf(cause)}{' '}
+      <Link className="link" href={problemPath(cause.id)}>
+        View problem
+      </Link>
+    </>
+  );
+
+function ProblemActions({ cause, runbook }: { readonly cause: Cause; readonly runbook: string }) {
+  const renew = useRenewProblems();
+  const [isAcknowledging, setAcknowledging] = useState(false);
+  return (
+    <>
+      {cause.acknowledged === null ? (
+        <AcknowledgeButton about={textOf(titleOf(cause))} onClick={() => setAcknowledging(true)} />
+      ) : (
+        <UnacknowledgeButton cause={cause} renew={renew} />
+      )}
+      {isWebPage(runbook) && (
+        <a className="button low" href={runbook} target="_blank" rel="noreferrer">
+          <Icon name="link" />
+          Runbook
+        </a>
+      )}
+      {isAcknowledging && <Acknowledge cause={cause} onClose={() => setAcknowledging(false)} renew={renew} />}
+    </>
+  );
+}
