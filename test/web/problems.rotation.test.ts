@@ -29,9 +29,9 @@ describe('the Problems page', needsBrowser, () => {
       .filter({ has: page.getByRole('heading', { name: title }) });
 
   const selectTeam = async (page: Page, team: string, before = 'All teams'): Promise<void> => {
-    await page.getByRole('button', { name: before }).click();
+    await page.getByRole('button', { name: before, exact: true }).click();
     await page.getByRole('menuitem', { name: team }).click();
-    await page.getByRole('button', { name: team }).waitFor();
+    await page.getByRole('button', { name: team, exact: true }).waitFor();
   };
 
   it('groups jobs by the first line of their error, and lists all of them', async () => {

@@ -124,7 +124,7 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
     );
   });
 
-  it('shows a stopped parent, its child and the summary as stopped', async () => {
+  it('shows the child of a stopped parent as blocked, and counts the stop in the summary', async () => {
     await create(
       { name: 'dump', executor_config: { command: 'sleep 600' } },
       { name: 'upload', schedule: '', parent_job: 'dump' },
@@ -133,7 +133,7 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
     const [attempt] = await call<{ id: string }[]>(node(), 'GET', '/v1/jobs/dump/executions');
     await call(node(), 'POST', `/v1/jobs/dump/executions/${attempt?.id}/stop?wait`);
     await visit('/ui/jobs/upload', async (page) => {
-      await page.getByRole('heading', { level: 2, name: /Stopped with dump/ }).waitFor();
+      await page.getByRole('heading', { level: 2, name: /Blocked by dump/ }).waitFor();
       await page.goto('/ui/runs?range=day');
       await page.getByRole('region', { name: 'Summary' }).getByRole('link', { name: '1 stopped' }).waitFor();
     });

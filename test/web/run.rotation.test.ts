@@ -335,7 +335,7 @@ describe('the page of a run', needsBrowser, () => {
       await page.getByRole('combobox').fill('embeds');
       await page.getByRole('option', { name: 'Stop embeds…' }).click();
       await dialog.getByRole('button', { name: 'Stop run' }).click();
-      await page.getByRole('heading', { level: 1 }).getByText('Stopped').waitFor();
+      await page.getByRole('heading', { level: 2 }).getByText('Stopped').waitFor();
     });
   });
 });

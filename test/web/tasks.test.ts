@@ -149,7 +149,7 @@ describe('tasks of users', needsBrowser, () => {
         await page.getByRole('button', { name: 'Save changes' }).click();
         await page.getByRole('button', { name: 'Run now' }).click();
         await page.getByText('3 reminders sent', { exact: true }).waitFor();
-        await problemOn(page).waitFor({ state: 'detached' });
+        await problemOn(page).getByRole('heading', { name: 'Succeeded' }).waitFor();
       });
     },
   );

@@ -12,6 +12,7 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'not_repeated',
   'undone_due_time',
   'undone_for',
+  'paused_steps',
   'runs_after_pause',
   'keeps_offsets',
   'stopped_job',

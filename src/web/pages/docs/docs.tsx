@@ -25,7 +25,7 @@ export default function DocsPage() {
     );
   }
   return (
-    <div className="help">
+    <div className="manual">
       <Contents path={path} />
       <Article path={path} heading={hash.slice(1)} />
     </div>

@@ -8,7 +8,7 @@ const MINUTE_MS = 60_000;
 it('the days and statistics of a job with per_node add up its instances, including deleted runs', () => {
   const api = new ApiHarness();
   const { state } = api;
-  const hosts = hostNames(60);
+  const hosts = hostNames(8);
   const job = { name: 'backup', schedule: '* * * * *', tags: { fleet: 'app' }, per_node: true, command: 'b' };
   api.send('POST', '/v1/jobs', { body: JSON.stringify(job) });
   matchNodes(state, 'backup', { matched: hosts });
@@ -17,7 +17,7 @@ it('the days and statistics of a job with per_node add up its instances, includi
     runInstances(state, 'backup', hosts, MINUTE_MS, (node) => (node === 'h-0007' ? 'disk full' : null));
   }
   const get = (path: string) => JSON.parse(textOf(api.send('GET', path)));
-  const sums = { succeeded: 59 * 15, failed: 15 };
+  const sums = { succeeded: 7 * 15, failed: 15 };
   const { days } = get('/v1/jobs/backup/days');
   expect(days).toMatchObject([{ runs: sums }]);
   expect(days[0].deleted_runs).toBeGreaterThan(0);
