@@ -16,6 +16,8 @@ const script = path.resolve(import.meta.dirname, '../../src/packaging/demo/run.m
 const views = [
   ['jobs-wide-light', 'jobs', 'accounts-sync'],
   ['job-wide-dark', 'jobs/backup-billing-db', 'History'],
+  ['job-failed-wide-light', 'jobs/orders-export', 'Blocks 2 jobs'],
+  ['node-wide-light', 'nodes/db1', 'can run on no other node'],
   ['nodes-wide-light', 'nodes', 'db1'],
   ['edit-wide-light', 'jobs/backup-users-db/edit', 'What should happen?'],
   ['problems-wide-light', 'problems', 'too many connections'],
