@@ -13,7 +13,7 @@ import { htmlPage, type Report } from './report/page.ts';
 import { fleetCases, fleetName, fleetSuite } from './suites/fleet.ts';
 import { suites } from './suites/index.ts';
 import { midnightName, midnightSuite } from './suites/midnight.ts';
-import { remindersName, remindersSuite } from './suites/reminders.ts';
+import { reminderCases, remindersName, remindersSuite } from './suites/reminders.ts';
 import { closedLoop } from './support/closed-loop.ts';
 
 /** Version of the JSON format. It is increased when a key is removed or changes its meaning. */
@@ -28,7 +28,11 @@ async function main(): Promise<number> {
   const options = readOptions(process.argv.slice(2), {
     alone: [...namesOf(suites), midnightName, fleetName, remindersName],
     beside: namesOf(besideSuites(lineupWith([]))),
-    cases: { [midnightName]: midnightCases.map(({ name }) => name), [fleetName]: fleetCases },
+    cases: {
+      [midnightName]: midnightCases.map(({ name }) => name),
+      [fleetName]: fleetCases,
+      [remindersName]: reminderCases,
+    },
   });
   if (options.help) {
     print(usage);

@@ -11,10 +11,10 @@ export interface OtherServer {
   readonly command: string;
 }
 
-const systemKeys = ['carillon', 'previous', 'dkron'] as const;
+const systemKeys = ['carillon', 'previous', 'dkron', 'bullmq'] as const;
 export type SystemKey = (typeof systemKeys)[number];
 
-/** What the suites `midnight` and `fleet` measure. */
+/** What the suites `midnight`, `fleet` and `reminders` measure. */
 export interface ComparisonOptions {
   /** Empty for all cases. */
   readonly cases: readonly string[];
@@ -28,6 +28,10 @@ export interface ComparisonOptions {
   readonly previous: string | null;
   /** Path of Dkron's program. Null to search `PATH`. */
   readonly dkron: string | null;
+  /** Folder in which BullMQ is installed. Null if there is none. */
+  readonly bullmq: string | null;
+  /** The larger number of planned runs in the case `waiting`. Null for the default. */
+  readonly waiting: number | null;
   /** Folder for CPU profiles. Null for none. */
   readonly profiles: string | null;
 }
@@ -67,7 +71,7 @@ export const usage = `npm run bench -- [options]
   --sustain SECONDS  how long the suite 'memory' runs jobs while it measures (default: 60; its targets require 1200)
   --help             print this help
 
-With --only midnight or --only fleet:
+With --only midnight, fleet or reminders:
   --case NAME        only run this case; can be repeated
   --system NAME      only measure this system: ${systemKeys.join(', ')}; can be repeated
   --jobs NUMBER      number of jobs (default: depends on the case; Dkron gets at most 5000)
@@ -76,7 +80,9 @@ With --only midnight or --only fleet:
   --dkron PROGRAM    Dkron's program (default: dkron in PATH, if there is one)
   --profile FOLDER   write a V8 CPU profile of each thread during the measurement to this folder
 
---system, --jobs and --previous also apply to --only reminders, where --jobs is the number of planned runs.`;
+With --only reminders, --jobs is the number of reminders (default: 20000), and there are also:
+  --waiting NUMBER   number of planned runs in the case 'waiting' (default: 50 times --jobs)
+  --bullmq FOLDER    a folder in which 'npm install bullmq ioredis' has run; redis-server must be in PATH`;
 
 export class UsageError extends Error {
   override readonly name = 'UsageError';
@@ -126,13 +132,13 @@ export function readOptions(args: readonly string[], names: SuiteNames): BenchOp
 function comparisonOptions(values: ReturnType<typeof parse>, cases: SuiteNames['cases']): ComparisonOptions {
   const { jobs, hosts, previous, dkron, profile } = values;
   const caseNames = values.only.flatMap((suite) => cases[suite] ?? []);
-  const shared = values.only.includes('reminders') ? [] : [...values.system, jobs, previous];
-  const given = [...values.case, ...shared, dkron, profile];
+  const given = [...values.case, ...values.system, jobs, previous, dkron, profile];
   if (caseNames.length === 0 && given.some((value) => value !== undefined)) {
     throw new UsageError(
-      '--case, --system, --jobs, --previous, --dkron and --profile require --only midnight or --only fleet',
+      '--case, --system, --jobs, --previous, --dkron and --profile require --only midnight, fleet or reminders',
     );
   }
+  checkReminderOptions(values);
   const isFleet = values.only.includes('fleet');
   if (hosts !== undefined && !isFleet) throw new UsageError('--hosts requires --only fleet');
   if (hosts !== undefined && !(/^\d+$/.test(hosts) && Number(hosts) >= 10 && Number(hosts) <= 5_000)) {
@@ -156,8 +162,24 @@ function comparisonOptions(values: ReturnType<typeof parse>, cases: SuiteNames['
     hosts: hosts === undefined ? null : Number(hosts),
     previous: absolute(previous),
     dkron: absolute(dkron),
+    bullmq: absolute(values.bullmq),
+    waiting: values.waiting === undefined ? null : Number(values.waiting),
     profiles: absolute(profile),
   };
+}
+
+function checkReminderOptions({ only, system, waiting, bullmq }: ReturnType<typeof parse>): void {
+  const isSelected = only.includes('reminders');
+  if (!isSelected && (waiting !== undefined || bullmq !== undefined || system.includes('bullmq'))) {
+    throw new UsageError('--waiting, --bullmq and --system bullmq require --only reminders');
+  }
+  if (isSelected && system.includes('dkron')) throw new UsageError("the suite 'reminders' can't measure Dkron");
+  if (waiting !== undefined && !/^[1-9]\d{0,6}$/.test(waiting)) {
+    throw new UsageError(`--waiting takes a whole number from 1 to 9999999, not '${waiting}'`);
+  }
+  if (bullmq !== undefined && !isDirectory(resolve(bullmq, 'node_modules/bullmq'))) {
+    throw new UsageError(`--bullmq: BullMQ is not installed in ${bullmq}`);
+  }
 }
 
 function oneOf<Name extends string>(what: string, names: readonly Name[], given: string): Name {
@@ -199,6 +221,8 @@ function parse(args: readonly string[]) {
         hosts: { type: 'string' },
         previous: { type: 'string' },
         dkron: { type: 'string' },
+        bullmq: { type: 'string' },
+        waiting: { type: 'string' },
         profile: { type: 'string' },
         directory: { type: 'string', default: tmpdir() },
       },

@@ -18,6 +18,17 @@ export class Scope {
     this.#closes.push(close);
   }
 
+  /** Runs `work` in a scope of its own, which is closed afterwards, or with this one if the benchmark is interrupted. */
+  async within<Result>(work: (scope: Scope) => Promise<Result>): Promise<Result> {
+    const scope = new Scope(this.parentDirectory);
+    this.defer(() => scope.close());
+    try {
+      return await work(scope);
+    } finally {
+      await scope.close();
+    }
+  }
+
   makeDirectory(): string {
     const directory = mkdtempSync(join(this.parentDirectory, 'carillon-bench-'));
     this.defer(() => rmSync(directory, { recursive: true, force: true }));

@@ -3,13 +3,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { earlyAtMostMs, latenessEachSecond } from '../beside/each-second.ts';
 import { eachSecondJob, httpJob } from '../beside/launches.ts';
 import { pauseUntil } from '../beside/three-servers.ts';
-import { Scope } from '../frame/scope.ts';
+import type { Scope } from '../frame/scope.ts';
 import { Observer } from '../observer/observer.ts';
 import { Cluster } from '../support/cluster.ts';
 import { ask, openPool } from '../support/http.ts';
 import { clientConnections, createJobs, type JobBody } from '../support/jobs.ts';
 import type { NodeProcess } from '../support/node-process.ts';
-import { anonymousMegabytes, processorSeconds } from '../support/processes.ts';
+import { anonymousMegabytes, processorSeconds, untilQuiet } from '../support/processes.ts';
 import { Application } from './application.ts';
 import { countSucceeded, customerName, saveDueSoon } from './daily-jobs.ts';
 import { profiled, saveProfiles } from './profiles.ts';
@@ -22,8 +22,6 @@ const pollMs = 250;
 const silenceMs = 35_000;
 /** The leader is killed at this time after the due time, or earlier if this share of the jobs has called. */
 const kill = { afterMs: 4_000, share: 0.25 };
-/** The servers have recorded all results when they use less than this share of a core. */
-const quiet = { cores: 0.15, withinMs: 20_000 };
 /** How much longer than estimated saving the jobs may take, in each attempt. */
 const savingMargins = [1.2, 3, 8];
 const unrelatedShellJob = 'unrelated-shell';
@@ -71,15 +69,8 @@ export async function measureBurst(
   profiles: string | null,
 ): Promise<Outcome> {
   for (const margin of savingMargins) {
-    const scope = new Scope(suiteScope.parentDirectory);
-    // If the benchmark is interrupted, it only closes the scope of the suite.
-    suiteScope.defer(() => scope.close());
-    try {
-      const outcome = await attempt(scope, system, burst, profiles, margin);
-      if (outcome !== null) return outcome;
-    } finally {
-      await scope.close();
-    }
+    const outcome = await suiteScope.within((scope) => attempt(scope, system, burst, profiles, margin));
+    if (outcome !== null) return outcome;
   }
   throw new Error(`${system.name} could not save ${burst.jobs} jobs before they were due`);
 }
@@ -230,17 +221,6 @@ async function untilCallsEnd(
     if (calls.jobs === burst.jobs) return;
     if (elapsedMs > (burst.maxDurationMs ?? Number.POSITIVE_INFINITY)) return;
     if (Date.now() - (calls.lastAtMs ?? dueMs) > silenceMs) return;
-  }
-}
-
-async function untilQuiet(pids: readonly number[]): Promise<void> {
-  const deadlineMs = Date.now() + quiet.withinMs;
-  let before = processorSeconds(pids);
-  while (Date.now() < deadlineMs) {
-    await pause(secondMs);
-    const after = processorSeconds(pids);
-    if (after - before < quiet.cores) return;
-    before = after;
   }
 }
 

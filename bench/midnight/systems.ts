@@ -24,7 +24,7 @@ export function systemsOf(scope: Scope, options: ComparisonOptions): readonly Sy
     systems.push(build('previous', previousRelease.name, options.previous ?? buildPreviousRelease(scope)));
   }
   if (!isSelected('dkron')) return systems;
-  const dkron = options.dkron ?? installedDkron();
+  const dkron = options.dkron ?? programInPath('dkron');
   if (dkron !== null) return [...systems, system('dkron', 'Dkron', [dkron])];
   const advice = 'there is no dkron in PATH: name the program with --dkron';
   if (options.systems.includes('dkron')) throw new Error(advice);
@@ -42,7 +42,7 @@ const system = (key: SystemKey, name: string, command: readonly string[]): Syste
   program: { command, readyPath },
 });
 
-function installedDkron(): string | null {
-  const candidates = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, 'dkron'));
+export function programInPath(name: string): string | null {
+  const candidates = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name));
   return candidates.find((path) => existsSync(path)) ?? null;
 }

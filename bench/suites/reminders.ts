@@ -1,154 +1,166 @@
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { setTimeout as pause } from 'node:timers/promises';
+import { join } from 'node:path';
 import type { ComparisonOptions } from '../frame/options.ts';
-import { atMost, type Findings, type Reading } from '../frame/reading.ts';
-import { Scope } from '../frame/scope.ts';
+import { atLeast, atMost, type Reading, type Target } from '../frame/reading.ts';
+import type { Scope } from '../frame/scope.ts';
 import type { Suite } from '../frame/suite.ts';
+import { measureBurst, type Outcome } from '../midnight/burst.ts';
 import { type System, systemsOf } from '../midnight/systems.ts';
-import { closedLoop } from '../support/closed-loop.ts';
-import { clientConnections } from '../support/jobs.ts';
-import { LeanClient } from '../support/lean-client.ts';
-import { NodeProcess } from '../support/node-process.ts';
-import { processorSeconds } from '../support/processes.ts';
+import { selectedBullMq } from '../reminders/bullmq.ts';
+import { type DeliveryCosts, measureDelivery, type StartDeliverer, serverOf } from '../reminders/delivery.ts';
+import { measurePages, pageNames } from '../reminders/pages.ts';
+import { measureWaiting, type WaitingCosts } from '../reminders/waiting.ts';
+import { previousRelease } from '../support/previous-release.ts';
 
 export const remindersName = 'reminders';
 
-const DAY_MS = 86_400_000;
-/** The suite fails if no reminder arrives for this long. */
-const SILENCE_MS = 60_000;
-const plansPath = '/v1/jobs/remind/planned-runs';
+const bullMqName = 'BullMQ';
+const maxTimedRequests = 2_000;
 
-interface Burst {
+interface Setting {
+  readonly scope: Scope;
+  readonly systems: readonly System[];
+  readonly bullMq: StartDeliverer | null;
   readonly count: number;
-  /** The period over which the due times are spread. */
-  readonly spreadMs: number;
+  readonly waiting: number;
+  readonly profiles: string | null;
 }
 
-interface Costs {
-  readonly name: string;
-  readonly planMs: number;
-  readonly deliverMs: number;
-  readonly perSecond: number;
+interface ReminderCase {
+  readonly about: (setting: Setting) => string;
+  readonly measure: (setting: Setting) => Promise<readonly Reading[]>;
 }
+
+const cases: Readonly<Record<string, ReminderCase>> = {
+  instant: {
+    about: ({ count }) => `${count} reminders, due at one instant`,
+    measure: (setting) => delivery(setting, 0),
+  },
+  spread: {
+    about: ({ count }) => `${count} reminders, due within five seconds`,
+    measure: (setting) => delivery(setting, 5_000),
+  },
+  pages: { about: ({ count }) => `${count} one-time jobs over 30 days`, measure: pages },
+  midnight: { about: ({ count }) => `${count} daily jobs, and the application responds at once`, measure: midnight },
+  waiting: { about: ({ count, waiting }) => `${waiting} planned runs, beside ${count}`, measure: growth },
+};
+
+export const reminderCases = Object.keys(cases);
 
 export const remindersSuite = (options: ComparisonOptions): Suite => ({
   name: remindersName,
-  about: 'an application plans runs and receives their calls, compared with the previous release',
+  about: 'an application plans runs and receives their calls, beside the previous release and BullMQ',
   isOptional: true,
   async open(scope, effort) {
     const count = options.jobs ?? effort.amount(20_000, 100);
     const keys = options.systems.length === 0 ? (['carillon', 'previous'] as const) : options.systems;
-    const systems = systemsOf(scope, { ...options, systems: keys.filter((key) => key !== 'dkron') });
-    return [0, 5_000].map((spreadMs) => ({
+    const setting = {
+      scope,
+      bullMq: selectedBullMq(options),
+      systems: systemsOf(scope, { ...options, systems: keys }),
+      count,
+      waiting: options.waiting ?? 50 * count,
+      profiles: options.profiles,
+    };
+    const selected = Object.entries(cases).filter(
+      ([name]) => options.cases.length === 0 || options.cases.includes(name),
+    );
+    return selected.map(([name, { about, measure }]) => ({
       type: 'experiment',
-      name: `${count} reminders, due ${spreadMs === 0 ? 'at one instant' : 'within five seconds'}`,
-      run: () => compare(scope, systems, { count, spreadMs }),
+      name: `${name} (${about(setting)})`,
+      run: async () => ({ readings: await measure(setting), curves: [] }),
     }));
   },
 });
 
-async function compare(parent: Scope, systems: readonly System[], burst: Burst): Promise<Findings> {
-  const all: Costs[] = [];
+/** Returns the target that follows from the value of a baseline, if any. */
+type TargetRule = (contender: string, value: number) => Target | null;
+
+function shareOfPrevious(share: number, text: string): TargetRule {
+  return (contender, value) =>
+    contender === previousRelease.name ? atMost(share * value, `${text} ${contender}`) : null;
+}
+
+/** Compares the first of the results with each of the others. */
+function compared<Result>(
+  results: ReadonlyMap<string, Result>,
+  what: string,
+  unit: Reading['unit'],
+  read: (result: Result) => number,
+  targetOf: TargetRule = () => null,
+): readonly Reading[] {
+  const [first, ...others] = [...results].map(([contender, result]) => ({ contender, value: read(result) }));
+  if (first === undefined) return [];
+  const reading = { what, unit, ours: first.value, baseline: null, target: null };
+  if (others.length === 0) return [reading];
+  return others.map((baseline) => ({ ...reading, baseline, target: targetOf(baseline.contender, baseline.value) }));
+}
+
+async function delivery({ scope, systems, bullMq, count, profiles }: Setting, spreadMs: number) {
+  const results = new Map<string, DeliveryCosts>();
   for (const system of systems) {
-    const scope = new Scope(parent.parentDirectory);
-    parent.defer(() => scope.close());
-    all.push(await measure(scope, system, burst));
-    await scope.close();
+    const folder = profiles === null ? null : join(profiles, `within-${spreadMs}ms`, system.key);
+    results.set(system.name, await measureDelivery(scope, serverOf(system, folder), { count, spreadMs }));
   }
-  const [ours, other] = all;
-  if (ours === undefined) throw new Error('select carillon or previous with --system');
-  const reading = (what: string, unit: Reading['unit'], read: (costs: Costs) => number): Reading => ({
-    what,
-    unit,
-    ours: read(ours),
-    baseline: other === undefined ? null : { contender: other.name, value: read(other) },
-    target: null,
-  });
-  const totalMs = ({ planMs, deliverMs }: Costs): number => planMs + deliverMs;
-  const target = other === undefined ? null : atMost(totalMs(other) / 3, `a third of ${other.name}`);
-  const readings = [
-    reading('processor time to plan one', 'ms', ({ planMs }) => planMs),
-    reading('processor time to deliver one', 'ms', ({ deliverMs }) => deliverMs),
-    { ...reading('processor time for both', 'ms', totalMs), target },
-    reading('delivered', 'per second', ({ perSecond }) => perSecond),
+  if (bullMq !== null) results.set(bullMqName, await measureDelivery(scope, bullMq, { count, spreadMs }));
+  const rateOfBullMq: TargetRule = (contender, value) => (contender === bullMqName ? atLeast(value, bullMqName) : null);
+  return [
+    ...compared(results, 'CPU time to plan one', 'ms', ({ planMs }) => planMs),
+    ...compared(results, 'CPU time to deliver one', 'ms', ({ deliverMs }) => deliverMs),
+    ...compared(
+      results,
+      'CPU time for both',
+      'ms',
+      ({ planMs, deliverMs }) => planMs + deliverMs,
+      shareOfPrevious(1 / 3, 'a third of'),
+    ),
+    ...compared(results, 'delivered', 'per second', ({ perSecond }) => perSecond, rateOfBullMq),
   ];
-  return { readings, curves: [] };
 }
 
-async function measure(scope: Scope, { name, program }: System, { count, spreadMs }: Burst): Promise<Costs> {
-  const { url, arrivals } = await startApplication(scope);
-  const node = await NodeProcess.start(scope, program);
-  const client = new LeanClient(scope, node.url, clientConnections);
-  await client.ask({ method: 'POST', path: '/v1/jobs', body: JSON.stringify(jobCalling(url)), status: 201 });
-  const plan = async (key: string, atMs: number): Promise<void> => {
-    const params = { key, text: 'Your trial ends tomorrow. Add a payment method to keep your projects.' };
-    const body = JSON.stringify({ at: new Date(atMs).toISOString(), params });
-    await client.ask({ method: 'POST', path: plansPath, body, key, status: 201 });
-  };
-  // All runs must be planned before the first is due. A sample, which also warms up the server, shows how long that takes.
-  const samples = Math.ceil(count / 10);
-  const sampledFromMs = Date.now();
-  await closedLoop(clientConnections, samples, (at) => plan(`sample-${at}`, sampledFromMs + DAY_MS));
-  const firstDueMs = Date.now() + 2_000 + Math.ceil((1.5 * (Date.now() - sampledFromMs) * count) / samples);
-  const dueMs = (at: number): number => firstDueMs + Math.floor((spreadMs * at) / count);
-  const usedMs = (): number => (processorSeconds([node.pid]) * 1_000) / count;
-
-  const beforePlans = usedMs();
-  await closedLoop(clientConnections, count, (at) => plan(String(at), dueMs(at)));
-  const planMs = usedMs() - beforePlans;
-  if (Date.now() > firstDueMs) throw new Error('the first reminder was due before the last one was planned');
-  await pause(Math.max(0, firstDueMs - Date.now() - 100));
-  const beforeCalls = usedMs();
-  const lastMs = await untilAllArrived(arrivals, count);
-  // The last results are recorded after their calls.
-  await pause(500);
-  const deliverMs = usedMs() - beforeCalls;
-  for (const [key, atMs] of arrivals) if (atMs < dueMs(Number(key))) throw new Error(`reminder ${key} was early`);
-  return { name, planMs, deliverMs, perSecond: (count * 1_000) / (lastMs - firstDueMs) };
+async function pages({ scope, systems, count }: Setting) {
+  const results = new Map<string, ReadonlyMap<string, number>>();
+  for (const system of systems) results.set(system.name, await scope.within((own) => measurePages(own, system, count)));
+  const target = shareOfPrevious(1 / 5, 'a fifth of');
+  return pageNames.flatMap((name) =>
+    compared(results, `CPU time of ${name}`, 'ms', (costs) => costs.get(name) ?? Number.NaN, target),
+  );
 }
 
-const placeholder = (name: string): string => `\${param.${name}}`;
-
-const jobCalling = (url: string) => ({
-  name: 'remind',
-  schedule: '@manually',
-  params: [{ name: 'key' }, { name: 'text' }],
-  retries: 8,
-  retry: { interval: '10s', backoff: 2 },
-  executor: 'http',
-  executor_config: {
-    method: 'POST',
-    url: `${url}/${placeholder('key')}`,
-    body: `{"text":"${placeholder('text')}"}`,
-    expectCode: '200',
-  },
-});
-
-/** Starts a server that records when the call for each key first arrives. */
-async function startApplication(scope: Scope) {
-  const arrivals = new Map<string, number>();
-  const server = createServer((request, response) => {
-    const key = request.url?.slice(1) ?? '';
-    if (!arrivals.has(key)) arrivals.set(key, Date.now());
-    request.resume().on('end', () => response.end('ok'));
-  }).listen(0, '127.0.0.1');
-  scope.defer(() => {
-    server.close();
-    server.closeAllConnections();
-  });
-  await once(server, 'listening');
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, arrivals };
+async function midnight({ scope, systems, count, profiles }: Setting) {
+  const results = new Map<string, Outcome>();
+  const folder = profiles === null ? null : join(profiles, 'midnight');
+  for (const system of systems)
+    results.set(system.name, await measureBurst(scope, system, { jobs: count, work: 'instant' }, folder));
+  return [
+    ...compared(
+      results,
+      'jobs that succeeded',
+      'count',
+      ({ succeeded }) => succeeded,
+      () => atLeast(count, 'all'),
+    ),
+    ...compared(results, 'CPU time', 'ms', ({ cpuMs }) => cpuMs, shareOfPrevious(0.85, '0.85 ×')),
+  ];
 }
 
-/** Returns the time of the last arrival. */
-async function untilAllArrived(arrivals: ReadonlyMap<string, number>, count: number): Promise<number> {
-  let [seen, seenAtMs] = [0, Date.now()];
-  while (arrivals.size < count) {
-    await pause(100);
-    if (arrivals.size > seen) [seen, seenAtMs] = [arrivals.size, Date.now()];
-    if (Date.now() - seenAtMs > SILENCE_MS) throw new Error(`only ${seen} of ${count} reminders have arrived`);
+const waitingFigures: readonly (readonly [keyof WaitingCosts, what: string, Reading['unit']])[] = [
+  ['planMs', 'CPU time to plan one', 'ms'],
+  ['moveMs', 'CPU time to move one', 'ms'],
+  ['cancelMs', 'CPU time to cancel one', 'ms'],
+  ['pageMs', 'CPU time of a page of 50', 'ms'],
+  ['startMs', "CPU time of a server's start", 'ms'],
+  ['newLeaderMs', 'CPU time of a change of the leader', 'ms'],
+  ['privateMegabytes', 'private memory', 'MB'],
+];
+
+/** Compares Carillon with itself. */
+async function growth({ scope, systems, count, waiting }: Setting) {
+  if (!systems.some(({ key }) => key === 'carillon')) return [];
+  const requests = Math.min(count, maxTimedRequests);
+  const results = new Map<string, WaitingCosts>();
+  for (const stored of [waiting, count]) {
+    results.set(`${stored} runs`, await scope.within((own) => measureWaiting(own, stored, requests)));
   }
-  return [...arrivals.values()].at(-1) ?? 0;
+  const target: TargetRule = (contender, value) => atMost(1.5 * value, `1.5 × ${contender}`);
+  return waitingFigures.flatMap(([key, what, unit]) => compared(results, what, unit, (costs) => costs[key], target));
 }

@@ -115,8 +115,8 @@ export class NodeProcess {
   }
 
   /** Resolves within milliseconds after `path` returns status 200 for the first time. */
-  async untilAnswers(path: string): Promise<void> {
-    const deadline = performance.now() + answersWithinMs;
+  async untilAnswers(path: string, withinMs = answersWithinMs): Promise<void> {
+    const deadline = performance.now() + withinMs;
     while (!(await isAnswered(`${this.url}${path}`))) {
       if (this.#child?.exitCode !== null) throw new Error(`the node ended before it was ready:\n${this.#output}`);
       if (performance.now() > deadline) throw new Error(`the node was not ready in time:\n${this.#output}`);

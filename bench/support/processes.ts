@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
 
 /** Linux reports processor time in hundredths of a second (USER_HZ). */
 const ticksPerSecond = 100;
@@ -28,6 +29,44 @@ export function processorSeconds(roots: readonly number[]): number {
 export const ownProcessorSeconds = (pid: number): number =>
   timesOf(readFileSync(`/proc/${pid}/stat`, 'utf8')).ticks / ticksPerSecond;
 
+/** Returns the processor time that these processes use during `work`, more precisely than `processorSeconds`. */
+export async function processorMsOf(pids: readonly number[], work: () => Promise<unknown>): Promise<number> {
+  const before = threadTimesNs(pids);
+  await work();
+  let totalNs = 0;
+  for (const [thread, timeNs] of threadTimesNs(pids)) totalNs += timeNs - (before.get(thread) ?? 0);
+  return totalNs / 1e6;
+}
+
+const threadPaths = (pids: readonly number[]): readonly string[] =>
+  pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
+
+function threadTimesNs(pids: readonly number[]): ReadonlyMap<string, number> {
+  const times = new Map<string, number>();
+  for (const path of threadPaths(pids)) {
+    try {
+      times.set(path, Number.parseInt(readFileSync(`${path}/schedstat`, 'utf8'), 10));
+    } catch {
+      // The thread has ended in the meantime.
+    }
+  }
+  return times;
+}
+
+/** Servers have finished their work when they use less than this share of a core. */
+const quiet = { cores: 0.15, withinMs: 20_000 };
+
+export async function untilQuiet(pids: readonly number[]): Promise<void> {
+  const deadlineMs = Date.now() + quiet.withinMs;
+  let before = processorSeconds(pids);
+  while (Date.now() < deadlineMs) {
+    await pause(1_000);
+    const after = processorSeconds(pids);
+    if (after - before < quiet.cores) return;
+    before = after;
+  }
+}
+
 /** Returns the number of threads of these processes and all of their descendants. Linux only. */
 export function threadCount(roots: readonly number[]): number {
   const processes = readProcesses();
@@ -40,7 +79,7 @@ export function threadCount(roots: readonly number[]): number {
  */
 export function wakeUpsByThread(pids: readonly number[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  for (const path of pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`))) {
+  for (const path of threadPaths(pids)) {
     try {
       const status = readFileSync(`${path}/status`, 'utf8');
       const [, name = '', count] = /^Name:\t(.*)$[\s\S]*^voluntary_ctxt_switches:\t(\d+)$/m.exec(status) ?? [];
