@@ -1,46 +1,77 @@
-import { execFileSync } from 'node:child_process';
-import { wallMs } from '../../src/common/units.ts';
-import { commandLevel } from '../../src/state/machine/command-levels.ts';
-import type { Command } from '../../src/state/machine/commands.ts';
-import { carillon } from '../support/node-process.ts';
-import { jobOfJson, StateWriter } from '../support/state-writer.ts';
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { ConsistencyCheck } from '../../actors/state/consistency-check.ts';
+import { assert } from '../../src/common/assert.ts';
+import { jobName, wallMs } from '../../src/common/units.ts';
+import { Ledger } from '../../src/state/machine/ledger.ts';
+import { stateWrites } from '../../src/state/machine/state-writes.ts';
+import { StoredTables } from '../../src/state/machine/stored-tables.ts';
+import { findPlan, type PlannedRecord } from '../../src/state/runs/plan-ledger.ts';
+import { lmdbStores } from '../../src/store/lmdb-store.ts';
+import type { Store } from '../../src/store/port.ts';
 import { jobCalling, reminderText, timeText, withinMonthMs } from './reminder.ts';
 
-const PLANS_PER_WRITE = 5_000;
+const PLANS_PER_WRITE = 500;
 
 export const storedKey = (index: number): string => `order-${String(index).padStart(7, '0')}`;
 
 /**
- * Writes the data directory of a single server whose runs are planned for the next 30 days. It applies the commands
- * that the API would propose, without the log and the audit log.
+ * Fills the states of stopped servers up to `count` planned runs, which are due within 30 days. They are copies of the
+ * run with `storedKey(0)`, which the API has planned. A million requests would take a quarter of an hour.
  */
-export async function writePlans(dataDirectory: string, applicationUrl: string, count: number): Promise<void> {
-  const nowMs = wallMs(Date.now());
-  const job = jobOfJson(jobCalling(applicationUrl));
-  const commandOf = (index: number): Command => {
-    const id = storedKey(index);
-    const atMs = wallMs(withinMonthMs(nowMs, index / count));
-    const run = { id, job: job.name, atMs, input: { params: { key: id, text: reminderText } }, by: '', failure: '' };
-    return { type: 'planRun', run, hasKey: true, timeText: timeText(atMs) };
-  };
-  const writer = new StateWriter(dataDirectory);
-  try {
-    writer.apply([{ type: 'adoptRules', level: commandLevel }]);
-    writer.apply([{ type: 'setJob', nowMs, job, next: writer.rules.next(job, nowMs, nowMs) }]);
-    for (let first = 0; first < count; first += PLANS_PER_WRITE) {
-      const length = Math.min(PLANS_PER_WRITE, count - first);
-      writer.apply(Array.from({ length }, (_, at) => commandOf(first + at)));
-      await writer.makeDurable();
-    }
-  } finally {
-    await writer.close();
+export async function writePlans(dataDirectories: readonly string[], count: number): Promise<void> {
+  const indexes: number[] = [];
+  for (const directory of dataDirectories) {
+    indexes.push(await withState(directory, (store) => new StoredTables(store).appliedIndex()));
   }
-  const [program = '', ...args] = [
-    ...carillon.command,
-    'recover',
-    `--data-dir=${dataDirectory}`,
-    '--rebuild-log',
-    '--yes',
-  ];
-  execFileSync(program, args, { env: { PATH: process.env.PATH }, stdio: 'pipe' });
+  // All logs contain the entries of the server that has applied the fewest.
+  const source = dataDirectories[indexes.indexOf(Math.min(...indexes))];
+  assert(source !== undefined, 'there must be a server');
+  await withState(source, (store) => addCopies(store, count));
+  for (const directory of dataDirectories.filter((one) => one !== source)) {
+    rmSync(join(directory, 'state'), { recursive: true });
+    cpSync(join(source, 'state'), join(directory, 'state'), { recursive: true });
+  }
 }
+
+async function withState<Result>(dataDirectory: string, use: (store: Store) => Result): Promise<Result> {
+  const store = lmdbStores(dataDirectory).open('state', 'write');
+  try {
+    return await use(store);
+  } finally {
+    await new Promise<void>((resolve) => store.close(resolve));
+  }
+}
+
+async function addCopies(store: Store, count: number): Promise<void> {
+  const tables = new StoredTables(store);
+  const index = tables.appliedIndex();
+  const model = findPlan(tables, jobName(jobCalling('').name), storedKey(0));
+  assert(model !== undefined, 'the first run must have been planned');
+  const check = new ConsistencyCheck(store, index, tables.meta().origin);
+  const ledger = new Ledger(check.records);
+  const nowMs = Date.now();
+  for (let first = 1; first < count; first += PLANS_PER_WRITE) {
+    for (let at = first; at < Math.min(count, first + PLANS_PER_WRITE); at += 1) {
+      ledger.runs.plans.add(copyOf(model, storedKey(at), withinMonthMs(nowMs, at / count)));
+    }
+    // These records are new, so the hash needn't look up what they replace.
+    const writes = stateWrites(ledger.drain(), index).map((write) => ({
+      ...write,
+      isNew: write.name.includes('\0order-'),
+    }));
+    store.publish([...writes, ...check.stage(writes, [], index, false)]);
+    check.written();
+    await new Promise(setImmediate);
+  }
+  await new Promise<void>((resolve, reject) =>
+    store.makeDurable((error) => (error === null ? resolve() : reject(error))),
+  );
+}
+
+const copyOf = (model: PlannedRecord, key: string, atMs: number): PlannedRecord => ({
+  ...model,
+  scheduledAtMs: wallMs(atMs),
+  input: { ...model.input, params: { key, text: reminderText } },
+  plan: { ...model.plan, id: key, startsAtMs: wallMs(atMs), timeText: timeText(atMs) },
+});

@@ -14,7 +14,7 @@ import { previousRelease } from '../support/previous-release.ts';
 export const remindersName = 'reminders';
 
 const bullMqName = 'BullMQ';
-const maxTimedRequests = 2_000;
+const maxTimedRequests = 1_000;
 
 interface Setting {
   readonly scope: Scope;
@@ -41,7 +41,10 @@ const cases: Readonly<Record<string, ReminderCase>> = {
   },
   pages: { about: ({ count }) => `${count} one-time jobs over 30 days`, measure: pages },
   midnight: { about: ({ count }) => `${count} daily jobs, and the application responds at once`, measure: midnight },
-  waiting: { about: ({ count, waiting }) => `${waiting} planned runs, beside ${count}`, measure: growth },
+  waiting: {
+    about: ({ count, waiting }) => `${waiting} planned runs on three servers, beside ${count}`,
+    measure: growth,
+  },
 };
 
 export const reminderCases = Object.keys(cases);
@@ -148,7 +151,7 @@ const waitingFigures: readonly (readonly [keyof WaitingCosts, what: string, Read
   ['moveMs', 'CPU time to move one', 'ms'],
   ['cancelMs', 'CPU time to cancel one', 'ms'],
   ['pageMs', 'CPU time of a page of 50', 'ms'],
-  ['startMs', "CPU time of a server's start", 'ms'],
+  ['startMs', 'CPU time of a start', 'ms'],
   ['newLeaderMs', 'CPU time of a change of the leader', 'ms'],
   ['privateMegabytes', 'private memory', 'MB'],
 ];
@@ -162,5 +165,8 @@ async function growth({ scope, systems, count, waiting }: Setting) {
     results.set(`${stored} runs`, await scope.within((own) => measureWaiting(own, stored, requests)));
   }
   const target: TargetRule = (contender, value) => atMost(1.5 * value, `1.5 × ${contender}`);
-  return waitingFigures.flatMap(([key, what, unit]) => compared(results, what, unit, (costs) => costs[key], target));
+  return [
+    ...waitingFigures.flatMap(([key, what, unit]) => compared(results, what, unit, (costs) => costs[key], target)),
+    ...compared(results, 'CPU time in the background after a start', 'ms', ({ verifyMs }) => verifyMs),
+  ];
 }

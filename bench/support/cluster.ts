@@ -6,6 +6,7 @@ import { request } from 'undici';
 import type { Scope } from '../frame/scope.ts';
 import { carillon, choosePorts, NodeProcess, type NodeProgram, type Ports } from './node-process.ts';
 
+const within = 120_000;
 const pollMs = 100;
 /** Maximum number of nodes that start concurrently. More would only slow each other down. */
 const startedAtOnce = 4;
@@ -128,10 +129,10 @@ export async function startEtcd(scope: Scope): Promise<readonly string[]> {
   return ['--log=etcd', `--etcd-endpoints=${members.map(({ clients }) => clients).join()}`];
 }
 
-export async function until(what: string, isSo: () => Promise<boolean>, withinMs = 120_000): Promise<void> {
-  const deadline = performance.now() + withinMs;
+export async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
+  const deadline = performance.now() + within;
   while (!(await isSo())) {
-    if (performance.now() > deadline) throw new Error(`timeout after ${withinMs / 1_000} s: ${what}`);
+    if (performance.now() > deadline) throw new Error(`timeout after ${within / 1_000} s: ${what}`);
     await pause(pollMs);
   }
 }

@@ -80,6 +80,10 @@ export class NodeProcess {
     return this.#place.name;
   }
 
+  get dataDirectory(): string {
+    return this.#place.dataDirectory;
+  }
+
   /** Without a trailing slash. */
   get url(): string {
     return `http://127.0.0.1:${this.#place.ports.http}`;
@@ -115,8 +119,8 @@ export class NodeProcess {
   }
 
   /** Resolves within milliseconds after `path` returns status 200 for the first time. */
-  async untilAnswers(path: string, withinMs = answersWithinMs): Promise<void> {
-    const deadline = performance.now() + withinMs;
+  async untilAnswers(path: string): Promise<void> {
+    const deadline = performance.now() + answersWithinMs;
     while (!(await isAnswered(`${this.url}${path}`))) {
       if (this.#child?.exitCode !== null) throw new Error(`the node ended before it was ready:\n${this.#output}`);
       if (performance.now() > deadline) throw new Error(`the node was not ready in time:\n${this.#output}`);

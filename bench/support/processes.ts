@@ -56,8 +56,8 @@ function threadTimesNs(pids: readonly number[]): ReadonlyMap<string, number> {
 /** Servers have finished their work when they use less than this share of a core. */
 const quiet = { cores: 0.15, withinMs: 20_000 };
 
-export async function untilQuiet(pids: readonly number[]): Promise<void> {
-  const deadlineMs = Date.now() + quiet.withinMs;
+export async function untilQuiet(pids: readonly number[], withinMs = quiet.withinMs): Promise<void> {
+  const deadlineMs = Date.now() + withinMs;
   let before = processorSeconds(pids);
   while (Date.now() < deadlineMs) {
     await pause(1_000);
