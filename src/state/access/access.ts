@@ -22,7 +22,7 @@ export const limits = {
   auditRecords: 50_000,
   /** Records in the audit log are deleted after this time. */
   auditMs: 90 * 86_400_000,
-  /** Number of planned and cancelled runs that are recorded for one caller in an hour. That fits for `auditMs`. */
+  /** Number of routine requests (see `isRoutine`) that are recorded for one caller in an hour. That fits for `auditMs`. */
   routineAuditRecords: 20,
 } as const;
 
@@ -46,10 +46,6 @@ export const byWhom = ({ who }: Pick<Requester, 'who'>): string => (who === 'loc
 export const auditKey = (number: number): string => String(number).padStart(16, '0');
 
 const HOUR_MS = 3_600_000;
-
-/** An application does this for each of its reminders, and would displace what people have done within hours. */
-export const isRoutineAction = (action: string): boolean =>
-  action === 'job_run_planned' || action === 'planned_run_cancelled';
 
 /** The audit log. Records are deleted when they are too old, or when there are too many. */
 class AuditLedger {

@@ -27,6 +27,7 @@ export const jobCommands = {
     purpose: 'change',
     jobs: ({ job }) => [job.name],
     audit: ({ job }) => ({ action: 'job_set', about: job.name }),
+    isRoutine: ({ job }, ledger) => job.ephemeral && ledger.job(job.name)?.ephemeral !== false,
     apply: applySetJob,
   }),
   deleteJob: command({
@@ -39,6 +40,7 @@ export const jobCommands = {
     purpose: 'deletion',
     jobs: ({ name }) => [name],
     audit: ({ name }) => ({ action: 'job_deleted', about: name }),
+    isRoutine: ({ name }, ledger) => ledger.job(name)?.ephemeral === true,
     apply: (ledger, { name, running }, out) => applyDeleteJob(ledger, name, running ?? 'forgotten', out),
   }),
   /**

@@ -1,5 +1,4 @@
 import { type LogIndex, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
-import { isRoutineAction } from '../access/access.ts';
 import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { identityOf } from '../inbound/job-records.ts';
 import { continueDeliveries } from '../inbound/release-deliveries.ts';
@@ -40,7 +39,7 @@ export function applyCommand(
 
 /** Applies a command. Also reports jobs that were quarantined in the process, and pools that now have free capacity. */
 function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: Change[]): CommandResult {
-  const { apply, jobs, audit } = rowOf(command);
+  const { apply, jobs, audit, isRoutine } = rowOf(command);
   const former = (command.keepsFormer === true ? jobs(command, ledger) : []).map((name) => ({
     name,
     job: ledger.job(name),
@@ -49,6 +48,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   // Without a token, the name of the user is `local`.
   ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;
   const action = command.by === undefined ? null : audit(command, ledger);
+  const isSampled = action !== null && ledger.hasRules(release011Level) && isRoutine(command, ledger);
   const first = out.length;
   ledger.problems.beginCommand(index);
   const result = apply(ledger, command, out, index);
@@ -67,7 +67,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
       ledger.changes.changed(index, command.by, before, ledger.job(ledger.currentName(before.name)));
     if (action !== null) {
       const record = { ...command.by, ...action };
-      if (isRoutineAction(record.action) && ledger.hasRules(release011Level)) ledger.access.audit.addRoutine(record);
+      if (isSampled) ledger.access.audit.addRoutine(record);
       else ledger.access.audit.add(record);
       out.push({ type: 'audited', record });
     }

@@ -32,6 +32,11 @@ interface RowGiven<Body> {
   readonly jobs?: (command: Body, ledger: Ledger) => readonly JobName[];
   /** Returns the entry for the audit log, or null for none. Called before the command is applied. */
   readonly audit?: (command: Body, ledger: Ledger) => Pick<AuditRecord, 'action' | 'about' | 'jobs'> | null;
+  /**
+   * Whether an application sends such a command for each of its reminders. The audit log only stores a few of these,
+   * because they would displace what people have done within hours. Called before the command is applied.
+   */
+  readonly isRoutine?: (command: Body, ledger: Ledger) => boolean;
   /** The same state and command must lead to the same changes on every server and in every future release. */
   readonly apply: (ledger: Ledger, command: Body, out: Change[], index: LogIndex) => CommandResult;
 }
@@ -42,5 +47,5 @@ export interface CommandRow<Body> extends Required<Omit<RowGiven<Body>, 'level'>
 
 export function command<Body>({ level = oldestLevel, ...row }: RowGiven<Body>): CommandRow<Body> {
   const levelOf = typeof level === 'number' ? () => level : level;
-  return { isRequested: true, jobs: () => [], audit: () => null, ...row, levelOf };
+  return { isRequested: true, jobs: () => [], audit: () => null, isRoutine: () => false, ...row, levelOf };
 }

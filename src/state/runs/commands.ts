@@ -173,6 +173,7 @@ export const runCommands = {
     level: planLevel,
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
+    isRoutine: () => true,
     apply: applyPlanRun,
   }),
   /** Plans a run, or changes the time and the parameters of the one with this key. */
@@ -182,6 +183,7 @@ export const runCommands = {
     level: planLevel,
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
+    isRoutine: () => true,
     apply: applySetPlannedRun,
   }),
   cancelPlannedRun: command({
@@ -189,6 +191,7 @@ export const runCommands = {
     fields: plannedRunRef,
     purpose: 'deletion',
     audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
+    isRoutine: () => true,
     apply: applyCancelPlannedRun,
   }),
   cancelPlannedRuns: command({
@@ -197,6 +200,7 @@ export const runCommands = {
     level: release011Level,
     purpose: 'deletion',
     audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
+    isRoutine: () => true,
     apply: applyCancelPlannedRuns,
   }),
   markDone: command({

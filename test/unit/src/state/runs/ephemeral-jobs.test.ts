@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { jobName } from '../../../../../src/common/units.ts';
 import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
-import { StateHarness } from '../../../../support/state/state-harness.ts';
+import { StateHarness, submitted } from '../../../../support/state/state-harness.ts';
 
 const today = { ephemeral: true, retries: 2, schedule: '@at 2030-01-01T10:00:00Z' };
 const tomorrow = { ...today, schedule: '@at 2030-01-02T10:00:00Z' };
@@ -77,4 +77,23 @@ it('a moved job is still deleted while servers of the previous release decide so
   state.setJob('reminder', tomorrow);
   endCall(state, 'success');
   expect(exists(state)).toBe(false);
+});
+
+it("an application's ephemeral jobs take few records of the audit log, but hide no change of another job", () => {
+  const state = new StateHarness();
+  const by = { who: 'shop', from: '127.0.0.1', atMs: state.nowMs };
+  const save = (name: string, ephemeral: boolean) =>
+    state.apply({ type: 'setJob', by, nowMs: state.nowMs, job: submitted(name, { ephemeral }), next: null });
+  const remove = (name: string) => state.apply({ type: 'deleteJob', by, name: jobName(name) });
+  for (let at = 0; at < 30; at += 1) {
+    save('reminder', true);
+    remove('reminder');
+  }
+  save('backup', false);
+  save('backup', true);
+  save('backup', false);
+  remove('backup');
+  const recorded = state.reader.list('audit').map(({ about }) => about);
+  expect(recorded).toEqual([...Array(20).fill('reminder'), ...Array(4).fill('backup')]);
+  expect(state.changesOf('audited')).toHaveLength(64);
 });
