@@ -21,6 +21,8 @@ export interface ApiResponse {
   readonly description: string;
   readonly headers?: Readonly<Record<string, ResponseHeader>>;
   readonly content?: Content;
+  /** What the server sends over the WebSocket. */
+  readonly 'x-messages'?: Schema;
   /** The possible codes in `Carillon-Error` for this status. */
   readonly 'x-error-codes'?: readonly string[];
 }

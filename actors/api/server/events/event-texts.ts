@@ -12,6 +12,7 @@ import type { ClusterMember } from '../../nodes/cluster-view.ts';
 import { pauseJson } from '../../pauses/pause-json.ts';
 import { timeOf, timeOfNs } from '../answers.ts';
 import { reject } from '../refusals.ts';
+import type { EventDetails } from './event-schema.ts';
 
 /** Each topic has a bit, so that a set of topics fits into a number. */
 export const topicBits = {
@@ -97,7 +98,7 @@ export interface EventContent {
   readonly type: string;
   readonly job: JobName | null;
   /** The other properties of the message. Those that are undefined are omitted. */
-  readonly details: object;
+  readonly details: EventDetails;
 }
 
 /** The message for clients, as described in `docs/api/events.md`. */

@@ -3,6 +3,7 @@ import { hasRoleFor } from '../../../../src/state/access/sessions.ts';
 import { refuse } from '../refusals.ts';
 import { route } from '../route.ts';
 import type { Services } from '../services.ts';
+import { eventSchema } from './event-schema.ts';
 import { includesAudit, readSubscription } from './event-texts.ts';
 
 const eventId: Schema<string> = { type: 'string', pattern: '^[0-9]+\\.[0-9]+$' };
@@ -22,7 +23,7 @@ const listenToEvents = route('GET /v1/events', {
     job: { ...text, description: 'Only events of this job.' },
     from: { ...eventId, description: 'Id of the last event that the client received. The stream continues after it.' },
   },
-  responses: { 101: { description: 'The WebSocket is open.' } },
+  responses: { 101: { description: 'The WebSocket is open.', 'x-messages': eventSchema } },
   errors: ['query_invalid', 'upgrade_required', 'overloaded'],
   handle({ query, caller, call }, { events, whenConsistent }: Pick<Services, 'events' | 'whenConsistent'>) {
     const { filter, from } = readSubscription(query, caller?.jobs);

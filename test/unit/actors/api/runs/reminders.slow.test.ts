@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { changeEvent } from '../../../../../actors/api/server/events/event-texts.ts';
+import { eventSchema } from '../../../../../actors/api/server/events/event-schema.ts';
+import { changeEvent, messageOf } from '../../../../../actors/api/server/events/event-texts.ts';
 import { jobName, logIndex, wallMs } from '../../../../../src/common/units.ts';
 import { decodeChanges, encodeChanges } from '../../../../../src/state/machine/change-messages.ts';
 import { resolvePlaceholders } from '../../../../../src/state/runs/run-placeholders.ts';
+import { errorsOf, openApi } from '../../../../support/api/openapi.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 
@@ -251,4 +253,17 @@ it("an application's planned runs take few records of the audit log in each hour
   world.pass(HOUR_MS);
   plan('next');
   expect(recorded()).toBe(21);
+});
+
+it('the OpenAPI document describes the events of planned runs', () => {
+  const { changes } = afterFailure(['a']).state;
+  const schema = openApi.components.schemas[eventSchema.component?.name ?? ''] ?? expect.fail('there is no schema');
+  const events = encodeChanges(changes, [{ index: logIndex(1), end: changes.length }])
+    .flatMap(decodeChanges)
+    .map(changeEvent);
+  const messages = events.map((event) =>
+    JSON.parse(String(messageOf({ index: 1, ordinal: 1 }, event, '2030-01-01T00:00:00Z'))),
+  );
+  expect(messages).toContainEqual(expect.objectContaining({ type: 'ended', key: 'a' }));
+  expect(messages.flatMap((message) => errorsOf(schema, message))).toEqual([]);
 });
