@@ -1,5 +1,4 @@
 import type { Scope } from '../frame/scope.ts';
-import { median } from '../frame/statistics.ts';
 import type { System } from '../midnight/systems.ts';
 import { ask, openPool } from '../support/http.ts';
 import { atSchedule, clientConnections, createJobs } from '../support/jobs.ts';
@@ -35,7 +34,7 @@ const oneTimeJob = (index: number, url: string) => ({
   executor_config: { method: 'POST', url: `${url}/${index}`, body: reminderText },
 });
 
-/** Returns the median CPU time of a visit to each page, in ms. */
+/** Returns the mean CPU time of a visit to each page, in ms. The first visit, which fills caches, counts too. */
 export async function measurePages(scope: Scope, { program }: System, jobs: number): Promise<Map<string, number>> {
   const node = await NodeProcess.start(scope, program);
   const pool = openPool(scope, node.url, clientConnections);
@@ -51,13 +50,13 @@ export async function measurePages(scope: Scope, { program }: System, jobs: numb
       for (const path of requestsAt(Date.now(), node.name))
         await ask(pool, { method: 'GET', path: `/v1/${path}`, status: 200 });
     };
-    const timesMs: number[] = [];
+    let totalMs = 0;
     for (let at = 0; at < visits; at += 1) {
       // An application changes jobs all the time, so no visit gets a cached response.
       await createJobs(pool, [oneTimeJob(at, node.url)]);
-      timesMs.push(await processorMsOf([node.pid], visit));
+      totalMs += await processorMsOf([node.pid], visit);
     }
-    costs.set(name, median(timesMs));
+    costs.set(name, totalMs / visits);
   }
   return costs;
 }

@@ -66,7 +66,7 @@ export class JobLoads {
   readonly #known = new Map<JobName, JobLoad>();
   readonly #changed = new Set<JobName>();
   readonly #after: Clock['after'];
-  readonly #waiting: ((loads: ReadonlyMap<JobName, JobLoad>) => void)[] = [];
+  readonly #waiting: (() => void)[] = [];
   #isComplete = false;
   /** The setting with which the known jobs were read. */
   #untagged: UntaggedRule | null = null;
@@ -89,16 +89,19 @@ export class JobLoads {
     this.#changed.clear();
   }
 
-  /** Passes all jobs to `done`, immediately or later. */
-  read(done: (loads: ReadonlyMap<JobName, JobLoad>) => void): void {
-    this.#waiting.push(done);
-    if (this.#waiting.length > 1) return;
-    runInSlices(this.#readChanged(), this.#after, (loads) => {
-      for (const answer of this.#waiting.splice(0)) answer(loads);
-    });
+  /** Passes the jobs to `done`, immediately or later. Those that are `isUnneeded` may be missing, unless they are parents. */
+  read(done: (loads: ReadonlyMap<JobName, JobLoad>) => void, isUnneeded = (_: JobName): boolean => false): void {
+    const begin = (): void =>
+      runInSlices(this.#readChanged(isUnneeded), this.#after, (loads) => {
+        this.#waiting.shift();
+        const [next] = this.#waiting;
+        if (next !== undefined) this.#after(0, next);
+        done(loads);
+      });
+    if (this.#waiting.push(begin) === 1) begin();
   }
 
-  *#readChanged(): TimeSliced<ReadonlyMap<JobName, JobLoad>> {
+  *#readChanged(isUnneeded: (name: JobName) => boolean): TimeSliced<ReadonlyMap<JobName, JobLoad>> {
     const untagged = this.#state.untagged() ?? this.#defaultUntagged();
     if (untagged !== this.#untagged) this.changesMissed();
     this.#untagged = untagged;
@@ -113,8 +116,18 @@ export class JobLoads {
         yield;
       }
     }
+    // A job that is known is kept up to date, because another request may be using it.
+    yield* this.#readEach(this.#changed, untagged, (name) => this.#known.has(name) || !isUnneeded(name));
+    if (this.#changed.size === 0) return this.#known;
+    const parents = [...this.#known.values()].flatMap((load) => load.parents.map(jobName));
+    yield* this.#readEach(parents, untagged, (name) => this.#changed.has(name));
+    return this.#known;
+  }
+
+  *#readEach(names: Iterable<JobName>, untagged: UntaggedRule, isWanted: (name: JobName) => boolean): TimeSliced<void> {
     let read = 0;
-    for (const name of this.#changed) {
+    for (const name of names) {
+      if (!isWanted(name)) continue;
       this.#changed.delete(name);
       const job = this.#state.job(name);
       if (job === undefined) this.#known.delete(name);
@@ -122,7 +135,6 @@ export class JobLoads {
       read += 1;
       if (read % JOBS_PER_SLICE === 0) yield;
     }
-    return this.#known;
   }
 
   #loadOf(job: JobRecord, untagged: UntaggedRule): JobLoad {

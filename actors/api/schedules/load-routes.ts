@@ -71,7 +71,7 @@ const forecastSchema = objectOf({
 
 const from = { ...moment, description: 'Beginning of the period of 24 hours. Default: now.' };
 
-type Planning = Pick<Services, 'jobLoads' | 'rules' | 'cluster' | 'after' | 'nowMs' | 'state'>;
+type Planning = Pick<Services, 'jobLoads' | 'jobIndex' | 'rules' | 'cluster' | 'after' | 'nowMs' | 'state'>;
 
 /** Returns the beginning of the minute. */
 const readFrom = (given: WallMs | undefined, { nowMs }: Pick<Services, 'nowMs'>): WallMs =>
@@ -242,40 +242,45 @@ const planLoad = route('POST /v1/forecast/plan', {
       reject('move_minutes', 'the body must contain either move_minutes or spread_minutes');
     const fromMs = readFrom(body.from, services);
     return ({ answer }) =>
-      forecastLoad(services, fromMs, (forecast) => {
-        const { movable, problems } = selectChains(forecast, caller, jobs);
-        const before = loadJson(services, forecast);
-        for (const { chain } of movable) forecast.load.add(chain, -1);
-        const finish = (moves: readonly number[]): void => {
-          const moved = movable.map(({ name, chain, load }, at) => {
-            const minutes = moves[at] ?? 0;
-            const result = moveSchedule(movedText(load, services), minutes);
-            const schedule = 'schedule' in result ? result.schedule : load.schedule;
-            if ('problem' in result) problems.push({ job: name, problem: result.problem });
-            forecast.load.add(chain, 1, 'schedule' in result ? minutes : 0);
-            return { job: name as string, minutes, before: load.schedule, after: schedule };
-          });
-          // Without a move, the new text can still differ, such as `0 0 0 * * *` for `@daily`.
-          const changed = moved.filter(({ minutes, before: old, after }) => minutes !== 0 && old !== after);
-          answer({
-            from: timeOf(fromMs),
-            step_seconds: STEP_MINUTES * 60,
-            before,
-            after: loadJson(services, forecast),
-            each: Object.fromEntries(changed.map(({ job, after: schedule }) => [job, { schedule }])),
-            moved_minutes: Object.fromEntries(
-              changed.map(({ job, minutes, after }) => [job, effectiveMove(after, minutes)]),
-            ),
-            moves: changed,
-            problems,
-          });
-        };
-        if (window === undefined) finish(movable.map(() => byMinutes ?? 0));
-        else {
-          const chains = movable.map(({ chain }) => chain);
-          runInSlices(spreadChains(chains, forecast.load.expected().executions, window), services.after, finish);
-        }
-      });
+      forecastLoad(
+        services,
+        fromMs,
+        (forecast) => {
+          const { movable, problems } = selectChains(forecast, caller, jobs);
+          const before = loadJson(services, forecast);
+          for (const { chain } of movable) forecast.load.add(chain, -1);
+          const finish = (moves: readonly number[]): void => {
+            const moved = movable.map(({ name, chain, load }, at) => {
+              const minutes = moves[at] ?? 0;
+              const result = moveSchedule(movedText(load, services), minutes);
+              const schedule = 'schedule' in result ? result.schedule : load.schedule;
+              if ('problem' in result) problems.push({ job: name, problem: result.problem });
+              forecast.load.add(chain, 1, 'schedule' in result ? minutes : 0);
+              return { job: name as string, minutes, before: load.schedule, after: schedule };
+            });
+            // Without a move, the new text can still differ, such as `0 0 0 * * *` for `@daily`.
+            const changed = moved.filter(({ minutes, before: old, after }) => minutes !== 0 && old !== after);
+            answer({
+              from: timeOf(fromMs),
+              step_seconds: STEP_MINUTES * 60,
+              before,
+              after: loadJson(services, forecast),
+              each: Object.fromEntries(changed.map(({ job, after: schedule }) => [job, { schedule }])),
+              moved_minutes: Object.fromEntries(
+                changed.map(({ job, minutes, after }) => [job, effectiveMove(after, minutes)]),
+              ),
+              moves: changed,
+              problems,
+            });
+          };
+          if (window === undefined) finish(movable.map(() => byMinutes ?? 0));
+          else {
+            const chains = movable.map(({ chain }) => chain);
+            runInSlices(spreadChains(chains, forecast.load.expected().executions, window), services.after, finish);
+          }
+        },
+        new Set(jobs),
+      );
   },
 });
 

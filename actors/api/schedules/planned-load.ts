@@ -26,20 +26,28 @@ export interface Forecast {
   readonly nodesOf: (place: string) => readonly number[];
 }
 
-type Sources = Pick<Services, 'jobLoads' | 'rules' | 'cluster' | 'after'>;
+type Sources = Pick<Services, 'jobLoads' | 'jobIndex' | 'rules' | 'cluster' | 'after'>;
 
-/** Computes the load for 24 hours from `fromMs` on. */
-export function forecastLoad(sources: Sources, fromMs: WallMs, done: (forecast: Forecast) => void): void {
+/** Computes the load for 24 hours from `fromMs` on. One-time jobs that are due later aren't read, unless they are `named`. */
+export function forecastLoad(
+  sources: Sources,
+  fromMs: WallMs,
+  done: (forecast: Forecast) => void,
+  named: ReadonlySet<string> = new Set(),
+): void {
   const live = liveTags(sources.cluster.regionMembers()).all;
   const nodesOf = oncePerKey((place: string): readonly number[] => {
     const tags = JSON.parse(place);
     return live.flatMap((own, at) => (matchesTags({ tags }, own) ? [at] : []));
   });
   const sizeOf = (place: string): number => nodesOf(place).length;
-  sources.jobLoads.read((loads) =>
+  const untilMs = fromMs + PERIOD_MINUTES * MINUTE_MS;
+  const computeFor = (loads: ReadonlyMap<JobName, JobLoad>): void =>
     runInSlices(compute(sources, fromMs, loads, sizeOf), sources.after, ({ load, chains }) =>
       done({ fromMs, load, loads, chains, nodes: live.length, nodesOf }),
-    ),
+    );
+  sources.jobIndex((index) =>
+    sources.jobLoads.read(computeFor, (name) => index.isOnlyDueFrom(untilMs, name) && !named.has(name)),
   );
 }
 

@@ -96,3 +96,6 @@ export function tagsOf(pairs: string): Record<string, string> {
  */
 export const isOnlyDueFrom = (untilMs: number, timing: string, nextMs: number): boolean =>
   nextMs >= untilMs && timing.startsWith('\0@at ', timing.indexOf('\0'));
+
+/** Whether `readTimingText` would return an `expiresAtMs`. This test is much faster. */
+export const hasExpiry = (timing: string): boolean => /^(?:[^\0]*\0){4}[^\0]/.test(timing);

@@ -5,7 +5,7 @@ import { crontabKey } from '../../../../src/state/crontabs/crontab-key.ts';
 import { lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
 import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.ts';
 import { jobLimits } from '../../../../src/state/jobs/limits.ts';
-import { type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
+import { hasExpiry, type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
 import { placeTest, type TagTest } from '../../../../src/state/nodes/job-places.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
@@ -218,6 +218,7 @@ interface StuckJob {
  * negative if there is none. The job may expire before.
  */
 function lacksDueTime(nextSecond: number, timing: string): boolean {
+  if (nextSecond >= 0 && !hasExpiry(timing)) return false;
   if (timing === '' || timing.includes('\0@manually\0')) return false;
   const { expiresAtMs } = readTimingText(timing);
   return nextSecond < 0 || (expiresAtMs !== null && nextSecond * 1_000 > expiresAtMs);
@@ -427,6 +428,12 @@ export class JobIndex {
   find(name: string): { readonly owner: string } | undefined {
     const slot = this.#slots.get(name);
     return slot === undefined ? undefined : { owner: this.#columns.owners.get(slot) };
+  }
+
+  /** Whether the job is a one-time job that isn't due before this time. */
+  isOnlyDueFrom(untilMs: number, name: JobName): boolean {
+    const slot = this.#slots.get(name);
+    return slot !== undefined && this.#columns.isOnlyDueFrom(untilMs, slot);
   }
 
   /** The jobs of an owner, in no particular order. */

@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { JobLoads } from '../../../../../actors/api/schedules/job-loads.ts';
 import { jobName } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
@@ -228,4 +228,15 @@ it('only lists and moves jobs that the user may see', () => {
   expect(send('GET', '/v1/forecast/jobs', undefined, headers).json).toHaveLength(1);
   const { json } = send('POST', '/v1/forecast/plan', { jobs: ['rates'], move_minutes: 5 }, headers);
   expect([json.moves, json.problems]).toEqual([[], [{ job: 'rates', problem: 'does not exist' }]]);
+});
+
+it('reads a one-time job only for a period in which it is due', () => {
+  world.set('later', { schedule: '@at 2027-03-14T20:10:00Z' });
+  const read = vi.spyOn(world.api.state.reader, 'job');
+  const listed = (from: string): string[] =>
+    send('GET', `/v1/forecast/jobs?from=${from}`).json.map(({ job }: { job: string }) => job);
+  expect(listed('2027-03-11T20:00:00Z')).not.toContain('later');
+  expect(read).not.toHaveBeenCalledWith('later');
+  expect(listed('2027-03-14T20:00:00Z')).toContain('later');
+  expect(read).toHaveBeenCalledWith('later');
 });
