@@ -14,7 +14,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { placeTest, runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
-import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import type { AgendaServices } from '../schedules/agenda-routes.ts';
@@ -103,17 +103,20 @@ function* readOwed({ state, cluster }: AgendaServices, { member, prefix, waiting
     if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
   }
   let jobs = 0;
-  for (const runs of unrepeatedByJob(state)) {
+  let unlisted = 0;
+  for (const runs of unrepeatedParts(state)) {
     owed.push(...runs.filter(({ job, nodes }) => isOwed(job, nodes)));
+    unlisted += owed.splice(limits.listedRows).length;
     jobs += 1;
     if (jobs % JOBS_PER_SLICE === 0) yield;
   }
-  return firstRows(owed, (run) => ({
+  const { total, rows } = firstRows(owed, (run) => ({
     job: run.job,
     scheduled_at: timeOf(run.atMs),
     state: run.state,
     ...listedMarksJson(run.reason),
   }));
+  return { total: total + unlisted, rows };
 }
 
 function rebootSentences({ cluster }: AgendaServices, { member, prefix, onlyHere }: Found, running: number): string[] {
@@ -154,7 +157,6 @@ function noteOnStart(cause: NextStart['cause'], { cordon }: ClusterMember): stri
 function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
   const { member, prefix, executions, due, onlyHere } = found;
   const usualMs = usualDurations(services.state);
-  const bound = new Set(onlyHere);
   const running = executions.filter(({ job, node }) => node === member.name && job.startsWith(prefix));
   const work = {
     node: member.name,
@@ -171,7 +173,7 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
         job,
         at: timeOf(atMs),
         again_at: againMs === undefined ? undefined : timeOf(againMs),
-        only_here: bound.has(job),
+        only_here: onlyHere.includes(job),
         note: noteOnStart(cause, member),
         usual_ms: usualMs(job) ?? undefined,
       })),

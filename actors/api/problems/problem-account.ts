@@ -17,9 +17,10 @@ import {
   validAcknowledgement,
 } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
-import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
+import { partsOfAffected, unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
@@ -169,14 +170,25 @@ function lostRunsOf(affected: OwnedJob, times: LocalTimes): readonly Action[] {
     }));
 }
 
-/** For a problem with many jobs, reading the runs of all jobs in one go is faster. */
-function* readUnrepeated(state: Situation['state']): TimeSliced<ReadonlyMap<JobName, readonly UnrepeatedRun[]>> {
-  const byJob = new Map<JobName, readonly UnrepeatedRun[]>();
-  for (const runs of unrepeatedByJob(state)) {
-    if (runs[0] !== undefined) byJob.set(runs[0].job, runs);
-    if (byJob.size % RECORDS_PER_SLICE === 0) yield;
+/** Counts the runs of a problem that are not done, and returns the first of them. */
+function* readUnrepeated(state: Situation['state'], problem: Problem, jobs: readonly OwnedJob[]) {
+  const byName = new Map(jobs.map((one) => [one.job, one]));
+  const unrepeated: UnrepeatedRun[] = [];
+  const owing = new Set<OwnedJob>();
+  let total = 0;
+  let parts = 0;
+  // For a problem with many jobs, reading the runs of all jobs in one go is faster.
+  for (const part of jobs.length > RECORDS_PER_SLICE ? unrepeatedParts(state) : partsOfAffected(state, jobs)) {
+    parts += 1;
+    if (parts % RECORDS_PER_SLICE === 0) yield;
+    const affected = part[0] && (byName.get(part[0].job) ?? byName.get(jobOfInstance(part[0].job)));
+    if (affected === undefined) continue;
+    const runs = unrepeatedInProblem(problem, affected, part);
+    if (runs.length > 0) owing.add(affected);
+    total += runs.length;
+    unrepeated.push(...runs.slice(0, limits.entriesOfProblem - unrepeated.length));
   }
-  return byJob;
+  return { unrepeated, counts: { total, jobs: owing.size } };
 }
 
 function* readNodeErrors(state: StateReads, jobs: readonly OwnedJob[]) {
@@ -240,15 +252,7 @@ function* readAccount(
     });
     yield;
   }
-  const unrepeated: UnrepeatedRun[] = [];
-  const counts = { total: 0, jobs: 0 };
-  const byJob = jobs.length > RECORDS_PER_SLICE ? yield* readUnrepeated(state) : null;
-  for (const [at, one] of jobs.entries()) {
-    const runs = unrepeatedInProblem(state, problem, one, byJob === null ? undefined : (byJob.get(one.job) ?? []));
-    [counts.total, counts.jobs] = [counts.total + runs.length, counts.jobs + Number(runs.length > 0)];
-    unrepeated.push(...runs.slice(0, limits.entriesOfProblem - unrepeated.length));
-    if (byJob === null ? runs.length > 0 : at % RECORDS_PER_SLICE === 0) yield;
-  }
+  const { unrepeated, counts } = yield* readUnrepeated(state, problem, jobs);
   const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(state, open) : [];
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
   return {

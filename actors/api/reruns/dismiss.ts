@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { jobName, type WallMs } from '../../../src/common/units.ts';
+import { type JobName, jobName, type WallMs } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -16,8 +16,9 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import type { DismissItem } from '../../../src/state/runs/command-fields.ts';
 import type { WorkRef } from '../../../src/state/runs/records.ts';
+import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { findUnrepeated, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { reject } from '../server/refusals.ts';
@@ -182,13 +183,20 @@ function* blockedItemsOf(
   const isFurther = ({ job, purpose, blockedBy = [] }: UnrepeatedRun): boolean =>
     !known.has(keyOf(job, purpose)) && blockedBy.some((parent) => known.has(keyOf(parent.job, parent.work)));
   const all = [...selected];
-  for (const [at, { job }] of all.entries()) {
-    const parent = state.job(job);
-    for (const { name } of parent === undefined ? [] : childrenOf(state, parent)) {
-      const runs = unrepeatedRuns(state, name).filter(isFurther);
-      for (const { purpose } of runs) known.add(keyOf(name, purpose));
+  let steps = 0;
+  function* addBlocked(child: JobName): TimeSliced<void> {
+    for (const part of unrepeatedParts(state, child)) {
+      const runs = part.filter(isFurther);
+      for (const { purpose } of runs) known.add(keyOf(child, purpose));
       all.push(...itemsOfJob(runs, false));
+      steps += 1;
+      if (steps % JOBS_PER_SLICE === 0) yield;
     }
+  }
+  for (const [at, { job }] of all.entries()) {
+    // A long list has many items, and its children only have to be searched once.
+    const parent = all[at + 1]?.job === job ? undefined : state.job(job);
+    for (const { name } of parent === undefined ? [] : childrenOf(state, parent)) yield* addBlocked(name);
     if ((at + 1) % JOBS_PER_SLICE === 0) yield;
   }
   return all.slice(selected.length);

@@ -32,15 +32,11 @@ import { runId } from '../../../src/state/runs/runs.ts';
 import { expiryOf } from '../../../src/state/runs/unrepeated/expiry.ts';
 import { latestForEachNode } from '../../../src/state/runs/unrepeated/later-work.ts';
 import { isBeforeSuccess, isEarlierRun } from '../../../src/state/runs/unrepeated/latest-only.ts';
+import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import { findManualSuccess } from '../../../src/state/runs/unrepeated/manual-success.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts';
-import {
-  countUnrepeated,
-  findUnrepeated,
-  unrepeatedByJob,
-  unrepeatedRuns,
-} from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import { timeOf } from '../server/answers.ts';
@@ -112,18 +108,51 @@ function mayHaveInput(state: Reads, runs: readonly UnrepeatedRun[]): boolean {
   return (job.params ?? []).length > 0 || job.trigger !== null || job.parentJob !== '';
 }
 
-/** Returns how many runs of one job a rerun would start. A blocked run starts by itself after its parents. */
-function countRepeatable(state: Reads, runs: readonly UnrepeatedRun[]): number {
-  const own = runs.filter(({ blockedBy = [] }) => blockedBy.length === 0);
-  const [first] = own;
-  if (first === undefined) return 0;
-  const mayBeRefused =
-    own.length > 1 || own.some(({ purpose }) => purpose.id !== '') || state.get('pings', first.job) !== undefined;
-  const job = mayBeRefused ? state.job(first.job) : undefined;
-  if (job === undefined) return own.length;
-  const needed = job.latestOnly === true ? latestForEachNode(own, ({ nodes }) => nodes) : own;
-  return needed.filter((run) => actionsOfListed(job, run).includes('rerun')).length;
+/** Adds up the parts of one job's list. */
+class JobTally {
+  /** The oldest run, and the number of runs, regardless of the parameter `earlier`. */
+  oldest: UnrepeatedRun;
+  listed = 0;
+  oldestSelected: UnrepeatedRun | undefined;
+  selected = 0;
+  /** Number of runs that a rerun would start. */
+  repeatable = 0;
+  readonly progress;
+  readonly #state: Reads;
+  /** For a job with `latest_only`: the runs whose place no later one has taken so far. */
+  #needed: readonly UnrepeatedRun[] = [];
+
+  constructor(state: Reads, first: UnrepeatedRun) {
+    this.#state = state;
+    this.oldest = first;
+    this.progress = progressOf(state, [first]);
+  }
+
+  add(part: readonly UnrepeatedRun[], selected: readonly UnrepeatedRun[]): void {
+    this.listed += part.length;
+    this.selected += selected.length;
+    this.oldest = olderOf(this.oldest, part[0]);
+    if (selected[0] !== undefined) this.oldestSelected = olderOf(selected[0], this.oldestSelected);
+    // A blocked run starts by itself after its parents.
+    const own = selected.filter(({ blockedBy = [] }) => blockedBy.length === 0);
+    if (own.length > 0) this.#countRepeatable(own);
+  }
+
+  #countRepeatable(own: readonly UnrepeatedRun[]): void {
+    const name = this.oldest.job;
+    const mayBeRefused =
+      this.listed > 1 || own.some(({ purpose }) => purpose.id !== '') || this.#state.get('pings', name) !== undefined;
+    const job = mayBeRefused ? this.#state.job(name) : undefined;
+    const isAllowed = (run: UnrepeatedRun): boolean => job === undefined || actionsOfListed(job, run).includes('rerun');
+    if (job?.latestOnly === true) {
+      this.#needed = latestForEachNode([...this.#needed, ...own], ({ nodes }) => nodes);
+      this.repeatable = this.#needed.filter(isAllowed).length;
+    } else this.repeatable += own.filter(isAllowed).length;
+  }
 }
+
+const olderOf = (run: UnrepeatedRun, other: UnrepeatedRun | undefined): UnrepeatedRun =>
+  other !== undefined && other.atMs <= run.atMs ? other : run;
 
 export const earlierFlag = {
   ...flag,
@@ -134,7 +163,7 @@ export const earlierFlag = {
 const namesToRead = (state: Reads, names: readonly JobName[]): ReadonlySet<JobName> =>
   new Set(names.filter(isJobOrInstanceName).flatMap((name) => withInstances(state, name)));
 
-/** Returns the selected runs, job by job. They are only read while the result is iterated. */
+/** Returns the selected runs, in the parts of `unrepeatedParts`. They are only read while the result is iterated. */
 export function selectUnrepeated(
   state: Reads,
   { prefixes, selector, problem: id, isLatestOnly, earlier }: Selection,
@@ -146,19 +175,29 @@ export function selectUnrepeated(
     if (!isSelected(state, selector, name)) return [];
     if (problem === undefined) return all;
     const affected = state.get('affectedJobs', partKey(problem.id, jobOfInstance(name)));
-    return affected === undefined ? [] : unrepeatedInProblem(state, problem, affected, all);
+    return affected === undefined ? [] : unrepeatedInProblem(problem, affected, all);
   };
   function* ofNamedJobs(): Generator<readonly UnrepeatedRun[]> {
-    for (const name of namesToRead(state, selector.names)) yield unrepeatedRuns(state, name);
+    for (const name of namesToRead(state, selector.names)) yield* unrepeatedParts(state, name);
   }
   function* read(): Generator<readonly UnrepeatedRun[]> {
-    for (const all of selector.names.length > 0 ? ofNamedJobs() : unrepeatedByJob(state)) {
+    for (const all of selector.names.length > 0 ? ofNamedJobs() : unrepeatedParts(state)) {
       const selected = select(all);
-      const runs = earlier === undefined ? selected : splitByAge(state, selected)[earlier ? 'earlier' : 'current'];
-      yield isLatestOnly ? runs.slice(-1) : runs;
+      yield earlier === undefined ? selected : splitByAge(state, selected)[earlier ? 'earlier' : 'current'];
     }
   }
-  return read();
+  return isLatestOnly ? latestOfEachJob(read()) : read();
+}
+
+function* latestOfEachJob(parts: Iterable<readonly UnrepeatedRun[]>): Generator<readonly UnrepeatedRun[]> {
+  let latest: UnrepeatedRun | undefined;
+  for (const part of parts) {
+    const last = part.at(-1) ?? latest;
+    const isNextJob = last?.job !== latest?.job;
+    yield isNextJob && latest !== undefined ? [latest] : [];
+    if (isNextJob || (last?.atMs ?? 0) >= (latest?.atMs ?? 0)) latest = last;
+  }
+  if (latest !== undefined) yield [latest];
 }
 
 export const unrepeatedSchema = named(
@@ -271,24 +310,39 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         latest.sort((a, b) => (isByJob ? a.atMs - b.atMs : b.atMs - a.atMs)).slice(0, limit);
       let read = 0;
       let manualMs: WallMs | undefined;
-      for (const all of selected) {
-        const [oldest] = all;
-        if (job !== undefined && oldest !== undefined) manualMs = findManualSuccess(state, oldest.job, oldest.atMs);
-        const progress = progressOf(state, all);
-        const byAge = splitByAge(state, all, progress);
-        const runs = earlier === undefined ? all : byAge[earlier ? 'earlier' : 'current'];
-        counts.earlier += byAge.earlier.length;
-        if (mayHaveInput(state, byAge.earlier)) counts.earlier_with_input += byAge.earlier.length;
-        counts.repeatable += countRepeatable(state, runs);
-        const own = runs[0] && problem === undefined ? progress : undefined;
-        counts.total += runs.length;
-        counts.jobs += Number(runs.length > 0);
-        counts.older += own === undefined ? 0 : countUnrepeated(own) - all.length;
-        if (isByJob && runs[0] !== undefined) runsOfJob.set(runs[0].job, runs.length);
-        if (latest.push(...(isByJob ? runs.slice(0, 1) : runs)) > 2 * limit) latest = cut();
+      const list = (runs: readonly UnrepeatedRun[]): void => {
+        if (latest.push(...runs) > 2 * limit) latest = cut();
+      };
+      const addJob = ({ oldest, oldestSelected, progress, selected, repeatable }: JobTally): void => {
+        if (job !== undefined) manualMs = findManualSuccess(state, oldest.job, oldest.atMs);
+        if (oldestSelected === undefined) return;
+        counts.repeatable += repeatable;
+        counts.total += selected;
+        counts.jobs += 1;
+        if (progress !== undefined && problem === undefined)
+          counts.older += countUnrepeated(progress) - (progress.unrepeated?.listed ?? 0);
+        if (!isByJob) return;
+        runsOfJob.set(oldest.job, selected);
+        list([oldestSelected]);
+      };
+      let tally: JobTally | undefined;
+      for (const part of selected) {
         read += 1;
         if (read % JOBS_PER_SLICE === 0) yield;
+        const [first] = part;
+        if (first === undefined) continue;
+        if (tally?.oldest.job !== first.job) {
+          if (tally !== undefined) addJob(tally);
+          tally = new JobTally(state, first);
+        }
+        const byAge = splitByAge(state, part, tally.progress);
+        const runs = earlier === undefined ? part : byAge[earlier ? 'earlier' : 'current'];
+        counts.earlier += byAge.earlier.length;
+        if (mayHaveInput(state, byAge.earlier)) counts.earlier_with_input += byAge.earlier.length;
+        tally.add(part, runs);
+        if (!isByJob) list(runs);
       }
+      if (tally !== undefined) addJob(tally);
       const runs = cut().map((run) => ({ ...unrepeatedJson(services, run), job_runs: runsOfJob.get(run.job) }));
       return { runs, ...counts, manual_success_at: manualMs === undefined ? undefined : timeOf(manualMs) };
     }

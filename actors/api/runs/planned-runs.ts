@@ -442,13 +442,14 @@ function isSettled(services: Reads, run: PlannedRecord): boolean {
   );
 }
 
+const asSucceeded = ({ reason: _, ...run }: PlannedRecord): PlannedRecord => ({ ...run, result: 'succeeded' });
+
 function plannedRunJson(services: Reads, given: PlannedRecord): ValueOf<typeof plannedRun> {
   const { state, rules } = services;
-  const { reason: _, ...withoutReason } = given;
-  const run: PlannedRecord = isRepaired(services, given) ? { ...withoutReason, result: 'succeeded' } : given;
+  const run = isRepaired(services, given) ? asSucceeded(given) : given;
   const { plan, job, runStamp, result, scheduledAtMs, endedAtMs, input, startedBy } = run;
   const zoned = (atMs: WallMs): string =>
-    formatInstant(instantOfMs(atMs), rules.offsetSeconds(state.job(job)?.timezone ?? '', instantOfMs(atMs)));
+    formatInstant(instantOfMs(atMs), rules.offsetSeconds(state.get('jobs', job)?.timezone ?? '', instantOfMs(atMs)));
   // Carillon itself deletes ephemeral jobs, so users must be able to see that their runs won't start.
   const isOrphan = result === null && runStamp === 0n && !hasJob(state, run);
   const reason = isOrphan ? because('job_deleted') : run.reason;

@@ -22,8 +22,9 @@ import {
 } from '../../../src/state/runs/records.ts';
 import { hadNothingToDo, isStoppedResult, statusOfResult } from '../../../src/state/runs/run-results.ts';
 import { isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
+import { latestUnrepeated } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { findUnrepeated, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { usualDurations } from './execution-texts.ts';
 import { runListLimits } from './limits.ts';
 import { runStates } from './run-schemas.ts';
@@ -62,7 +63,10 @@ export interface Chain {
 /** Number of runs to read in one slice, which takes a few milliseconds. */
 const RUNS_PER_SLICE = 20;
 
-type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'jobOfRun' | 'notes' | 'run' | 'runs' | 'latestExecutions'>;
+type Reads = Pick<
+  StateReads,
+  'get' | 'scan' | 'lastKeys' | 'job' | 'jobOfRun' | 'notes' | 'run' | 'runs' | 'latestExecutions'
+>;
 
 type FoundRun = StoredRun & Pick<ChainRun, 'repeats'>;
 
@@ -283,7 +287,11 @@ function findBlocked(state: Reads, child: JobRecord, parent: ChainRun, search: C
     blockedBy.some((one) => one.job === parent.job && work !== undefined && isSameWork(one.work, work));
   const ofCycle = search.cycleWith(child.name, parent.runStamp)?.blocked;
   if (child.unrepeated === null) return undefined;
-  return ofCycle === undefined ? unrepeatedRuns(state, child.name).find(isOwn) : findUnrepeated(state, child, ofCycle);
+  if (ofCycle !== undefined) return findUnrepeated(state, child, ofCycle);
+  const forSameWork = work && findUnrepeated(state, child, work);
+  return forSameWork !== undefined && isOwn(forSameWork)
+    ? forSameWork
+    : latestUnrepeated(state, child.name).find(isOwn);
 }
 
 /** Returns why a job hasn't run after its parent. Null if it didn't have to, or if the reason isn't known. */

@@ -5,7 +5,7 @@ import type { TableReader } from '../../../src/state/machine/overlay.ts';
 import { eventsIn, type JobEvent } from '../../../src/state/problems/job-events.ts';
 import { raisedAlarms } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob } from '../../../src/state/problems/records.ts';
-import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
+import { hasUnrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
 import { ENDED_MS } from './due-problems.ts';
 import type { Listener } from './listeners.ts';
 import { awaitsEnd, isNews, type Knowledge, withTold } from './news.ts';
@@ -57,7 +57,7 @@ function isUnheardAndOwed(
   { hash }: Listener,
 ): boolean {
   const problem = recipients.last(id, hash) === undefined ? state.get('problems', id) : undefined;
-  return problem !== undefined && unrepeatedInProblem(state, problem, affected).length > 0;
+  return problem !== undefined && hasUnrepeatedInProblem(state, problem, affected);
 }
 
 /**

@@ -16,7 +16,7 @@ import {
 } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../../../src/state/problems/records.ts';
 import { expiryOf, NEVER_MS } from '../../../src/state/runs/unrepeated/expiry.ts';
-import { unrepeatedByJob } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { AddressedLetter } from './effects.ts';
 import type { Listener } from './listeners.ts';
@@ -153,15 +153,24 @@ export class WeeklySummary {
 
   *#addOwedWork(lines: Lines, beforeMs: number, times: LocalTimes): Generator<void> {
     let read = 0;
-    for (const runs of unrepeatedByJob(this.#sources.state)) {
+    const byJob = new Map<JobName, { readonly runs: number; readonly sinceMs: WallMs }>();
+    for (const runs of unrepeatedParts(this.#sources.state)) {
       const job = runs[0] && this.#sources.job(runs[0].job);
       // Work that is about to expire needs nobody.
       const owed = runs.filter((run) => expiryOf(job, run) === NEVER_MS);
       const [first] = owed;
-      if (first !== undefined && first.atMs <= beforeMs) {
-        const count = owed.length === 1 ? '1 run is not done, from' : `${owed.length} runs are not done, since`;
-        for (const own of this.#linesFor(lines, first.job)) own.push(`${first.job}: ${count} ${times.at(first.atMs)}`);
+      if (first !== undefined) {
+        const known = byJob.get(first.job) ?? { runs: 0, sinceMs: first.atMs };
+        const sinceMs = first.atMs < known.sinceMs ? first.atMs : known.sinceMs;
+        byJob.set(first.job, { runs: known.runs + owed.length, sinceMs });
       }
+      read += 1;
+      if (read % JOBS_PER_STEP === 0) yield;
+    }
+    for (const [job, { runs, sinceMs }] of byJob) {
+      if (sinceMs > beforeMs) continue;
+      const count = runs === 1 ? '1 run is not done, from' : `${runs} runs are not done, since`;
+      for (const own of this.#linesFor(lines, job)) own.push(`${job}: ${count} ${times.at(sinceMs)}`);
       read += 1;
       if (read % JOBS_PER_STEP === 0) yield;
     }

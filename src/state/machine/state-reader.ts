@@ -102,6 +102,9 @@ export class StateReader extends StoredTables {
   /** The jobs that can be due in a period, unless jobs are changed in it. */
   #soonDue: { readonly fromMs: number; readonly toMs: number; readonly names: readonly JobName[] } | null = null;
   #isConverted = false;
+  #lastJobName = '';
+  /** The latest job that was read twice in a row. */
+  #repeatedJob: { readonly name: string; readonly bytes: Uint8Array; readonly settings: unknown } | null = null;
   readonly #deletedJobs = new DeletedNames(this);
 
   constructor(store: Store) {
@@ -129,6 +132,23 @@ export class StateReader extends StoredTables {
 
   jobCount(): number {
     return this.meta().jobCount;
+  }
+
+  /** Each planned run needs its job several times, and comparing the stored bytes is much faster than decoding them. */
+  protected override decode<Name extends Table>(
+    table: Name,
+    name: string,
+    key: Uint8Array,
+    bytes: Uint8Array,
+  ): RecordOf<Name> {
+    if (table !== 'jobs') return super.decode(table, name, key, bytes);
+    const isRepeated = name === this.#lastJobName;
+    this.#lastJobName = name;
+    const known = this.#repeatedJob;
+    if (known?.name === name && Buffer.compare(known.bytes, bytes) === 0) return known.settings as RecordOf<Name>;
+    const settings = super.decode(table, name, key, bytes);
+    if (isRepeated) this.#repeatedJob = { name, bytes: Buffer.from(bytes), settings };
+    return settings;
   }
 
   /** Returns only the fields that lists need. This takes a third of the time that `job` takes. */
@@ -329,8 +349,8 @@ export class StateReader extends StoredTables {
     return running.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
   }
 
-  /** Returns the names of jobs that have waiting attempts, or a history. They are sorted, and start after `after`. */
-  jobsWith(table: 'work' | 'history' | 'unrepeated', after: string, limit: number): readonly JobName[] {
+  /** Returns the names of jobs that have records in this table. They are sorted, and start after `after`. */
+  jobsWith(table: 'work' | 'history' | 'unrepeated' | 'runs', after: string, limit: number): readonly JobName[] {
     return jobsWith(this.store, { table, after, limit });
   }
 

@@ -7,7 +7,8 @@ import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import { planChosenRuns, planUnrepeated, type RerunPlan } from '../../../src/state/reruns/plan.ts';
 import type { AttemptResult } from '../../../src/state/runs/attempt-state.ts';
 import type { AssignItem } from '../../../src/state/runs/command-fields.ts';
-import { unrepeatedByJob, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
+import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { StateHarness } from './state-harness.ts';
 
 const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
@@ -117,7 +118,7 @@ export class OwedWork extends StateHarness {
   }
 
   get listed(): readonly string[] {
-    return [...unrepeatedByJob(this.reader)]
+    return [...unrepeatedParts(this.reader)]
       .flat()
       .map(
         ({ job, purpose, state, nodes }) =>
@@ -128,7 +129,7 @@ export class OwedWork extends StateHarness {
   /** Plans a rerun of all listed work, or of the listed runs of one job as if the user had selected each. */
   plan(chosenJob?: string): RerunPlan {
     const sources = { state: this.reader, rules, nowMs: this.nowMs };
-    if (chosenJob === undefined) return planOf(planUnrepeated(sources, unrepeatedByJob(this.reader), planner));
+    if (chosenJob === undefined) return planOf(planUnrepeated(sources, unrepeatedParts(this.reader), planner));
     return planOf(planChosenRuns(sources, unrepeatedRuns(this.reader, jobName(chosenJob)), planner));
   }
 

@@ -14,7 +14,7 @@ import {
   startedRuns,
 } from '../../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
-import { unrepeatedRuns } from '../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
 import { keyOfWork, type Step } from './columns.ts';
 
 export const limits = {
@@ -85,7 +85,7 @@ function stepsOfJob(state: StateReads, job: JobRecord): ReadonlyMap<string, Stor
     // Without its purpose, the time of a child's run names no cycle.
     if (purpose !== null && (run.purpose !== undefined || run.cause !== 'parent')) entryOf(purpose).runs.push(run);
   }
-  for (const owed of unrepeatedRuns(state, job.name).slice(-limits.runsInNights)) entryOf(owed.purpose).owed = owed;
+  for (const owed of latestUnrepeated(state, job.name).slice(-limits.runsInNights)) entryOf(owed.purpose).owed = owed;
   return new Map(
     [...found].map(([key, entry]) => {
       const isDone = entry.owed === undefined && entry.runs.at(-1)?.result === 'succeeded';

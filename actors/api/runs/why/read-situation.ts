@@ -40,7 +40,7 @@ import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../..
 import { isEarlier } from '../../../../src/state/runs/run-ledger.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
-import { unrepeatedRuns } from '../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { findUnrepeatedFor, latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
@@ -113,7 +113,7 @@ export class JobTimes {
     this.#runs = state.runs(name);
     this.#executions = this.#runs.flatMap(({ executions }) => executions).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
     this.#notes = state.notes(name);
-    this.#unrepeated = unrepeatedRuns(state, name);
+    this.#unrepeated = latestUnrepeated(state, name);
     this.#jobZone = zoneOfJob(rules, this.#versions[0]?.job);
     this.zone = zoneOfTexts(rules, timezone, this.#versions[0]?.job);
   }
@@ -225,7 +225,7 @@ export class JobTimes {
     const placed = inForce?.heartbeat === null ? inForce : null;
     const tags = placed === null ? null : neededTags(placed);
     const live = liveTags(cluster.regionMembers());
-    const unrepeated = this.#unrepeated.find((run) => run.atMs === atMs) ?? null;
+    const unrepeated = this.#findUnrepeated(atMs, (run) => run.atMs === atMs);
     const times = new LocalTimes(this.zone, atMs);
     const outcome = this.#outcomes.of(atMs) ?? this.#noteAt(atMs);
     const pauses = definition === null ? [] : this.#pausesAt(atMs, definition.job);
@@ -303,6 +303,12 @@ export class JobTimes {
     return last.run === null && isAbsent ? { ...last, absentMs: forMs } : last;
   }
 
+  #findUnrepeated(atMs: WallMs, isWanted: (run: UnrepeatedRun) => boolean): UnrepeatedRun | null {
+    return (
+      this.#unrepeated.find(isWanted) ?? findUnrepeatedFor(this.#sources.state, this.#name, atMs, isWanted) ?? null
+    );
+  }
+
   /** Returns everything that is known about one run. Null if it isn't stored. */
   ofRun(runStamp: Stamp): RunSituation | null {
     const { state } = this.#sources;
@@ -324,7 +330,7 @@ export class JobTimes {
       waitedFor: record.cause === 'schedule' ? situation.waitedFor : null,
       lateResult: describeLateResult(state, begun?.executions ?? []),
       repetition: findRepetition(this.#runs, dueMs, runStamp),
-      unrepeated: this.#unrepeated.find((run) => run.runStamp === runStamp) ?? null,
+      unrepeated: this.#findUnrepeated(dueMs, (run) => run.runStamp === runStamp),
       others: this.#activeAt(dueMs).filter((one) => one.runStamp !== runStamp),
     };
   }

@@ -1,5 +1,6 @@
 import type { JobName } from '../../../common/units.ts';
 import type { Progress } from '../../jobs/records.ts';
+import { isLongList } from '../unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import type { OutcomeRange } from './history-records.ts';
@@ -16,7 +17,8 @@ export interface JobOutcomes extends Pick<Progress, 'failure' | 'lastDone'> {
   readonly sinceMs: number;
   readonly ranges: readonly OutcomeRange[];
   readonly isCut: boolean;
-  readonly unrepeated: readonly UnrepeatedRun[];
+  /** Null if the list is too long to be held in memory. */
+  readonly unrepeated: readonly UnrepeatedRun[] | null;
   readonly isDeleted: boolean;
 }
 
@@ -24,12 +26,13 @@ export function readJobOutcomes(state: OutcomeReads, job: JobName, sinceMs: numb
   const progress = state.get('progress', job);
   const { ranges, isCut } = readOutcomes(state, job, sinceMs, progress);
   const { failure = null, lastDone = null } = progress ?? {};
-  const unrepeated = progress?.unrepeated == null ? [] : unrepeatedRuns(state, job);
+  const readAll = () => (progress?.unrepeated == null ? [] : unrepeatedRuns(state, job));
+  const unrepeated = isLongList(progress?.unrepeated) ? null : readAll();
   return { sinceMs, ranges, isCut, failure, lastDone, unrepeated, isDeleted: progress === undefined };
 }
 
 const sizeOf = (outcomes: JobOutcomes | undefined): number =>
-  outcomes === undefined ? 0 : 1 + outcomes.ranges.length + outcomes.unrepeated.length;
+  outcomes === undefined ? 0 : 1 + outcomes.ranges.length + (outcomes.unrepeated?.length ?? 0);
 
 /** Remembers the results of jobs until they run again, because reading a million runs takes seconds. */
 export class OutcomeCache {

@@ -11,6 +11,7 @@ import { runLimits } from '../limits.ts';
 import type { Reason } from '../reasons.ts';
 import { isBlocked } from '../reasons.ts';
 import { isFailedResult } from '../run-results.ts';
+import { limits as listLimits, unrepeatedParts } from '../unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import {
   countIn,
@@ -142,7 +143,7 @@ const MOST_STEPS = 48;
 const stepFor = ({ fromMs, toMs }: Period): number =>
   MINUTE_MS * (stepMinutes.find((minutes) => (toMs - fromMs) / (minutes * MINUTE_MS) <= MOST_STEPS) ?? 1_440);
 
-type State = OutcomeReads & Pick<StateReads, 'allNamesAfter' | 'jobsWith'>;
+type State = OutcomeReads & Pick<StateReads, 'allNamesAfter' | 'jobsWith' | 'jobCount'>;
 
 interface Sources {
   readonly state: State;
@@ -163,7 +164,11 @@ export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQue
     const isCached = outcomes?.has(name, sinceMs) === true;
     const found = outcomes?.read(state, name, sinceMs) ?? readJobOutcomes(state, name, sinceMs);
     const { ranges, isCut } = found;
-    if (ranges.length > 0) builder.add(name, job, exactRanges(rules, name, ranges, query), found);
+    if (ranges.length > 0) {
+      const owed =
+        found.unrepeated === null ? yield* readLongList(state, name, query) : owedIn(query, found.unrepeated);
+      builder.add(name, job, exactRanges(rules, name, ranges, query), found, owed);
+    }
     if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
     read += RECORDS_PER_JOB + (isCached ? ranges.length : countStoredRuns(ranges));
     // Computing the due times of a long outage can take a few milliseconds.
@@ -174,13 +179,50 @@ export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQue
   return builder.finish();
 }
 
-/** Yields the names with this prefix: first those of all jobs, and then those of deleted jobs that have a history. */
+/** The work of a job in a period that is not done. Of a long list, `latest` only has the end. */
+interface OwedWork {
+  readonly total: number;
+  readonly latest: readonly UnrepeatedRun[];
+}
+
+function owedIn({ fromMs, toMs }: Period, runs: readonly UnrepeatedRun[]): OwedWork {
+  const latest = runs.filter(({ atMs }) => atMs >= fromMs && atMs < toMs);
+  return { total: latest.length, latest };
+}
+
+const PARTS_PER_SLICE = 100;
+
+function* readLongList(state: State, job: JobName, period: Period): TimeSliced<OwedWork> {
+  let owed: OwedWork = { total: 0, latest: [] };
+  let parts = 0;
+  for (const part of unrepeatedParts(state, job)) {
+    parts += 1;
+    if (parts % PARTS_PER_SLICE === 0) yield;
+    const { total, latest } = owedIn(period, part);
+    if (total === 0) continue;
+    const sorted = [...owed.latest, ...latest].sort((a, b) => a.atMs - b.atMs);
+    owed = { total: owed.total + total, latest: sorted.slice(-listLimits.unrepeatedInMemory) };
+  }
+  return owed;
+}
+
+/** Finding the next job with stored runs takes about as long as reading the names of this many jobs. */
+const NAMES_PER_SEARCH = 10;
+
+/**
+ * Yields the names with this prefix that may have results, including those of deleted jobs that have a history. One-time
+ * jobs that are due later have no runs. They are left out, unless so many jobs have runs that this would take longer.
+ */
 function* namesWith(state: State, prefix: string): Generator<JobName, void> {
   if (prefix !== '') yield jobName(prefix);
-  const pages = [
-    (after: string) => state.allNamesAfter(after, NAMES_PER_READ),
-    (after: string) => state.jobsWith('history', after, NAMES_PER_READ),
-  ];
+  let searchesLeft = state.jobCount() / NAMES_PER_SEARCH;
+  const withRuns = (after: string): readonly JobName[] => {
+    searchesLeft -= NAMES_PER_READ;
+    if (searchesLeft < 0) return state.allNamesAfter(after, NAMES_PER_READ);
+    // The keys of planned runs begin with NUL instead of a job.
+    return state.jobsWith('runs', after || '\x01', NAMES_PER_READ);
+  };
+  const pages = [withRuns, (after: string) => state.jobsWith('history', after, NAMES_PER_READ)];
   const seen = new Set<JobName>();
   for (const next of pages)
     for (let names = next(prefix); names[0]?.startsWith(prefix); names = next(names.at(-1) ?? ''))
@@ -235,16 +277,21 @@ class ReportBuilder {
   }
 
   /** `job` is undefined if the job was deleted. Its runs are listed, but nobody has to solve its problems any more. */
-  add(name: JobName, job: OwnedJob | undefined, ranges: readonly OutcomeRange[], answers: JobOutcomes): void {
+  add(
+    name: JobName,
+    job: OwnedJob | undefined,
+    ranges: readonly OutcomeRange[],
+    answers: JobOutcomes,
+    { total, latest: unrepeated }: OwedWork,
+  ): void {
     const owner = job?.owner ?? '';
     const successes = ranges.filter((range) => range.kind === 'succeeded' && range.isTrial !== true);
     const repetitions = ranges.filter(({ kind }) => kind === 'repeated');
-    const unrepeated = answers.unrepeated.filter(({ atMs }) => atMs >= this.#query.fromMs && atMs < this.#query.toMs);
-    this.#unrepeated.total += unrepeated.length;
+    this.#unrepeated.total += total;
     this.#unrepeated.jobs += Number(unrepeated.length > 0);
     const latestMs = unrepeated.at(-1)?.atMs;
     if (latestMs !== undefined && this.#unrepeated.named.length < NAMED_JOBS)
-      this.#unrepeated.named.push({ job: name, runs: unrepeated.length, latestMs });
+      this.#unrepeated.named.push({ job: name, runs: total, latestMs });
     const parts = missedPartsOf(unrepeated, successes);
     this.#partlyDone += parts.length;
     const team = this.#teams.get(owner) ?? { runs: 0, failed: 0, missed: 0, recovered: 0 };
@@ -321,7 +368,7 @@ class ReportBuilder {
       repetitions.filter(isOwn).flatMap((one) => [...timesIn(one, period)].filter((atMs) => includesTime(range, atMs))),
     );
     // The work may have failed again afterwards.
-    for (const run of unrepeated) if (isOwn(run)) times.delete(run.atMs);
+    if (times.size > 0) for (const run of unrepeated) if (isOwn(run)) times.delete(run.atMs);
     return times;
   }
 

@@ -1,7 +1,6 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import { scanInSlices } from '../../machine/table-slices.ts';
 import { timeKey } from '../plan-ledger.ts';
 import { eachPurposeOf, isSameWork, sourceOf } from '../purposes.ts';
 import type { WorkRef } from '../records.ts';
@@ -13,6 +12,8 @@ export const listsBySource = { due_time: 'd', request: 'r', plan: 'r', delivery:
 /** The keys of the table `unrepeated` begin with the job, and sort by time within each of its lists. */
 export const listOfWork = (job: JobName, work: Pick<WorkRef, 'id'>): string =>
   `${job}\0${listsBySource[sourceOf(work)]}\0`;
+export const listsOfJob = (job: JobName): readonly string[] =>
+  [...new Set(Object.values(listsBySource))].map((list) => `${job}\0${list}\0`);
 export const unrepeatedKey = (job: JobName, work: WorkRef): string =>
   `${listOfWork(job, work)}${timeKey(work.forMs)}${work.id}`;
 
@@ -67,24 +68,6 @@ export function storedRecords(reads: Reads, job: JobName, only?: 'due_time'): re
 export function unrepeatedRuns(reads: Reads, job: JobName): readonly UnrepeatedRun[] {
   const runs = storedRecords(reads, job).flatMap(eachRunOf);
   return runs.sort((a, b) => a.atMs - b.atMs);
-}
-
-/** Number of records that `unrepeatedByJob` reads at a time, which takes about a millisecond. */
-const RECORDS_PER_READ = 200;
-
-/** Yields `unrepeatedRuns` for all jobs that have any, in the order of their names. This is faster than a read for each job. */
-export function* unrepeatedByJob(reads: Reads): Generator<readonly UnrepeatedRun[], void> {
-  let runs: UnrepeatedRun[] = [];
-  const sorted = (): readonly UnrepeatedRun[] => runs.sort((a, b) => a.atMs - b.atMs);
-  for (const slice of scanInSlices(reads, 'unrepeated', '', RECORDS_PER_READ))
-    for (const record of slice) {
-      if (runs.length > 0 && runs[0]?.job !== record.job) {
-        yield sorted();
-        runs = [];
-      }
-      runs.push(...eachRunOf(record));
-    }
-  if (runs.length > 0) yield sorted();
 }
 
 /** Whether runs for this time may be among those that are only counted. */
