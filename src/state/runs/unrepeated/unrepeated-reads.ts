@@ -65,8 +65,8 @@ export function storedRecords(reads: Reads, job: JobName, only?: 'due_time'): re
 }
 
 /** Returns the runs of a job that weren't repeated, oldest first. */
-export function unrepeatedRuns(reads: Reads, job: JobName): readonly UnrepeatedRun[] {
-  const runs = storedRecords(reads, job).flatMap(eachRunOf);
+export function unrepeatedRuns(reads: Reads, job: JobName, only?: 'due_time'): readonly UnrepeatedRun[] {
+  const runs = storedRecords(reads, job, only).flatMap(eachRunOf);
   return runs.sort((a, b) => a.atMs - b.atMs);
 }
 
