@@ -2,6 +2,7 @@
 // longer than running their code.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
+import { sharedClasses } from './shared-classes.mjs';
 
 /** These packages contain binaries, or load files relative to their own path. */
 const leftAlone = ['lmdb', 'piscina', 'ws'];
@@ -67,6 +68,7 @@ export async function bundle(dist, target) {
   const bundled = await rolldown({
     ...reading,
     input,
+    plugins: process.versions.node.startsWith('20.') ? [sharedClasses] : [],
     onwarn: (warning) => {
       throw new Error(`bundling: ${warning.message}`);
     },

@@ -18,10 +18,12 @@ vm.Script = class extends vm.Script {
 process.on('message', () => process.emit('SIGINT'));
 
 process.on('exit', () => {
-  // V8 only accepts the code with the flags that are set now. So this undoes `tuneGarbageCollection`.
+  // V8 only accepts the code with the flags that are set now. So this undoes `tuneGarbageCollection` and
+  // `tuneCompiler`.
   setFlagsFromString('--heap-growing-percent=0');
   setFlagsFromString('--parallel-scavenge');
   setFlagsFromString('--no-expose-gc');
+  if (process.versions.node.startsWith('20.')) setFlagsFromString('--max-inlined-bytecode-size-cumulative=920');
   const { cachePath } = require(join(dirname(process.argv[1]), '..', 'src', 'platform', 'code-cache.js'));
   for (const [filename, script] of scripts) {
     const path = cachePath(filename);
