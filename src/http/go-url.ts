@@ -23,6 +23,10 @@ const plain: Readonly<Record<UrlPart, RegExp>> = {
 /** Characters that Go accepts in a URL without escaping, although Go itself would escape some of them. */
 const tolerated = /[!$&'()*+,;=:@[\]%]/;
 const escapeSequence = /^%[0-9A-Fa-f]{2}/;
+/** Most hosts and paths only have these characters, so they needn't be checked one by one. */
+const ordinaryHost = /^[\w.:-]*$/;
+const ordinaryPath = /^[\w./-]*$/;
+const beyondAscii = /[\x80-\uffff]/;
 
 function escapePart(bytes: string, part: UrlPart): string {
   let escaped = '';
@@ -31,6 +35,7 @@ function escapePart(bytes: string, part: UrlPart): string {
 }
 
 function unescapePart(bytes: string, part: UrlPart): string {
+  if (part === 'host' && ordinaryHost.test(bytes)) return bytes;
   let unescaped = '';
   for (let at = 0; at < bytes.length; at += 1) {
     const byte = bytes[at] ?? '';
@@ -52,6 +57,7 @@ const encodedPath = (bytes: string): string => encoded(bytes, 'path');
 const encodedFragment = (bytes: string): string => encoded(bytes, 'fragment');
 
 function encoded(bytes: string, part: UrlPart): string {
+  if (ordinaryPath.test(bytes)) return bytes;
   const unescaped = unescapePart(bytes, part);
   for (const byte of bytes) {
     if (!tolerated.test(byte) && !plain[part].test(byte)) return escapePart(unescaped, part);
@@ -107,8 +113,10 @@ export interface GoUrl {
 
 type ParsedUrl = { readonly ok: true; readonly url: GoUrl } | { readonly ok: false; readonly message: string };
 
-const bytesOf = (text: string): string => Buffer.from(text, 'utf8').toString('latin1');
-const textOf = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('utf8');
+const bytesOf = (text: string): string =>
+  beyondAscii.test(text) ? Buffer.from(text, 'utf8').toString('latin1') : text;
+export const textOfBytes = (bytes: string): string =>
+  beyondAscii.test(bytes) ? Buffer.from(bytes, 'latin1').toString('utf8') : bytes;
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it is meant to match control characters
 const control = /[\x00-\x1f\x7f]/;
@@ -138,7 +146,7 @@ export function formatGoUrl(url: GoUrl, hidePassword = false): string {
   else text += hierarchicalPart(url, text === '', hidePassword);
   if (url.query !== null) text += `?${url.query}`;
   if (url.fragment !== '') text += `#${url.fragment}`;
-  return textOf(text);
+  return textOfBytes(text);
 }
 
 /** Returns the path and query for the request line (Go's URL.RequestURI), with one byte per character. */
@@ -148,7 +156,7 @@ export function requestTarget(url: GoUrl): string {
 }
 
 /** Returns the host including the port, with brackets around an IPv6 address. */
-export const hostText = (url: GoUrl): string => textOf(url.host);
+export const hostText = (url: GoUrl): string => textOfBytes(url.host);
 
 /** Returns the `Authorization` header for the user in the URL, or null if it contains none. */
 export function basicAuthorization({ user }: GoUrl): string | null {
@@ -239,12 +247,13 @@ function parseBracketed(host: string): string {
   const address = unescapePart(zone < 0 ? inside : inside.slice(0, zone), 'host');
   const zoned = zone < 0 ? address : address + unescapePart(inside.slice(zone), 'zone');
   if (isIPv4(address)) throw new UrlError('invalid IP-literal');
-  if (!isIPv6(address)) throw new UrlError(`invalid host: ParseAddr(${quoteAsGo(textOf(zoned))}): unable to parse IP`);
+  if (!isIPv6(address))
+    throw new UrlError(`invalid host: ParseAddr(${quoteAsGo(textOfBytes(zoned))}): unable to parse IP`);
   return `[${zoned}]${port === ':' ? '' : port}`;
 }
 
 function checkPort(port: string): void {
-  if (!/^(:[0-9]*)?$/.test(port)) throw new UrlError(`invalid port ${quoteAsGo(textOf(port))} after host`);
+  if (!/^(:[0-9]*)?$/.test(port)) throw new UrlError(`invalid port ${quoteAsGo(textOfBytes(port))} after host`);
 }
 
 function hierarchicalPart(url: GoUrl, isFirst: boolean, hidePassword: boolean): string {

@@ -91,11 +91,11 @@ export class PreparedRequestCache {
   }
 
   /** Returns the request for a job's settings. Throws `RunFailed` if they are invalid. */
-  of(config: Config): PreparedRequest {
+  of(config: Config, isPlanned = false): PreparedRequest {
     const { url = '', method = '', headers = '', body = '' } = config;
     const length = url.length + method.length + headers.length + body.length;
-    // The body of a signed call differs in each run.
-    if (length > limits.httpRequestChars || config.sign) return this.#prepare(config);
+    // The body of a signed call differs in each run. Planned runs differ too, and would displace all other requests.
+    if (length > limits.httpRequestChars || config.sign || isPlanned) return this.#prepare(config);
     // The key contains the lengths of the settings, so that different settings never get the same key.
     const key = `${method.length},${url.length},${headers.length} ${method}${url}${headers}${body}`;
     const known = this.#known.get(key);
@@ -170,7 +170,7 @@ class HttpRun {
   readonly #requests: PreparedRequestCache;
   readonly #connections: HostConnections;
   readonly #refusing: RefusingHosts;
-  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs' | 'jobName' | 'mayReturn'>;
+  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs' | 'jobName' | 'mayReturn' | 'run'>;
   #connectionWaitMs = 0;
   #retryDelayMs: number | null = null;
   readonly #interruption = new Interruption();
@@ -357,7 +357,7 @@ class HttpRun {
     if (config.sign && this.#signed === null)
       throw new RunFailed('the leader has sent no key for executor_config.sign: upgrade all servers');
     if (redirectModeOf(config) === null) throw new RunFailed(redirectModeError(config));
-    const { request, warning, text } = this.#requests.of(config);
+    const { request, warning, text } = this.#requests.of(config, this.#turn.run?.key !== undefined);
     this.#requestText = text;
     this.#preamble += warning;
     return request;

@@ -1,4 +1,5 @@
 import type { ResponseHead } from '../../http/exchange.ts';
+import { textOfBytes } from '../../http/go-url.ts';
 import { canonicalName, type HttpRequest } from '../../http/request.ts';
 import { hidden, isSecretName } from '../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../state/secrets/masked-command.ts';
@@ -33,7 +34,7 @@ export function requestText({ method, headers, wire }: HttpRequest): string {
     // If the job doesn't set the `Authorization` header, this header was created from the password in the URL. So it is
     // secret.
     const isShown = name !== 'Authorization' || headers.has(name);
-    lines.push(`${name}: ${isShown ? Buffer.from(wire.headers[at + 1] ?? '', 'latin1').toString() : HIDDEN}`);
+    lines.push(`${name}: ${isShown ? textOfBytes(wire.headers[at + 1] ?? '') : HIDDEN}`);
   }
   return textOf('>', lines);
 }

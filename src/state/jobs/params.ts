@@ -132,17 +132,17 @@ export interface Placeholder {
 }
 
 /** Returns all placeholders in the settings, even those that aren't replaced. With `placeholders: off`, there are none. */
-export const findPlaceholders = (settings: StringMap): readonly Placeholder[] =>
-  (hasPlaceholdersOff(settings) ? [] : Object.keys(settings))
-    .filter((key) => settings[key]?.includes('${'))
-    .flatMap((key) =>
-      [...(settings[key] ?? '').matchAll(placeholder)].map(([text, kind, name = '']) => ({
-        key,
-        text,
-        kind: kind as PlaceholderKind,
-        name,
-      })),
-    );
+export function findPlaceholders(settings: StringMap): readonly Placeholder[] {
+  const found: Placeholder[] = [];
+  for (const key of hasPlaceholdersOff(settings) ? [] : Object.keys(settings)) {
+    const value = settings[key] ?? '';
+    if (!value.includes('${')) continue;
+    // Each run passes here several times, and `matchAll` would copy the expression each time.
+    for (let match = placeholder.exec(value); match !== null; match = placeholder.exec(value))
+      found.push({ key, text: match[0], kind: match[1] as PlaceholderKind, name: match[2] ?? '' });
+  }
+  return found;
+}
 
 /** Whether `fillPlaceholders` or `fillEnvironment` reads the placeholders in this setting. Otherwise they are just text. */
 export const hasPlaceholders = (executor: string, key: string): boolean =>

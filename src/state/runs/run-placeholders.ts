@@ -31,9 +31,11 @@ export function placeholderLookupOf(start: ExecutionStart): PlaceholderLookup {
     param: params,
     secret: secrets?.values ?? {},
     value: Object.fromEntries(values),
-    run: hasDueTime ? { scheduled_at: timeWithMilliseconds(start.scheduledAtMs) } : {},
   };
-  return (kind, name) => ownValue(own[kind] ?? {}, name) ?? ownValue(clusterValues, `${kind}.${name}`);
+  return (kind, name) => {
+    if (hasDueTime && kind === 'run' && name === 'scheduled_at') return timeWithMilliseconds(start.scheduledAtMs);
+    return ownValue(own[kind] ?? {}, name) ?? ownValue(clusterValues, `${kind}.${name}`);
+  };
 }
 
 /** Writes a time in the same form as in `CARILLON_SCHEDULED_AT`, which always has three decimal places. */
