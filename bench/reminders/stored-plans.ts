@@ -48,7 +48,7 @@ async function addCopies(store: Store, count: number): Promise<void> {
   const index = tables.appliedIndex();
   const model = findPlan(tables, jobName(jobCalling('').name), storedKey(0));
   assert(model !== undefined, 'the first run must have been planned');
-  const check = new ConsistencyCheck(store, index, tables.meta().origin);
+  const check = new ConsistencyCheck(store, index, tables.meta().origin ?? 0);
   const ledger = new Ledger(check.records);
   const nowMs = Date.now();
   for (let first = 1; first < count; first += PLANS_PER_WRITE) {

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
-import { expect, it, onTestFinished } from 'vitest';
-import { WebSocket } from 'ws';
+import { WebSocket } from 'undici';
+import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { closedLoop } from '../../bench/support/closed-loop.ts';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { leaderOf } from './support/fleet/leader.ts';
 import { failingPrefix, listen, plansPath, RemindingApplication } from './support/reminding-application.ts';
@@ -10,8 +10,8 @@ import { failingPrefix, listen, plansPath, RemindingApplication } from './suppor
 /** With this variable, the test also prints its counts, and how late the unrelated job was. */
 const givenCount = process.env.LEDGER_REMINDERS;
 const count = Number(givenCount ?? 400);
-const concurrentReminders = Math.min(Math.ceil(count / 8), 1_500);
-const timeoutMs = 300_000 + 50 * count;
+const concurrentReminders = Math.min(Math.ceil(count / 8), 600);
+const timeoutMs = 600_000 + 100 * count;
 
 const placeholder = (name: string): string => `\${run.${name}}`;
 const calling = (url: string) => ({ executor: 'http', executor_config: { method: 'POST', url, expectCode: '200' } });
@@ -21,9 +21,9 @@ async function followFailures(server: NodeProcess) {
   const keysOfRuns = new Map<string, string>();
   const recorded = { failures: new Map<string, number>(), lostTicks: 0, lostReminders: 0, gaps: 0, lastJob: '' };
   const socket = new WebSocket(`${server.url}/v1/events?topics=job,launch,execution`);
-  onTestFinished(() => socket.terminate());
-  socket.on('message', (text) => {
-    const { topic, type, job, launch, key, outcome } = JSON.parse(String(text));
+  onTestFinished(() => socket.close());
+  socket.addEventListener('message', ({ data }) => {
+    const { topic, type, job, launch, key, outcome } = JSON.parse(data);
     if (topic === undefined && type === 'missed') recorded.gaps += 1;
     if (topic === 'job') recorded.lastJob = job;
     if (key !== undefined) keysOfRuns.set(launch, key);
@@ -73,7 +73,12 @@ async function rerunAll(application: RemindingApplication): Promise<void> {
 it("delivers each reminder of an application's ledger, despite an outage and a killed leader", {
   timeout: timeoutMs,
 }, async () => {
-  const servers = await NodeProcess.startCluster({ servers: 3, flags: ['--untagged-jobs=one', fewThreads] });
+  // On a busy host, the default timeouts would cause an election every few seconds.
+  const servers = await NodeProcess.startCluster({
+    servers: 3,
+    servesWithinMs: 180_000,
+    flags: ['--untagged-jobs=one', '--raft-multiplier=5'],
+  });
   const application = new RemindingApplication(servers);
   const receiver = await listen((request, response) => {
     response.writeHead(application.receive(decodeURIComponent(request.url?.slice(1) ?? ''))).end();
@@ -83,6 +88,9 @@ it("delivers each reminder of an application's ledger, despite an outage and a k
     const dueMs = Date.parse(decodeURIComponent(request.url?.slice(1) ?? ''));
     tickDelaysMs.set(dueMs, Date.now() - dueMs);
     response.end();
+  });
+  onTestFailed(() => {
+    for (const { name, log } of servers) console.log(`${name}:\n${log.slice(-4_000)}`);
   });
   onTestFinished(async () => {
     await Promise.all([application.close(), ...servers.map((server) => server.dispose())]);

@@ -3,6 +3,7 @@ import { type ExecutionId, type JobName, nodeOf, wallMs } from '../../../src/com
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { toPlainText } from '../../../src/encoding/plain-text.ts';
 import { errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { SEARCHED_BYTES } from '../../../src/state/outputs/failure-line.ts';
 import { jobOfCause, kindOf, nodeOfCause } from '../../../src/state/problems/causes.ts';
@@ -17,10 +18,9 @@ import {
   validAcknowledgement,
 } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
-import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { partsOfAffected, unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';

@@ -161,7 +161,7 @@ export class WeeklySummary {
       const [first] = owed;
       if (first !== undefined) {
         const known = byJob.get(first.job) ?? { runs: 0, sinceMs: first.atMs };
-        const sinceMs = first.atMs < known.sinceMs ? first.atMs : known.sinceMs;
+        const sinceMs = wallMs(Math.min(first.atMs, known.sinceMs));
         byJob.set(first.job, { runs: known.runs + owed.length, sinceMs });
       }
       read += 1;

@@ -104,18 +104,24 @@ export class RemindingApplication {
 
   /** Repeats a request with the next server until one gives a definite response. */
   #send(method: string, path: string, json?: object) {
+    let last = '';
+    const failed = (error: unknown): null => {
+      last = String(error);
+      return null;
+    };
     const attempt = async () => {
       this.#requests += 1;
       const server = this.#servers[this.#requests % this.#servers.length];
       const body = json === undefined ? null : JSON.stringify(json);
       const response = await request(`${server?.url}${path}`, { method, body, dispatcher: this.#agent });
       const text = await response.body.text();
-      return ![503, 504].includes(response.statusCode) && { status: response.statusCode, text };
+      return [503, 504].includes(response.statusCode) ? failed(text) : { status: response.statusCode, text };
     };
-    return waitUntil(() => attempt().catch(() => null), {
+    return waitUntil(() => attempt().catch(failed), {
       what: `${method} ${path}`,
       deadlineMs: 120_000,
       intervalMs: 100,
+      seen: () => last,
     });
   }
 

@@ -13,8 +13,8 @@ import {
   type RunPurpose,
   startedRuns,
 } from '../../../../src/state/runs/records.ts';
-import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
+import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { keyOfWork, type Step } from './columns.ts';
 
 export const limits = {
