@@ -80,6 +80,10 @@ export class NodeProcess {
     return this.#place.name;
   }
 
+  get dataDirectory(): string {
+    return this.#place.dataDirectory;
+  }
+
   /** Without a trailing slash. */
   get url(): string {
     return `http://127.0.0.1:${this.#place.ports.http}`;
