@@ -13,6 +13,7 @@ import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import type { Requester } from '../../../../src/state/access/records.ts';
 import { oldestDeliveries } from '../../../../src/state/inbound/deliveries.ts';
 import { shownPings } from '../../../../src/state/inbound/shown-pings.ts';
+import { isInstanceName } from '../../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
 import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
@@ -221,7 +222,8 @@ export class JobTimes {
     const atMs = due.isDue || this.#outcomes.of(askedMs) !== null ? askedMs : this.#nearbyRun(askedMs);
     const record = this.#runAt(atMs);
     const runs = record?.executions.toSorted((a, b) => a.attempt - b.attempt) ?? [];
-    const inForce = definition?.job ?? job;
+    // The versions of an instance are those of its job, whose tags don't name the node.
+    const inForce = isInstanceName(this.#name) ? job : (definition?.job ?? job);
     const placed = inForce?.heartbeat === null ? inForce : null;
     const tags = placed === null ? null : neededTags(placed);
     const live = liveTags(cluster.regionMembers());

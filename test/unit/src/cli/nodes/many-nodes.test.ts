@@ -58,6 +58,12 @@ describe('a job with per_node', () => {
     expect(missing?.title).toBe('the node h-0005 is not running');
   });
 
+  it("doesn't promise the run of an instance whose node is stopped", async () => {
+    const { api, cli } = await start();
+    api.members = api.members.slice(0, 3);
+    expect((await cli('why', `dump@${hostName(5)}`, '2026-11-22 00:00')).out).toContain('h-0005 is not running');
+  });
+
   it('lists, explains and stops the attempts of its instances', async () => {
     const { api, cli } = await start();
     expect((await cli('executions', 'list', 'dump')).out.match(/ (succeeded|failed) /g)).toHaveLength(6);
