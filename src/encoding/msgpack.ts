@@ -1,7 +1,6 @@
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import type { Instant } from '../common/units.ts';
 import { sortedKeys } from './bytes.ts';
-import { TupleDecoder, UNSUPPORTED } from './tuple-decoder.ts';
 
 /**
  * Size of the shared buffers for small keys and values that are written to a store. Creating a separate buffer for each
@@ -66,7 +65,6 @@ export function pooledText(first: number, text: string): Uint8Array {
  */
 const encoder = new Encoder({ useBigInt64: true });
 const decoder = new Decoder({ useBigInt64: true });
-const tupleDecoder = new TupleDecoder((text) => decoder.decode(text));
 
 /** Values that can be encoded. */
 export type Plain = null | boolean | number | bigint | string | Uint8Array | readonly Plain[] | PlainMap;
@@ -98,8 +96,7 @@ export class DecodeError extends Error {
  */
 export function decodePlain(bytes: Uint8Array): unknown {
   try {
-    const value = tupleDecoder.decode(bytes);
-    return value === UNSUPPORTED ? decoder.decode(bytes) : value;
+    return decoder.decode(bytes);
   } catch (error) {
     throw new DecodeError(`not MessagePack: ${error instanceof Error ? error.message : String(error)}`);
   }
