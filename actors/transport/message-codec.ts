@@ -185,14 +185,16 @@ const WITH_PARAMS = ' with params';
 const hasValues = ({ params, secrets }: ExecutionStart): boolean => params !== undefined || secrets !== undefined;
 
 /**
- * Release 0.10 would replace the placeholders, for example with the key of a signed call. It knows no executor with this
- * suffix, so its attempt fails without starting, and the error contains the reason.
+ * Release 0.10 would ignore these settings: it would replace placeholders, or run the job without its variables. It knows no
+ * executor with such a suffix, so its attempt fails without starting, and the error contains the reason.
  */
-const PLACEHOLDERS_OFF = ' with placeholders off (upgrade this node)';
+function newerSettingOf({ executorConfig }: ExecutionStart): string {
+  if (hasPlaceholdersOff(executorConfig)) return ' with placeholders off (upgrade this node)';
+  return executorConfig?.env_file ? ' with env_file (upgrade this node)' : '';
+}
 
 /** On the wire, the name of the executor can have suffixes. Release 0.6 and later remove the one for parameters or secrets. */
-const suffixOf = (start: ExecutionStart): string =>
-  (hasPlaceholdersOff(start.executorConfig) ? PLACEHOLDERS_OFF : '') + (hasValues(start) ? WITH_PARAMS : '');
+const suffixOf = (start: ExecutionStart): string => newerSettingOf(start) + (hasValues(start) ? WITH_PARAMS : '');
 
 export const executionStart: Shape<ExecutionStart> = {
   write(start, here) {
@@ -203,6 +205,6 @@ export const executionStart: Shape<ExecutionStart> = {
     const start = startFields.read(plain, here);
     if (suffixOf(start) === '') return start;
     const executor = hasValues(start) ? start.executor.slice(0, -WITH_PARAMS.length) : start.executor;
-    return { ...start, executor: executor.replace(PLACEHOLDERS_OFF, '') };
+    return { ...start, executor: executor.replace(newerSettingOf(start), '') };
   },
 };
