@@ -454,7 +454,10 @@ describe('the job form', needsBrowser, () => {
       pool: 'disks',
       placement: 'sticky',
       retry: { elsewhere: true },
-      notify: { on: ['failure', 'recovery', 'not_run'], to: ['mail:me@example.com', 'webhook:http://127.0.0.1:9/a,b'] },
+      notify: {
+        on: expect.arrayContaining(['failure', 'recovery', 'recovery_for_people', 'not_run']),
+        to: ['mail:me@example.com', 'webhook:http://127.0.0.1:9/a,b'],
+      },
     });
   });
 

@@ -5,6 +5,7 @@ import { importKeys } from '../../../../state/jobs/import-keys.ts';
 import { keyOf } from '../../../../state/jobs/job-fields.ts';
 import { impliedPartsOf } from '../../../../state/jobs/spelling/implied-settings.ts';
 import { DEFAULT, NOBODY } from '../../../../state/notifications/job-recipients.ts';
+import { recoveryForPeople } from '../../../../state/notifications/notify-policy.ts';
 import { readAddresses } from '../../../../state/notifications/recipients.ts';
 import { readInterval } from '../../../format/schedule-text.ts';
 
@@ -144,7 +145,7 @@ export function withClusterWindow(draft: Draft, before: Draft): Draft {
 }
 
 /** The events that are selected automatically when the user adds the first recipient of notifications. */
-const usualEvents = ['failure', 'not_run'];
+const usualEvents = ['failure', recoveryForPeople, 'not_run'];
 
 /**
  * Without `notify`, the address in `owner_email` is notified of each run, as in Dkron. For a new job, that is rarely

@@ -95,6 +95,8 @@ function useHeadline({ job, state, latest, nodes }: Props): Headline {
   if (problem === undefined || cause === undefined) {
     // A few failures among many nodes are no problem yet.
     if (failing !== undefined) return { state: 'partly', title: failing, details: [] };
+    if (job.blocked_nodes)
+      return { state: 'blocked', title: `Blocked on ${countText(job.blocked_nodes, 'node')}`, details: [] };
     const isOfLatest = latest !== undefined && runState(latest) === state;
     const details = isOfLatest ? [minuteWords(latest.started_at)] : [];
     return { state, title: retry ?? jobStateWords(state, job), details };

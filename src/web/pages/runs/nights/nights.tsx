@@ -1,3 +1,4 @@
+import { useSyncExternalStore } from 'react';
 import { Link, useSearchParams } from 'wouter';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Icon } from '../../../components/icon.tsx';
@@ -15,14 +16,20 @@ import { firstChoice, localWords, type Night, stepIn, zoneOf } from './steps.ts'
 /** Fewer nights fit on a phone. */
 const nightsPerPage = (): number => (matchMedia('(max-width: 720px)').matches ? 5 : 14);
 
+function watchWidth(onChange: () => void): () => void {
+  addEventListener('resize', onChange);
+  return () => removeEventListener('resize', onChange);
+}
+
 /** Answers which night of a chain is unfinished, and what went into each step. */
 export default function NightsPage() {
   const { name = '' } = usePathNames();
+  const shownNights = useSyncExternalStore(watchWidth, nightsPerPage);
   useTitle(`Nights of ${name}`);
   const [parameters, setParameters] = useSearchParams();
   const set = (values: Record<string, string>): void =>
     setParameters((before) => withParameters(before, values), { replace: true });
-  const limit = nightsPerPage();
+  const limit = shownNights;
   const skip = Math.max(0, Number.parseInt(parameters.get('skip') ?? '', 10) || 0);
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/jobs/{job}/nights',
