@@ -24,12 +24,11 @@ function watchWidth(onChange: () => void): () => void {
 /** Answers which night of a chain is unfinished, and what went into each step. */
 export default function NightsPage() {
   const { name = '' } = usePathNames();
-  const shownNights = useSyncExternalStore(watchWidth, nightsPerPage);
+  const limit = useSyncExternalStore(watchWidth, nightsPerPage);
   useTitle(`Nights of ${name}`);
   const [parameters, setParameters] = useSearchParams();
   const set = (values: Record<string, string>): void =>
     setParameters((before) => withParameters(before, values), { replace: true });
-  const limit = shownNights;
   const skip = Math.max(0, Number.parseInt(parameters.get('skip') ?? '', 10) || 0);
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/jobs/{job}/nights',
