@@ -143,7 +143,7 @@ describe('tasks of users', needsBrowser, () => {
     async () => {
       await visit('/ui/jobs/reminders', async (page) => {
         await problemOn(page).getByRole('heading', { name: 'ERROR db-4 refused the connection' }).waitFor();
-        await page.getByText('reading invoices', { exact: true }).waitFor();
+        await page.getByText('reading invoices', { exact: true }).first().waitFor();
         await page.getByRole('link', { name: 'Edit', exact: true }).click();
         await commandIn(page).fill('echo 3 reminders sent');
         await page.getByRole('button', { name: 'Save changes' }).click();

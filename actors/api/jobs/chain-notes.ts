@@ -6,7 +6,10 @@ import type { Checking } from './job-warnings.ts';
 /** Returns what `apply` says about a job and its parents, such as the next pair of a join. Only reads jobs with `prefix`. */
 export function chainNoteTexts(services: Checking, job: SubmittedJob, prefix: string): readonly string[] {
   const notes = chainNotes(job, true, {
-    job: (name) => (name.startsWith(prefix) ? services.state.job(name) : undefined),
+    job: (name) => {
+      const stored = name.startsWith(prefix) ? services.state.job(name) : undefined;
+      return stored && { ...stored, id: name };
+    },
     rules: services.rules,
     nowMs: services.nowMs(),
     untagged: untaggedRule(services),
