@@ -119,8 +119,6 @@ it("delivers each reminder of an application's ledger, despite an outage and a k
     });
     const leader = await leaderOf(servers);
     await leader.kill();
-    await leaderOf(servers);
-    await leader.boot();
     return leader;
   };
   const [killed] = await Promise.all([killLeader(), remindUpTo(1)]);
