@@ -60,7 +60,7 @@ export class RemindingApplication {
     return 200;
   }
 
-  /** Plans the next reminder. Of ten, two are changed at once, and two close to their due time. Resolves at the first call. */
+  /** Plans the next reminder. Of ten, two are changed at once, and two close to their due time. */
   async remind(): Promise<void> {
     const index = this.ledger.size;
     const kind = index % 10;
@@ -74,7 +74,9 @@ export class RemindingApplication {
     }
     if (kind === 0 || kind === 2) await this.#plan(reminder, Date.now() + 1_000);
     if (kind === 1 || kind === 3) reminder.isCancelled = await this.#change('DELETE', reminder.key);
-    await waitUntil(() => reminder.isCancelled || reminder.calls > 0, {
+    // This only limits the load. If the attempt is lost before its call, the reminder needs the rerun.
+    const giveUpMs = Date.now() + 30_000;
+    await waitUntil(() => reminder.isCancelled || reminder.calls > 0 || Date.now() > giveUpMs, {
       what: `${reminder.key} is called`,
       deadlineMs: 300_000,
       intervalMs: 250,
