@@ -28,7 +28,13 @@ import { clearedAt, type JobEnd } from './problem-ledger.ts';
 import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
 import type { AffectedJob, JobAlarm } from './records.ts';
 import { findLateStart, troubleOfLateStart, troubleOfMiss } from './run-troubles.ts';
-import { dropRows, hasFailingNode, reviewChangedRows, troubleOnNodes } from './spreading-failures.ts';
+import {
+  dropRows,
+  hasFailingNode,
+  reviewChangedRows,
+  showRemainingFailure,
+  troubleOnNodes,
+} from './spreading-failures.ts';
 
 export const limits = {
   /** With `concurrency: replace`, a job has a problem if this many of its runs in a row were replaced. */
@@ -48,6 +54,7 @@ export function updateProblems(ledger: Ledger, out: Change[], first: number, com
     if (change?.type === 'launchEnded') {
       const problem = recordEnd(ledger, change, nowMs);
       if (problem !== undefined) markSuccess(out, first, at, problem);
+      if (change.result === 'succeeded') showRemainingFailure(ledger, jobOfInstance(change.job), nowMs);
     } else if (change?.type === 'launchNoted') recordAbsence(ledger, change.note, nowMs);
     else if (change?.type === 'executionOpened' && isLateStart(change))
       recordLateStart(ledger, ledger.runs.get(change.start), nowMs);

@@ -1,9 +1,10 @@
 import type { JobName, NodeName, WallMs } from '../../common/units.ts';
+import { instanceName } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { countingNodes, limits } from '../runs/node-rows/spread.ts';
+import { countingNodes, isFailing, limits } from '../runs/node-rows/spread.ts';
 import type { Run } from '../runs/records.ts';
-import { kindOf } from './causes.ts';
+import { groupOf, kindOf } from './causes.ts';
 import { clearedAt, type ProblemLedger, withEvent } from './problem-ledger.ts';
 import type { JobInProblem } from './problem-reads.ts';
 import { recordTrouble } from './record-trouble.ts';
@@ -64,11 +65,35 @@ function isWorthInterimNews({ nodeRows, problems }: Ledger, { name, disabled }: 
   );
 }
 
+/**
+ * Called when nodes have recovered or are gone. If no node has the error of the job's problem any more, the problem shows a
+ * remaining failure instead. That is no news, so nobody is told. A problem that other jobs share keeps its error.
+ */
+export function showRemainingFailure(ledger: Ledger, name: JobName, nowMs: WallMs): void {
+  const { nodeRows, problems, runs } = ledger;
+  const known = failureProblemOf(problems, name);
+  const cause = known && nodeRows.totals(name)?.filed?.cause;
+  if (known === undefined || cause === undefined || known.problem.jobs > 1) return;
+  const { problem, affected } = known;
+  if (affected.latest?.spread === undefined || groupOf(problem.cause) === groupOf(cause)) return;
+  const failing = nodeRows.rows(name).filter(isFailing);
+  const row = failing.find(({ lastFailure }) => lastFailure !== null && groupOf(lastFailure.cause) === groupOf(cause));
+  if (row?.lastFailure == null) return;
+  const owner = ledger.job(name)?.perNode === true ? instanceName(name, row.node) : name;
+  const attempt = runs.execution(owner, row.lastFailure.stamp, row.node);
+  const run = attempt && runs.get(attempt);
+  if (run === undefined) return;
+  const latest = { ...affected.latest, ...troubleOnNodes(ledger, name, run).evidence };
+  problems.put({ ...problem, cause }, nowMs);
+  problems.relieve(problem.id, { ...affected, latest }, clearedAt(nowMs));
+}
+
 /** Deletes the rows of nodes that were removed or no longer match. If nothing else fails, the problem ends without a recovery. */
 export function dropRows(ledger: Ledger, name: JobName, nodes: readonly NodeName[], nowMs: WallMs): void {
   const { nodeRows, problems } = ledger;
   const dropped = nodes.filter((node) => nodeRows.delete(name, node));
   reviewRows(ledger, name, nowMs);
+  if (dropped.length > 0) showRemainingFailure(ledger, name, nowMs);
   const known = dropped.length > 0 ? failureProblemOf(problems, name) : undefined;
   const job = ledger.job(name);
   if (known === undefined || nodeRows.counting(name) > 0 || (job?.failure != null && job.perNode !== true)) return;

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { problemsOfJob } from '../../../../../src/state/problems/problem-reads.ts';
 import { rowsOf } from '../../../../../src/state/runs/node-rows/row-reads.ts';
 import { isCounting, isFailing } from '../../../../../src/state/runs/node-rows/spread.ts';
 import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
@@ -59,6 +60,15 @@ it('the late success of a lost attempt leaves no failure', () => {
   const attempts = state.running(job);
   for (const outcome of ['lost', 'success'] as const) for (const one of attempts) state.finish(one, outcome);
   expect(rowsOf(state.reader, job)[0]).toMatchObject({ lastFailure: null, failuresInRow: 0 });
+});
+
+it('the problem shows a remaining error when the nodes with its error have recovered', () => {
+  const state = withJob();
+  run(state, hostNames(3), (node) => (node === hostName(0) ? 'Permission denied' : 'Connection refused'));
+  run(state, hostNames(3).slice(1), () => null);
+  const [{ problem, affected } = expect.fail('there is no problem')] = problemsOfJob(state.reader, job);
+  expect(problem.cause.values.join()).toContain('Permission denied');
+  expect(affected.latest).toMatchObject({ node: hostName(0), line: 'Permission denied' });
 });
 
 it('rows survive a backup and a rename, and go with their job', () => {
