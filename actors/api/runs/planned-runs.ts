@@ -78,7 +78,7 @@ const plannedRun = objectOf({
   },
   reason: { ...text, description: 'Why the run could not start when it was due. Empty if it is still planned.' },
   ...perhapsExplained,
-  run: optional({ ...text, description: 'Id of the run, once it has started.' }),
+  run: optional({ ...text, description: 'Id of the run, once it has started, or of its latest rerun.' }),
   result: optional({
     ...oneOf(dueOutcomes),
     description: 'How the run has ended, or `succeeded` if a rerun has done its work.',
@@ -444,10 +444,20 @@ function isSettled(services: Reads, run: PlannedRecord): boolean {
 
 const asSucceeded = ({ reason: _, ...run }: PlannedRecord): PlannedRecord => ({ ...run, result: 'succeeded' });
 
+/** Returns the run that has last tried the work, and its end. Its output has the current error. */
+function latestTryOf({ state }: Reads, run: PlannedRecord): Pick<PlannedRecord, 'runStamp' | 'endedAtMs'> {
+  const job = isFailedResult(run.result) ? state.job(run.job) : undefined;
+  const listed = job && findUnrepeated(state, job, forPlan(run.scheduledAtMs, run.plan));
+  if (listed?.runStamp !== undefined && listed.runStamp !== run.runStamp)
+    return { runStamp: listed.runStamp, endedAtMs: listed.recordedMs };
+  return { runStamp: run.plan.doneBy ?? run.runStamp, endedAtMs: run.endedAtMs };
+}
+
 function plannedRunJson(services: Reads, given: PlannedRecord): ValueOf<typeof plannedRun> {
   const { state, rules } = services;
   const run = isRepaired(services, given) ? asSucceeded(given) : given;
-  const { plan, job, runStamp, result, scheduledAtMs, endedAtMs, input, startedBy } = run;
+  const { plan, job, result, scheduledAtMs, input, startedBy } = run;
+  const { runStamp, endedAtMs } = latestTryOf(services, run);
   const zoned = (atMs: WallMs): string =>
     formatInstant(instantOfMs(atMs), rules.offsetSeconds(state.get('jobs', job)?.timezone ?? '', instantOfMs(atMs)));
   // Carillon itself deletes ephemeral jobs, so users must be able to see that their runs won't start.

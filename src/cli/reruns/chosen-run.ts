@@ -33,7 +33,7 @@ function findRun(runs: readonly Unrepeated[], given: string): Unrepeated {
     [run.scheduled_at, dueTimeOf(run)]
       .flatMap((at) => [at, shownTime(at)])
       .some((time) => Date.parse(time) === Date.parse(given));
-  const named = runs.filter(({ id, run }) => given === id || given === run);
+  const named = runs.filter(({ id, run, key }) => [id, run, key].includes(given));
   const found = named.length > 0 ? named : runs.filter(hasTime);
   const [first] = found;
   if (first === undefined)

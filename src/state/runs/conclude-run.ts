@@ -354,7 +354,7 @@ function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
   if (taken === undefined && isRepair(purpose) && mayBeCounted(job, purpose.forMs))
     countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
   if (taken === undefined || taken.runStamp === run.runStamp) return;
-  planSettled(ledger, job.name, purpose, nowMs, true);
+  planSettled(ledger, job.name, purpose, nowMs, run.runStamp);
   if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
   if (run.cause !== 'manual' || !awaitsAll(job)) return;
   dropBlockedCycle(ledger, job, purpose, nowMs);

@@ -1,4 +1,4 @@
-import type { JobName, WallMs } from '../../common/units.ts';
+import type { JobName, Stamp, WallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { release011Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -30,15 +30,15 @@ function correctsOwnRecord(reads: Pick<Reads, 'get'>, run: PlannedRecord): boole
   return own?.runStamp === run.runStamp && (own.plan.settledMs === undefined || run.result === 'succeeded');
 }
 
-/** Called when work has left the list of what is not done. `isDone`: a run has done it. */
-export function planSettled(ledger: Ledger, job: JobName, work: RunPurpose, nowMs: WallMs, isDone: boolean): void {
+/** Called when work has left the list of what is not done. `doneBy`: the run that has done it, if any. */
+export function planSettled(ledger: Ledger, job: JobName, work: RunPurpose, nowMs: WallMs, doneBy?: Stamp): void {
   if (sourceOf(work) !== 'plan' || work.origin !== undefined || !ledger.hasRules(release011Level)) return;
   const { plans } = ledger.runs;
   const own = readPlan(plans.reads, { jobId: ledger.idOf(job), id: work.key ?? '' });
   if (own?.result == null || own.scheduledAtMs !== work.forMs) return;
-  const settled = { ...own, plan: { ...own.plan, settledMs: nowMs } };
+  const settled = { ...own, plan: { ...own.plan, settledMs: nowMs, ...(doneBy !== undefined && { doneBy }) } };
   const { reason: _, ...withoutReason } = settled;
-  plans.put(isDone ? { ...withoutReason, result: 'succeeded', endedAtMs: nowMs } : settled);
+  plans.put(doneBy !== undefined ? { ...withoutReason, result: 'succeeded', endedAtMs: nowMs } : settled);
 }
 
 /** Whether the work of a planned run is listed as not done. */

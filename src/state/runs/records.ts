@@ -74,6 +74,8 @@ export const runPlan = record({
   ),
   /** When a rerun has done the work after a failure, or somebody has dismissed or cancelled it. */
   settledMs: later(amount<WallMs>()),
+  /** The run of that rerun. */
+  doneBy: later(long<Stamp>()),
 });
 export type RunPlan = Static<typeof runPlan>;
 

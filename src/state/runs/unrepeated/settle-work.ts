@@ -24,7 +24,7 @@ export function settle(ledger: Ledger, name: JobName, runs: readonly UnrepeatedR
   for (const { purpose } of runs) {
     const taken = takeUnrepeated(ledger, name, purpose);
     if (taken === undefined) ledger.quarantine(name, 'some work that is not done is not counted');
-    planSettled(ledger, name, purpose, wallMsOf(ledger.lastStampNs), false);
+    planSettled(ledger, name, purpose, wallMsOf(ledger.lastStampNs));
   }
   const times = runs.map(({ atMs }) => atMs).sort((a, b) => a - b);
   const range = { firstMs: times[0] ?? wallMs(0), lastMs: times.at(-1) ?? wallMs(0), count: times.length };

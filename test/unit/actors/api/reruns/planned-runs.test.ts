@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { wallNsOf } from '../../../../../src/common/units.ts';
+import { idOfStamp, wallNsOf } from '../../../../../src/common/units.ts';
 import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 
 const keys = Array.from({ length: 70 }, (_, at) => `k${String(at).padStart(2, '0')}`);
@@ -43,4 +43,13 @@ it('a cancellation also reaches the retry of a rerun that was stopped', () => {
   world.fails = () => false;
   world.pass(2 * HOUR_MS);
   expect(world.delivered.sort()).toEqual(keys.slice(1));
+});
+
+it.each(['k00', 'k69'])('the key %s leads to the run of its rerun', (key) => {
+  const world = duringRerun();
+  world.pass(1_000);
+  const attempt = world.state.executions('remind').findLast(({ input }) => input?.params.text === key);
+  world.pass(2 * HOUR_MS);
+  expect(attempt?.startedBy?.how).toBe('rerun');
+  expect(world.read(key).run).toBe(attempt && idOfStamp(attempt.runStamp));
 });
