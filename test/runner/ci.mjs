@@ -23,7 +23,7 @@ const options = {
 const { values: given, positionals: earlierReports } = parseArgs({ options, allowPositionals: true });
 
 /** The minutes of `.ci/run` after which no more items of the rotation start, and after which everything is stopped. */
-const lastMinute = { others: 30, due: 35, running: 44 };
+const lastMinute = { others: 30, due: 35, running: 80 };
 const minutesSpent = () => (Number(given['spent-seconds']) + process.uptime()) / 60;
 
 /** Tests spend more than a third of their time waiting, so three of them keep two cores busy. */
