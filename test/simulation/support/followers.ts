@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { expect } from 'vitest';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { release011Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { ReasonCode } from '../../../src/state/runs/reasons.ts';
@@ -79,6 +80,8 @@ export class Followers {
     const parents = parentsOf(job).map((name) => historyOf(name));
     const known = parents.filter((parent) => parent !== undefined);
     if (known.length < parents.length) expect.fail(`a parent of ${job.name} doesn't exist`);
+    // The previous release pairs by the order of arrival. `previous-release.test.ts` compares those decisions with its own.
+    if (joinsSchedules(job, known) && (reader.single('ruleLevel') ?? 0) < release011Level) return;
     const rule = JSON.stringify(job.after);
     const notes = inspect(
       [notesOf(history), known.map((parent) => notesOf(parent, ['no_targets', 'disabled', 'disabled_during_run']))],
@@ -153,14 +156,20 @@ export class Followers {
         : null;
     });
     const ends = latest.filter((end) => end !== null);
-    const joinsSchedules = job.after?.when === 'all' && parents.every((parent) => parent.job.parentJob === '');
-    if (joinsSchedules && areDueTogether(parents, ({ executions }) => executions.at(-1)?.runStamp) !== true) return;
+    if (
+      joinsSchedules(job, parents) &&
+      areDueTogether(parents, ({ executions }) => executions.at(-1)?.runStamp) !== true
+    )
+      return;
     const isComplete = job.after?.when === 'any' ? ends.length > 0 : ends.length === parents.length;
     if (isComplete && Math.max(...ends) - Math.min(...ends) < waitsMs)
       expect.fail(`${job.name} has not run after ${parents.map((parent) => parent.job.name).join(' and ')}`);
     if (ends.length > 0) this.#tally.count('after: result that waits for another one');
   }
 }
+
+const joinsSchedules = ({ after }: JobRecord, parents: readonly JobHistory[]): boolean =>
+  after?.when === 'all' && parents.every(({ job }) => job.parentJob === '');
 
 /** Null if the schedule hasn't started this launch. */
 const dueMsOf = ({ executions }: JobHistory, launch: bigint | undefined): number | null =>

@@ -79,6 +79,7 @@ const sometimes: ReadonlySet<string> = new Set([
   'Carillon-Warning',
   'Carillon-Change',
   'Carillon-Rerun',
+  'Carillon-Notes',
 ]);
 
 /** Returns the differences between a response and the documentation of its operation. */
