@@ -10,7 +10,7 @@ import { ensure } from '../../src/packaging/build/ensure.mjs';
 import { filesInRotation, guarantees, inStandIn, runsAlone } from './ci-items.mjs';
 import { inParallel } from './in-parallel.mjs';
 import { failure, isGreen, row, summaryLines } from './results.mjs';
-import { rotation } from './rotation.mjs';
+import { lastMinute, rotation } from './rotation.mjs';
 import { chooseSeed } from './seed.mjs';
 import { mutantNames, root } from './test-files.mjs';
 
@@ -22,8 +22,6 @@ const options = {
 };
 const { values: given, positionals: earlierReports } = parseArgs({ options, allowPositionals: true });
 
-/** The minutes of `.ci/run` after which no more items of the rotation start, and after which everything is stopped. */
-const lastMinute = { others: 30, due: 35, running: 80 };
 const minutesSpent = () => (Number(given['spent-seconds']) + process.uptime()) / 60;
 
 /** Tests spend more than a third of their time waiting, so three of them keep two cores busy. */

@@ -3,6 +3,9 @@ import { createHash } from 'node:crypto';
 /** Each item of the rotation is due on one of this many consecutive days. */
 export const cycleDays = 4;
 
+/** The minutes of `.ci/run` after which no more items of the rotation start, and after which everything is stopped. */
+export const lastMinute = { others: 30, due: 35, running: 80 };
+
 const dayMs = 86_400_000;
 const hashOf = (name) => createHash('sha256').update(name).digest().readUInt32BE();
 

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { moduleCacheFolder } from '../../../runner/module-cache.mjs';
 import { listProcesses } from '../../../runner/processes.mjs';
 import { row } from '../../../runner/results.mjs';
+import { lastMinute } from '../../../runner/rotation.mjs';
 import { mutantFolder } from '../../../runner/test-files.mjs';
 import { repository } from '../../../support/repository/source-tree.ts';
 import { runSeed } from '../../../support/seed.ts';
@@ -218,18 +219,18 @@ describe('the last part of .ci/run', { timeout: 240_000 }, () => {
   ])('reports that the stand-in for macOS %s, even if it is late', (_, code, total, line) => {
     appendFileSync(path.join(project.path, 'test/runner/ci-items.mjs'), 'inStandIn.always = { macOS: [] };');
     project.write('test/macos/run', `echo the reason >&2; exit ${code}`);
-    const result = run('ci', '--spent-seconds', String(36 * 60), 'earlier');
+    const result = run('ci', '--spent-seconds', String(lastMinute.due * 60), 'earlier');
     expect(result).toMatchObject({ total, stdout: expect.stringContaining(line) });
   });
 
   it('only runs the guarantees if it is late, and names what it leaves out', () => {
-    const { status, stdout, total } = run('ci', '--spent-seconds', String(36 * 60), 'earlier');
+    const { status, stdout, total } = run('ci', '--spent-seconds', String(lastMinute.due * 60), 'earlier');
     expect([status, total]).toEqual([0, '11 passed, 0 failed, 1 skipped']);
     expect(stdout).toMatch(/^no time for 1 of 1 items .*: undetected$/m);
   });
 
   it('counts a stopped guarantee, a missing report and a wrong version of Node.js as failures', () => {
-    const result = run('ci', '--spent-seconds', String(44 * 60), '--node', '1', 'earlier', 'missing');
+    const result = run('ci', '--spent-seconds', String(lastMinute.running * 60), '--node', '1', 'earlier', 'missing');
     expect(result).toMatchObject({ status: 1, total: '10 passed, 3 failed, 1 skipped' });
   });
 });
