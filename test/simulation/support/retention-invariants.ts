@@ -89,8 +89,11 @@ export function checkRetention(reader: StateReader, begun: readonly Begun[], now
     const limit = job?.retention?.count ?? promised.executionsPerJob;
     const failures = records.filter(({ state }) => state.result !== 'success').length;
     const extra = job?.retention === null ? Math.min(failures, keptFailures) : 0;
+    // The latest run is always kept, also if it has more attempts than the limit.
+    const earlier = records.filter(({ runStamp }) => records.some((other) => other.runStamp > runStamp));
     // Old executions are removed in groups of a tenth of the limit.
-    expect(records.length - extra, `${name}: executions kept`).toBeLessThan(limit + Math.max(1, limit / 10));
+    if (earlier.length > 0)
+      expect(records.length - extra, `${name}: executions kept`).toBeLessThan(limit + Math.max(1, limit / 10));
     // The clients never change the retention of this job.
     if (wanted === null)
       expect(records.length, `${name}: executions kept`).toBeGreaterThanOrEqual(
@@ -99,8 +102,6 @@ export function checkRetention(reader: StateReader, begun: readonly Begun[], now
     tally.count(wanted === null ? 'retention: default count not exceeded' : 'retention: count not exceeded');
     if ((wanted?.age ?? null) === null) continue;
     const endedBefore = BigInt(nowMs - agingMs - agedWithinMs) * 1_000_000n;
-    // The latest run is always kept.
-    const earlier = records.filter(({ runStamp }) => records.some((other) => other.runStamp > runStamp));
     const tooOld = earlier.filter(({ finishedAtNs }) => finishedAtNs < endedBefore);
     expect(tooOld.map(idOf), `${name}: executions above the maximum age`).toEqual([]);
     tally.count('retention: age not exceeded');
