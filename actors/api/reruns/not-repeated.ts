@@ -314,7 +314,8 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
       let read = 0;
       let manualMs: WallMs | undefined;
       const list = (runs: readonly UnrepeatedRun[]): void => {
-        if (latest.push(...runs) > 2 * limit) latest = cut();
+        latest.push(...runs);
+        if (latest.length > 2 * limit) latest = cut();
       };
       const addJob = ({ oldest, oldestSelected, progress, selected, repeatable }: JobTally): void => {
         if (job !== undefined) manualMs = findManualSuccess(state, oldest.job, oldest.atMs);

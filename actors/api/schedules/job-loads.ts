@@ -98,7 +98,8 @@ export class JobLoads {
         if (next !== undefined) this.#after(0, next);
         done(loads);
       });
-    if (this.#waiting.push(begin) === 1) begin();
+    this.#waiting.push(begin);
+    if (this.#waiting.length === 1) begin();
   }
 
   *#readChanged(isUnneeded: (name: JobName) => boolean): TimeSliced<ReadonlyMap<JobName, JobLoad>> {

@@ -92,7 +92,10 @@ export function visitSeparateAttempts(reads: Scans, run: Run, visit: VisitExecut
 export function attemptsOf(reads: Scans, run: Run): readonly ExecutionRecord[] {
   if (run.more === undefined) return run.attempts;
   const all = [...run.attempts];
-  visitSeparateAttempts(reads, run, (record) => all.push(record) > 0);
+  visitSeparateAttempts(reads, run, (record) => {
+    all.push(record);
+    return true;
+  });
   return all.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
 }
 
