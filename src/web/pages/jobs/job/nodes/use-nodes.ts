@@ -8,8 +8,8 @@ import { started } from '../../../reruns/start.ts';
 
 export type NodeQuery = NonNullable<Operations['GET /v1/jobs/{job}/nodes']['query']>;
 
-/** No event reports an alarm. */
-const pollMs = 30_000;
+/** No event reports an alarm, or the instances that the leader creates shortly after an edit. */
+const pollMs = 5_000;
 
 export const useJobNodes = (name: string, query: NodeQuery, isOff = false): LiveQuery<JobNodes> =>
   useLiveQuery('GET /v1/jobs/{job}/nodes', query, {
