@@ -30,14 +30,13 @@ import { PreviousCycles } from './previous/waiting-cycles.ts';
 import type { Cycle, ParentResult } from './records.ts';
 import { parentRunOf } from './records.ts';
 import { keepStep } from './step-inputs.ts';
-import type { StoredCycles } from './stored-cycles.ts';
 
 /*
  * What the end of a parent's work means for its children: they start, wait for their other parents, or are blocked.
  * `open-cycles.ts` collects the results of several parents, and `pairs.ts` decides which belong together.
  */
 
-export const cyclesOf = (ledger: Ledger, child: JobRecord): StoredCycles =>
+export const cyclesOf = (ledger: Ledger, child: JobRecord): OpenCycles | PreviousCycles =>
   ledger.hasRules(release011Level) ? new OpenCycles(ledger, child) : new PreviousCycles(ledger, child);
 
 /** How some work of a job has ended. */
@@ -157,7 +156,7 @@ function joinParents(ledger: Ledger, child: JobRecord, parent: JobName, end: Wor
 function decide(
   ledger: Ledger,
   child: JobRecord,
-  cycles: StoredCycles,
+  cycles: OpenCycles | PreviousCycles,
   cycle: Cycle,
   arrived: ParentResult,
   out: Change[],

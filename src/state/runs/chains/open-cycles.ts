@@ -7,9 +7,9 @@ import { defaultWithin, isPoll, parentsOf } from './after.ts';
 import { leaderAmong, offsetOf, type Rhythm, rhythmsIn } from './leaders.ts';
 import {
   belongTogether,
+  findLeading,
   haveSameAncestry,
   isDated,
-  isLeading,
   type Parents,
   purposeOfCycle,
   servedPeriod,
@@ -45,6 +45,7 @@ export class OpenCycles extends StoredCycles {
     };
   }
 
+  /** Adds a result to its cycles, and returns them. */
   add(result: ParentResult): readonly Cycle[] {
     const isSame = (one: ParentResult): boolean =>
       one.parent === result.parent && isSameWork(one.purpose, result.purpose);
@@ -71,15 +72,15 @@ export class OpenCycles extends StoredCycles {
   /** Without an ancestor or a due time that decides, a result goes to the current cycle. */
   #cyclesFor(result: ParentResult): readonly Cycle[] {
     const related = this.filter((cycle) => this.#awaits(cycle, result));
-    if (isLeading(this.#parents, result)) return related.filter((cycle) => !this.isSpare(cycle)).slice(-1);
+    if (findLeading(this.#parents, [result])) return related.filter((cycle) => !this.isSpare(cycle)).slice(-1);
     if (related.length > 0 || isDated(this.#parents, result)) return related;
     const fitting = this.filter((cycle) => this.#mayFill(cycle, result));
-    const dated = fitting.filter((cycle) => this.#hasDate(cycle));
+    const dated = fitting.filter(this.#hasDate);
     return (dated.length > 0 ? dated : fitting).slice(-1);
   }
 
   #keepDated(result: ParentResult, entered: readonly Cycle[]): void {
-    const isEnough = (cycle: Cycle): boolean => this.isSpare(cycle) || !this.#servesOthers(result, cycle);
+    const isEnough = (cycle: Cycle): boolean => this.isSpare(cycle) || !servesOthers(this.#parents, result, cycle);
     this.#dropUnneededSpares(result.parent);
     if (!entered.some(isEnough)) this.enter(this.begin(), result);
   }
@@ -143,9 +144,8 @@ export class OpenCycles extends StoredCycles {
         : belongTogether(this.#parents, one, result) === false;
     // A new run of a common ancestor can only stand in for branches that have failed, beside a parent of another chain.
     const kept = cycle.results.filter((one) => !isForeign(one));
-    const isRepairable =
-      isDue && kept.length > 0 && cycle.results.every((one) => !isForeign(one) || !this.isWanted(one));
-    if (kept.length < cycle.results.length && !isRepairable) return false;
+    const isRepairable = (one: ParentResult): boolean => isDue && kept.length > 0 && !this.isWanted(one);
+    if (!cycle.results.filter(isForeign).every(isRepairable)) return false;
     const isValid = (one: ParentResult): boolean =>
       this.isFresh(one, result.endedAtMs) && (isDated(this.#parents, one) || !this.isOvertaken(one));
     return kept.every((one) => one.parent === result.parent || isValid(one));
@@ -158,7 +158,7 @@ export class OpenCycles extends StoredCycles {
       const taken = spare.results.filter((result) => this.#belongsTo(cycle, result, arrived));
       if (taken.length === 0) continue;
       for (const result of taken) cycle = this.enter(cycle, result);
-      const isKept = (one: ParentResult): boolean => !isDated(this.#parents, one) || this.#servesOthers(one, cycle);
+      const isKept = (one: ParentResult) => !isDated(this.#parents, one) || servesOthers(this.#parents, one, cycle);
       if (spare.results.some(isKept)) this.put({ ...spare, isUsed: true });
       else this.drop((one) => one === spare);
     }
@@ -174,11 +174,6 @@ export class OpenCycles extends StoredCycles {
     return (!isDated(this.#parents, result) || isCurrent) && this.isFresh(result, arrived.endedAtMs);
   }
 
-  #servesOthers(result: ParentResult, { results }: Cycle): boolean {
-    const leading = results.find((one) => isLeading(this.#parents, one));
-    return leading !== undefined && servesOthers(this.#parents, result, leading);
-  }
-
   /** A parent that is due every minute has a thousand results between two due times of a nightly leader. */
   #dropUnneededSpares(parent: number): void {
     const rhythm = this.#rhythms[this.#parents.leader ?? -1];
@@ -189,11 +184,10 @@ export class OpenCycles extends StoredCycles {
       const { fromMs, untilMs } = servedPeriod(this.#parents, result);
       return isDated(this.#parents, result) && !isBelated(result.purpose) && highWaterMs <= fromMs && untilMs < nextMs;
     };
-    this.drop(
-      (cycle) => this.isSpare(cycle) && resultOf(cycle, parent) !== undefined && cycle.results.every(isBetween),
-    );
+    this.drop((one) => this.isSpare(one) && resultOf(one, parent) !== undefined && one.results.every(isBetween));
   }
 
+  /** The job waits for a parent that has started, instead of using a result that this run makes obsolete. */
   parentBegan(parent: number, purpose: RunPurpose): void {
     for (const cycle of this.filter((one) => !isDecided(one))) {
       const own = resultOf(cycle, parent);
@@ -210,18 +204,18 @@ export class OpenCycles extends StoredCycles {
     return !isBelated(arrived.purpose) && results.some((one) => isLate(one) && !isExempt(one));
   }
 
+  /** Returns the parents without a result that weren't due around an expired one. */
   distantParents(cycle: Cycle): readonly JobName[] {
-    const leading = cycle.results.find((one) => isLeading(this.#parents, one));
-    const isDistant = (parent: number): boolean => {
-      const root = this.#rhythms[parent]?.root;
-      if (leading === undefined || root === undefined || root.highWaterMs === 0) return false;
-      const nextMs = wallMsOfInstant(root.next);
-      const isFar = (dueMs: number): boolean => Math.abs(dueMs - leading.purpose.forMs) >= this.withinMs;
-      return root.highWaterMs < leading.purpose.forMs && isFar(root.highWaterMs) && isFar(nextMs);
-    };
     // A parent that was added during the night may have ended before that, and then never reports.
     const isLost = (parent: number): boolean => cycle.isChanged === true && isIdle(this.lines[parent]);
-    return this.#missingParents(cycle, (parent) => isDistant(parent) || isLost(parent));
+    return this.#missingParents(cycle, (parent) => this.#isDistant(cycle, parent) || isLost(parent));
+  }
+
+  #isDistant({ results }: Cycle, parent: number): boolean {
+    const dueMs = findLeading(this.#parents, results)?.purpose.forMs;
+    const root = this.#rhythms[parent]?.root;
+    if (dueMs === undefined || root === undefined || root.highWaterMs === 0) return false;
+    return Math.min(dueMs - root.highWaterMs, Math.abs(wallMsOfInstant(root.next) - dueMs)) >= this.withinMs;
   }
 
   disabledParents(cycle: Cycle): readonly JobName[] {
@@ -236,7 +230,7 @@ export class OpenCycles extends StoredCycles {
 
   /** Whoever pauses a daily job for a day doesn't mean to leave out a monthly report, so that must be listed. */
   #hasSkipped(cycle: Cycle, parent: number): boolean {
-    const leading = cycle.results.find((one) => isLeading(this.#parents, one));
+    const leading = findLeading(this.#parents, cycle.results);
     const root = this.#rhythms[parent]?.root;
     if (leading === undefined || root === undefined) return false;
     const wantedMs = leading.purpose.forMs + (this.#parents.offsetsMs[parent] ?? 0);

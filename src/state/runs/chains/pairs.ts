@@ -1,7 +1,7 @@
 import { assert } from '../../../common/assert.ts';
 import { belated, isBelated, isSameWork, sourceOf } from '../purposes.ts';
 import type { RunPurpose } from '../records.ts';
-import type { ParentResult } from './records.ts';
+import type { Cycle, ParentResult } from './records.ts';
 
 /*
  * Decides which results of a join's parents belong together. Only the definitions and the due times count, and never the
@@ -31,8 +31,8 @@ export const hasDueTime = ({ purpose }: Timed): boolean => purpose.gapMs > 0;
 export const isDated = ({ offsetsMs }: Parents, result: Timed): boolean =>
   offsetsMs[result.parent] !== null && hasDueTime(result) && result.purpose.id === '';
 
-export const isLeading = (parents: Parents, result: Timed): boolean =>
-  result.parent === parents.leader && isDated(parents, result);
+export const findLeading = (parents: Parents, results: readonly Timed[]): Timed | undefined =>
+  results.find((result) => result.parent === parents.leader && isDated(parents, result));
 
 /** Whether both results stem from the same work of their common ancestors. Null if they have none. */
 export function haveSameAncestry({ ancestorIds }: Ancestry, one: Timed, other: Timed): boolean | null {
@@ -72,9 +72,12 @@ const servesEarlier = (parents: Parents, result: Timed, { purpose }: Timed): boo
   serves(parents, result, purpose.forMs - gapBeforeOf(purpose));
 
 /** Whether a result of the leader's cycle also belongs to the cycle before or after it. */
-export const servesOthers = (parents: Parents, result: Timed, leading: Timed): boolean =>
-  haveSameAncestry(parents, result, leading) === null &&
-  (servesEarlier(parents, result, leading) || serves(parents, result, leading.purpose.forMs + leading.purpose.gapMs));
+export function servesOthers(parents: Parents, result: Timed, { results }: Cycle): boolean {
+  const leading = findLeading(parents, results);
+  if (leading === undefined || haveSameAncestry(parents, result, leading) !== null) return false;
+  const nextMs = leading.purpose.forMs + leading.purpose.gapMs;
+  return servesEarlier(parents, result, leading) || serves(parents, result, nextMs);
+}
 
 /** Whether two results of different parents belong together. Null if only other results can show that. */
 export function belongTogether(parents: Parents, one: Timed, other: Timed): boolean | null {
@@ -87,7 +90,7 @@ export function belongTogether(parents: Parents, one: Timed, other: Timed): bool
 
 /** Returns the purpose of the run that these results start. The earliest due time among them is its date. */
 export function purposeOfCycle(parents: Parents, results: readonly Timed[]): RunPurpose {
-  const leading = results.find((result) => isLeading(parents, result));
+  const leading = findLeading(parents, results);
   // Two cycles must not have the same date, so a result only dates the first one that it serves.
   const isOwn = (result: Timed): boolean =>
     isDated(parents, result) && (result === leading || !leading || !servesEarlier(parents, result, leading));

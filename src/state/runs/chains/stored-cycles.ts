@@ -1,5 +1,4 @@
-import type { JobName, WallMs } from '../../../common/units.ts';
-import { jobName, wallMs, wallNsOf } from '../../../common/units.ts';
+import { type JobName, jobName, type WallMs, wallMs, wallNsOf } from '../../../common/units.ts';
 import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -7,7 +6,6 @@ import type { TableReader } from '../../machine/overlay.ts';
 import { runLimits } from '../limits.ts';
 import { timeKey } from '../plan-ledger.ts';
 import { currentGapMs, isBelated, purposeOf } from '../purposes.ts';
-import type { RunPurpose } from '../records.ts';
 import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { getParentWaitMs, isPoll, lineOf, parentsOf, startsChild } from './after.ts';
@@ -54,18 +52,8 @@ export abstract class StoredCycles {
     this.cycles = this.stored;
   }
 
-  /** Adds a result to its cycles, and returns them. */
-  abstract add(result: ParentResult): readonly Cycle[];
-  /** Called when a parent starts. The job then waits for this run, instead of using a result that it makes obsolete. */
-  abstract parentBegan(parent: number, purpose: RunPurpose): void;
-  /** Whether a result had waited for longer than `within` when the last one arrived. */
-  abstract hasExpired(cycle: Cycle, arrived: ParentResult): boolean;
-  /** Returns the parents without a result that weren't due around an expired one. */
-  abstract distantParents(cycle: Cycle): readonly JobName[];
   /** Returns the parents without a result that won't deliver one, for example because they or their ancestors are disabled. */
   abstract disabledParents(cycle: Cycle): readonly JobName[];
-  /** Returns the purpose of the run that a cycle starts. */
-  abstract purposeOf(cycle: Cycle): RunPurpose;
   protected abstract waitsFor(): Progress['waitsFor'];
 
   isWanted(result: ParentResult | undefined): boolean {
@@ -118,12 +106,8 @@ export abstract class StoredCycles {
     this.#dropOld(nowMs);
     // Nobody repairs a cycle in which a job should have failed.
     this.drop((cycle) => after?.on === 'failure' && !this.isCurrent(cycle) && this.isComplete(cycle));
-    const surplus = this.cycles.length - limits.cyclesPerJob;
-    const byValue =
-      surplus > 0
-        ? this.cycles.toSorted((a, b) => Number(a.blocked !== undefined) - Number(b.blocked !== undefined))
-        : [];
-    const dropped = new Set(byValue.slice(0, surplus));
+    const byValue = this.cycles.toSorted((a, b) => Number(a.blocked !== undefined) - Number(b.blocked !== undefined));
+    const dropped = new Set(byValue.slice(0, -limits.cyclesPerJob));
     this.drop((cycle) => dropped.has(cycle));
     const [table, unchanged] = [this.ledger.overlay.table('cycles'), new Set(this.stored)];
     const kept = new Set(this.cycles.map(({ ordinal }) => ordinal));
@@ -195,13 +179,8 @@ export abstract class StoredCycles {
   /** Whether one of the parents in this cycle hasn't been due again since. */
   protected isCurrent({ results }: Cycle): boolean {
     const dated = results.filter(hasDueTime);
-    return (
-      dated.length === 0 ||
-      dated.some(
-        ({ purpose }) =>
-          purpose.forMs >= (this.ledger.job(this.ledger.currentName(purpose.origin ?? jobName('')))?.highWaterMs ?? 0),
-      )
-    );
+    const latestDueMs = (name = jobName('')) => this.ledger.job(this.ledger.currentName(name))?.highWaterMs ?? 0;
+    return dated.length === 0 || dated.some(({ purpose }) => purpose.forMs >= latestDueMs(purpose.origin));
   }
 
   protected isFresh({ endedAtMs }: ParentResult, nowMs: WallMs): boolean {
