@@ -1,4 +1,4 @@
-import { type JobName, wallMs, wallMsOf } from '../../common/units.ts';
+import { type JobName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { release011Level } from '../machine/command-levels.ts';
@@ -98,9 +98,17 @@ function markCancelled(ledger: Ledger, { job: name, scheduledAtMs, plan }: Plann
   const job = ledger.job(name);
   const listed = job && findUnrepeated(reads, job, forPlan(scheduledAtMs, plan));
   if (listed !== undefined) settle(ledger, name, [listed], because('dismissed', ledger.requester));
+  releaseFailure(ledger, name, scheduledAtMs);
   const ended = findPlan(reads, name, plan.id);
   if (ended === undefined) return;
   plans.take(ended);
   const settled = { ...ended.plan, settledMs: wallMsOf(ledger.lastStampNs) };
   plans.setApart({ ...ended, plan: settled, reason: because('cancelled', ledger.requester) });
+}
+
+/** If the latest failure is cancelled, no rerun reaches its time. The success of an earlier run then shows that the job works. */
+function releaseFailure(ledger: Ledger, name: JobName, cancelledMs: WallMs): void {
+  const job = ledger.job(name);
+  if (job?.failure?.forMs === cancelledMs)
+    ledger.changeProgress(job, { failure: { ...job.failure, forMs: wallMs(0) } });
 }
