@@ -77,9 +77,11 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   // tags. `matching` doesn't contain nodes that are offline, but the job may have run on them before.
   const isTarget = (node: NodeName): boolean => ran.has(node) || matching.includes(node);
   const ended = ofSeries.filter((one) => hasSucceeded(one) && workOf(one) === workOf(latest) && isTarget(one.node));
-  const succeeded = new Set([...known.succeeded, ...nodesOf(ended)]);
-  const wasStopped = state.runs(job.name).some(({ runStamp, reason }) => runStamp >= first && leavesOutNodes(reason));
   const absent = most === UNLIMITED ? absentNodesOf(state, job, latest) : [];
+  // A run on one node repairs nothing while the failed run is still open on another node.
+  const counting = ended.filter((one) => !isTest(one) || !absent.includes(one.node));
+  const succeeded = new Set([...known.succeeded, ...nodesOf(counting)]);
+  const wasStopped = state.runs(job.name).some(({ runStamp, reason }) => runStamp >= first && leavesOutNodes(reason));
   const hasRollout = job.rollout !== null || wasStopped;
   const nodes = nodesToRepeat(services, { most, hasRollout, ran: new Set([...ran, ...absent]), matching, succeeded });
   const leftOut = most === UNLIMITED ? matching.filter((node) => !succeeded.has(node)) : [];

@@ -30,6 +30,7 @@ import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { stepKey, stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runWord } from '../../../src/state/runs/explanations/run-words.ts';
+import { planKeyOf } from '../../../src/state/runs/purposes.ts';
 import { because } from '../../../src/state/runs/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
@@ -76,6 +77,7 @@ const step = {
   scheduled_at: time,
   ...cycleTimeProperties,
   outcome: optional({ ...outcome, description: `${outcome.description} Only for the kinds rerun and pause.` }),
+  key: optional({ ...text, description: 'The id of the planned run that this step repeats.' }),
   params: { ...stringMap, description: 'The parameters of the original run.' },
   command: optional(text),
   env: optional(text),
@@ -235,6 +237,7 @@ const plannedFields = (sources: DateSources, { job, scheduledAtMs, cause, input,
   ...cycleTimeJson(purpose, scheduledAtMs),
   outcome: cause ?? undefined,
   ...input,
+  key: purpose && planKeyOf({ purpose }),
   params: repeatedParams(sources, job, purpose ?? { forMs: scheduledAtMs }, input?.params),
   after,
 });

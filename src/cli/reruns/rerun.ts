@@ -13,7 +13,7 @@ import {
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { dueTimeOf } from '../runs/due-time.ts';
-import { shownReason } from '../runs/execution-requests.ts';
+import { jobPath, shownReason } from '../runs/execution-requests.ts';
 import { singleRows } from '../show/groups.ts';
 import { type Column, Progress, painter, renderTable, shownTime } from '../show/table.ts';
 import { remainingText } from '../show/words.ts';
@@ -148,6 +148,8 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   if (json && (run === undefined || steps.length === 0)) host.output.out(`${answer.text}\n`);
   else if (!json) showPlan(plan, host);
   const id = textOf(plan, 'id');
+  const unplanned = options.job?.filter((name) => steps.every(({ job }) => job !== name)) ?? [];
+  await warnOfUnknownJobs(client, unplanned, host);
   if (steps.length === 0) host.output.error('There is nothing to repeat\n');
   else if (run === undefined) {
     const runs = steps.length === 1 ? 'this run' : `these ${steps.length} runs`;
@@ -170,6 +172,15 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
     if (!json) host.output.error(`Started rerun ${number}. To see its progress: carillon jobs rerun ${number}\n`);
     if (wait) await awaitRerun(client, String(number), json, host);
     else if (json) host.output.out(`${started.text}\n`);
+  }
+}
+
+/** With a wrong name, an empty plan would suggest that all work is done. */
+async function warnOfUnknownJobs(client: ApiClient, names: readonly string[], host: CliHost): Promise<void> {
+  for (const name of names) {
+    const about = `job ${visible(name)}`;
+    const { status } = await client.send({ method: 'GET', path: jobPath(name, ''), about });
+    if (status === 404) host.output.error(`Warning: ${about} does not exist\n`);
   }
 }
 

@@ -1,5 +1,6 @@
+import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { objectIn } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { wordOf } from '../crontabs/switch-steps.ts';
 import { type ApiOptions, showAnswer } from '../program/shared.ts';
@@ -68,6 +69,19 @@ export function nodesText(nodes: JobNodes, time: TimeFormat, host: CliHost): str
   ];
   const lines = hints.filter((hint) => hint !== false).map((hint) => `${visible(hint)}\n`);
   return `\nFailing on ${totals.failed} of ${totals.nodes} nodes\n${groupsTable(groups, time, host)}${lines.join('')}`;
+}
+
+const LONGEST_RUNNING = 3;
+
+/** The table shows the latest result of each node, so a node that hangs looks fine there until it has an alarm. */
+export async function readRunningLines(client: ApiClient, job: string, time: TimeFormat): Promise<readonly string[]> {
+  const query = new URLSearchParams({ job, state: 'running', _order: 'ASC', _end: String(LONGEST_RUNNING + 1) });
+  const answer = await client.ask({ method: 'GET', path: `v1/executions?${query}`, about: `job ${visible(job)}` });
+  return objectsIn(answer).map((attempt, at) =>
+    at < LONGEST_RUNNING
+      ? `Running on ${textOf(attempt, 'node_name')} since ${time(textOf(attempt, 'started_at'))}`
+      : 'Running on further nodes, which have started since',
+  );
 }
 
 const nodeColumns: readonly Column[] = [

@@ -34,11 +34,13 @@ interface RunOptions extends ApiOptions, NodeTagOptions {
   readonly again?: string;
   readonly command?: string;
   readonly env?: string;
-  readonly node?: string;
+  readonly node?: readonly string[];
   readonly failedNodes?: true;
   readonly at?: string;
   readonly yes?: true;
 }
+
+const addNode = (name: string, names: readonly string[] = []): readonly string[] => [...new Set([...names, name])];
 
 /** `carillon run` shows the output of the run by default, and `carillon jobs run` only with `--follow`. */
 export function addRunCommand(parent: Command, host: CliHost): void {
@@ -55,7 +57,7 @@ export function addRunCommand(parent: Command, host: CliHost): void {
     .option('--again <attempt>', 'Use the parameters of this earlier attempt')
     .option('--command <text>', "Command for this run instead of the job's command")
     .option('--env <text>', "Environment for this run instead of the job's env, written as KEY=value,KEY2=value2")
-    .option('--node <name>', "Run the job on this node, regardless of the job's tags")
+    .option('--node <name>', "Run the job on this node, regardless of the job's tags; can be repeated", addNode)
     .option(...nodeTagOption("Among the job's nodes, only run it on"))
     .option('--failed-nodes', 'Run the job again on the nodes where its latest run has not succeeded')
     .option('--yes', "Don't ask if the job is running, or if it is a step of a chain with a night that is not done")
@@ -76,7 +78,8 @@ async function inputOf(
   options: RunOptions,
   host: CliHost,
 ): Promise<JsonObject | null> {
-  const { param = new Map(), again, command, env, node } = options;
+  const { param = new Map(), again, command, env } = options;
+  const node = options.node?.[0];
   const given = Object.entries({ command, env, node }).filter(([, value]) => value !== undefined);
   if (param.size + given.length === 0 && again === undefined) return null;
   const before = again === undefined ? {} : await inputOfExecution(client, name, again, host);
@@ -119,8 +122,10 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
       await planRun(client, name, { ...input, at }, options, host);
       return;
     }
-    const nodes = options.nodeTag && (await chosenNodes(client, job, options.nodeTag));
-    if (job?.per_node === true) await runInstances(client, name, nodes ? { ...input, nodes } : input, options, host);
+    const group = options.node?.length === 1 ? undefined : options.node;
+    const nodes = options.nodeTag === undefined ? group : await chosenNodes(client, job, options.nodeTag);
+    if (job?.per_node === true)
+      await runInstances(client, name, nodes ? { ...input, node: undefined, nodes } : input, options, host);
     else if (nodes !== undefined) await runOnEach(client, name, nodes, input, options, host);
     else await runOnce(client, name, input, options, host);
   });
@@ -152,8 +157,9 @@ async function runInstances(
   const body = input === null ? {} : { body: JSON.stringify(input) };
   const { rerun, text } = await client.ask({ method: 'POST', path, about: `job ${visible(name)}`, ...body });
   if (json && !wait) host.output.out(`${text}\n`);
+  const where = (options.node ?? options.nodeTag ?? failedNodes) === undefined ? 'its nodes' : 'the selected nodes';
   if (!json)
-    host.output.error(`Started ${visible(name)} on its nodes. To see each result: carillon jobs rerun ${rerun}\n`);
+    host.output.error(`Started ${visible(name)} on ${where}. To see each result: carillon jobs rerun ${rerun}\n`);
   if (wait || follow) await awaitRerun(client, rerun, json, host);
 }
 

@@ -15,7 +15,7 @@ import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
-import { asksForNodes, type NodeOptions, nodesText, showNodes } from './job-nodes.ts';
+import { asksForNodes, type NodeOptions, nodesText, readRunningLines, showNodes } from './job-nodes.ts';
 import { readJobNodes } from './node-requests.ts';
 import { showBriefly, showTop } from './top.ts';
 import { healthText, readUnrepeatedText } from './unrepeated.ts';
@@ -103,6 +103,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       ...(await readWaitLines(client, job, time)),
       // For a job that was never due, the server explains its first due time.
       ...(latest.outcome === 'upcoming' || nodes?.per_node ? [] : [`Latest run: ${textOf(latest, 'answer')}`]),
+      ...(nodes === null ? [] : await readRunningLines(client, name, time)),
       await readNextLine(client, job, latest.after_pause_at, time),
       `Attempts: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
     ];

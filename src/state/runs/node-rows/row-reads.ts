@@ -3,12 +3,20 @@ import type { TableReader } from '../../machine/overlay.ts';
 import { groupOf } from '../../problems/causes.ts';
 import type { ProblemCause } from '../../problems/records.ts';
 import { type NodeRow, rowKey } from './records.ts';
+import { isFailing } from './spread.ts';
 
 /** Returns the rows of a job, sorted by node. */
 export function rowsOf(reads: Pick<TableReader, 'scan'>, job: JobName): readonly NodeRow[] {
   const rows: NodeRow[] = [];
   reads.scan('nodeRows', rowKey(job), (_, row) => rows.push(row) > 0);
   return rows;
+}
+
+/** Returns since when the job has been failing on one of its nodes. Infinity if it fails on none. */
+export function firstNodeFailureMs(reads: Pick<TableReader, 'get' | 'scan'>, job: JobName): number {
+  const { failing = 0 } = reads.get('nodeTotals', job) ?? {};
+  const rows = failing === 0 ? [] : rowsOf(reads, job).filter(isFailing);
+  return Math.min(...rows.flatMap(({ failingSinceMs }) => failingSinceMs ?? []));
 }
 
 /** Nodes whose last failures have the same error. `cause` is that of the latest one. */

@@ -8,6 +8,7 @@ import { type JobOutcomes, type OutcomeCache, readJobOutcomes } from '../history
 import { includesTime } from '../history/outcome-ranges.ts';
 import type { OutcomeReads } from '../history/stored-outcomes.ts';
 import { runLimits } from '../limits.ts';
+import { firstNodeFailureMs } from '../node-rows/row-reads.ts';
 import type { Reason } from '../reasons.ts';
 import { isBlocked } from '../reasons.ts';
 import { isFailedResult } from '../run-results.ts';
@@ -154,7 +155,7 @@ interface Sources {
 /** Finds out how all runs in a period ended, from the stored runs and from the history of the deleted ones. */
 export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQuery): TimeSliced<RunReport> {
   const { state, rules, outcomes } = sources;
-  const builder = new ReportBuilder(query);
+  const builder = new ReportBuilder(state, query);
   const { owner, prefix, isWholeName } = query;
   let read = 0;
   for (const name of isWholeName ? [jobName(prefix)] : owner === '' ? namesWith(state, prefix) : index.ownedBy(owner)) {
@@ -240,6 +241,7 @@ const noRuns: Readonly<StepTotals> = { succeeded: 0, failed: 0, lost: 0, stopped
 class ReportBuilder {
   incompleteJobs = 0;
   #partlyDone = 0;
+  readonly #state: State;
   readonly #query: ReportQuery;
   readonly #weekBefore: Period;
   readonly #stepMs: number;
@@ -252,7 +254,8 @@ class ReportBuilder {
   readonly #withMissedRuns = new Set<JobName>();
   readonly #runs = new Map<RunStatus, LatestRuns>();
 
-  constructor(query: ReportQuery) {
+  constructor(state: State, query: ReportQuery) {
+    this.#state = state;
     this.#query = query;
     this.#weekBefore = { fromMs: wallMs(query.fromMs - WEEK_MS), toMs: query.fromMs };
     this.#stepMs = stepFor(query);
@@ -340,7 +343,9 @@ class ReportBuilder {
         : later.length > 0
           ? later
           : [answers.lastDone?.atMs ?? found.lastMs];
-      const isFailing = answers.failure != null && answers.failure.sinceMs <= Math.max(this.#query.toMs, ...recoveries);
+      // A run succeeds while its failing node is away, but that is no recovery.
+      const failingSinceMs = answers.failure?.sinceMs ?? firstNodeFailureMs(this.#state, name);
+      const isFailing = failingSinceMs <= Math.max(this.#query.toMs, ...recoveries);
       const hasRecovered = kind === 'missed' ? isRepeated || later.length > 0 : !isFailing;
       // A job that has succeeded since the missed run doesn't need to be run again.
       if (hasRecovered && kind === 'missed') continue;

@@ -53,3 +53,39 @@ it.each(['k00', 'k69'])('the key %s leads to the run of its rerun', (key) => {
   expect(attempt?.startedBy?.how).toBe('rerun');
   expect(world.read(key).run).toBe(attempt && idOfStamp(attempt.runStamp));
 });
+
+/** The run `a` has failed, and a minute later the run `b`. */
+function afterOutage(): ReminderWorld {
+  const world = new ReminderWorld();
+  world.fails = () => true;
+  for (const key of ['a', 'b']) {
+    world.put(key);
+    world.pass(60_000);
+  }
+  world.fails = () => false;
+  return world;
+}
+
+it('the plan of a rerun names the keys', () => {
+  const [, { steps }] = afterOutage().ask('POST', '/v1/reruns/plan', { not_repeated: true });
+  expect(steps).toMatchObject([{ key: 'a' }, { key: 'b' }]);
+});
+
+it('a rerun ends the problem, although the latest failed run was cancelled instead', () => {
+  const world = afterOutage();
+  world.cancel('b');
+  world.rerun();
+  world.pass(1_000);
+  expect(world.state.job('remind').status).toBe('success');
+  expect(world.ask('GET', '/v1/problems')[1].causes).toEqual([]);
+});
+
+it('a key shows the success of a rerun that was recorded as lost at first', () => {
+  const world = afterOutage();
+  world.rerun();
+  for (const attempt of world.start(1)) {
+    world.state.finish(attempt, 'lost');
+    world.state.finish(attempt, 'success');
+  }
+  expect(world.read('a').result).toBe('succeeded');
+});

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
-import { nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { epoch, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { commandLineOf } from '../../../../support/cli/command-line.ts';
 import {
@@ -95,6 +95,23 @@ describe.each([
     expect(history.attempts.filter((one: { node_name: string }) => one.node_name !== 'h-0019')).toEqual([]);
   });
 
+  it('include one that hangs, although its latest result is a success', async () => {
+    const { api, run } = fleetWith(isPerNode);
+    run((node) => (node === 'h-0007' ? undefined : null));
+    const cli = await commandLineOf(api);
+    expect((await cli('status', 'backup')).out).toMatch(/^Running on h-0007 since /m);
+  });
+
+  it('can be repeated as a group, by their names', async () => {
+    const { api } = fleetWith(isPerNode);
+    const cli = await commandLineOf(api);
+    await cli('run', 'backup', '--node', 'h-0002', '--node', 'h-0003', '--node', 'h-0002', '--detach');
+    const asked = isPerNode
+      ? api.state.reader.list('work').map(({ job }) => job.replace('backup@', ''))
+      : api.state.running('backup').map(({ node }) => node);
+    expect(asked.sort()).toEqual(['h-0002', 'h-0003']);
+  });
+
   it('give logs the output of a failed node, and the problem all its errors', async () => {
     const { api, get } = fleetWith(isPerNode);
     const cli = await commandLineOf(api);
@@ -140,4 +157,54 @@ it('the work of a node has the last result and the last success of its jobs', ()
   const [result] = get('/v1/members/h-0019/work').results;
   expect(result).toMatchObject({ job: 'backup', state: 'failed', execution: expect.stringMatching(/-h-0019$/) });
   expect(Math.round((Date.parse(result.at) - Date.parse(result.last_success)) / HOUR_MS)).toBe(72);
+});
+
+it('the summary calls a job failing if it has only succeeded while the failing node was away', () => {
+  const { api, get } = fleetWith(false);
+  const summaryAfterSuccessOn = (nodes: readonly string[]) => {
+    api.state.nowMs = wallMs(api.state.nowMs + HOUR_MS);
+    api.state.launch('backup', 0, nodes);
+    endAttempts(api.state, api.state.running('backup'), () => null);
+    const { failing, recovered } = get('/v1/runs/summary');
+    return { failing: failing.length, recovered: recovered.length };
+  };
+  expect(summaryAfterSuccessOn(hosts.slice(0, -1))).toEqual({ failing: 1, recovered: 0 });
+  expect(summaryAfterSuccessOn(hosts)).toEqual({ failing: 0, recovered: 1 });
+});
+
+it('a rerun counts as done if its lost attempt on one node turns out to have succeeded', async () => {
+  const { api } = fleetWith(false);
+  const { state } = api;
+  const cli = await commandLineOf(api);
+  const rerun = ['jobs', 'rerun', '--from', new Date(state.nowMs - HOUR_MS).toISOString()];
+  await cli(...rerun, '--run');
+  const items = state.reader.list('work').map(({ job, stamp, node }) => ({
+    job,
+    stamp,
+    targets: [{ node: nodeName(node ?? ''), epoch: epoch(1) }],
+  }));
+  state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
+  const [lost = expect.fail('the rerun has not started'), ...others] = state.running('backup');
+  endAttempts(state, others, () => null);
+  state.finish(lost, 'lost');
+  state.finish(lost, 'success');
+  expect((await cli(...rerun)).error).toContain('There is nothing to repeat');
+});
+
+it('a rerun says if a named job does not exist', async () => {
+  const cli = await commandLineOf(fleetWith(false).api);
+  const { error } = await cli('jobs', 'rerun', '--not-done', '--job', 'backup@h-0019');
+  expect(error).toContain('job backup@h-0019 does not exist');
+});
+
+it('a node that still owes its part is among the failed nodes, also after a run on it while another node hung', async () => {
+  const { api, run } = fleetWith(false);
+  const { state } = api;
+  const cli = await commandLineOf(api);
+  run((node) => (node === 'h-0007' ? undefined : noSpace(node)));
+  await cli('run', 'backup', '--node', 'h-0019', '--detach');
+  endAttempts(state, state.running('backup'), (node) => (node === 'h-0007' ? undefined : null));
+  endAttempts(state, state.running('backup'), () => null);
+  expect(api.send('POST', '/v1/jobs/backup/run-failed').status).toBeLessThan(300);
+  expect(api.runs.at(-1)?.nodes).toEqual(['h-0019']);
 });
