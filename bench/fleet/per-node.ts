@@ -38,6 +38,7 @@ export interface PerNodeOutcome {
   readonly jobPageMs: number;
   readonly dueTimes: number;
   readonly doubled: number;
+  readonly unstarted: number;
   /** Due times with neither a start nor a record, and attempts without a recorded result. */
   readonly unrecorded: number;
 }
@@ -46,10 +47,8 @@ export interface PerNodeOutcome {
 const jobsPage = ['/v1/jobs?_sort=id&_order=ASC&_start=0&_end=50&runs=20', '/v1/problems'];
 const jobPage = (job: string): readonly string[] => [
   `/v1/jobs/${job}?health=true`,
-  `/v1/jobs/${job}/days`,
-  `/v1/jobs/${job}/nodes`,
-  `/v1/executions?job=${job}&_end=60`,
-  ...['missed', 'skipped', 'waiting'].map((state) => `/v1/executions?job=${job}&_end=20&state=${state}`),
+  `/v1/not-repeated-runs?job=${job}&limit=5`,
+  ...['days', 'nodes?_end=0', 'warnings', 'planned-runs'].map((part) => `/v1/jobs/${job}/${part}`),
 ];
 
 async function medianMs(act: (repetition: number) => Promise<unknown>): Promise<number> {
@@ -94,6 +93,12 @@ async function countUnrecorded(fleet: Fleet, jobs: readonly string[], due: reado
     for (const { job_name: job, from, to } of runs)
       for (let dueMs = Date.parse(from); dueMs <= Date.parse(to); dueMs += 1_000) unstarted.delete(keyOf(job, dueMs));
   }
+  // A start that was on its way through the killed server may never reach its agent.
+  const lost = await call<{ job_name: string; scheduled_at: string }[]>(
+    fleet.leader,
+    '/v1/executions?state=lost&_end=10000',
+  );
+  for (const { job_name: job, scheduled_at: due } of lost) unstarted.delete(keyOf(job, Date.parse(due)));
   let results = 0;
   for (const job of jobs) {
     const { length } = fleet.agents.endsOf(job);
@@ -130,12 +135,15 @@ export async function measurePerNode(fleet: Fleet, load: PerNodeLoad): Promise<P
     const editMs = await fleet.profile('edit', () =>
       medianMs((at) => fleet.save(edited, { ...work, runMs: at }, fields)),
     );
+    const killed = fleet.leader;
     await fleet.replaceLeader();
-    await pause(load.periodMs);
+    const survivors = fleet.cluster.servers.filter((server) => server !== killed);
+    await Promise.race([pause(load.periodMs), ...survivors.map((server) => server.failure())]);
     const instances = jobs.flatMap((job) => fleet.agents.names.map((node) => `${job}@${node}`));
     const due = dueKeys(instances, load.schedule, fromMs, Date.now());
     await within(RECOVERY_LIMIT_MS, async () => (await countUnrecorded(fleet, jobs, due)) === 0);
     const starts = startKeys(fleet, jobs);
+    const started = new Set(starts);
     return {
       creationMs: fromMs - beganMs,
       peakMegabytes: Math.max(...watches.flatMap(({ samples }) => samples.map((one) => one.anonymousMegabytes))),
@@ -143,7 +151,8 @@ export async function measurePerNode(fleet: Fleet, load: PerNodeLoad): Promise<P
       jobsPageMs,
       jobPageMs,
       dueTimes: due.length,
-      doubled: starts.length - new Set(starts).size,
+      doubled: starts.length - started.size,
+      unstarted: due.filter((key) => !started.has(key)).length,
       unrecorded: await countUnrecorded(fleet, jobs, due),
     };
   } finally {

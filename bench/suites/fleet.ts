@@ -146,6 +146,7 @@ const perNodeFigures: readonly Figure<PerNodeOutcome>[] = [
   { what: "requests of the job's page", unit: 'ms', value: ({ jobPageMs }) => jobPageMs, bound: SECOND_MS },
   { what: 'due times around a killed leader', unit: 'count', value: ({ dueTimes }) => dueTimes },
   { what: 'started twice', unit: 'count', value: ({ doubled }) => doubled, bound: 0 },
+  { what: 'not started', unit: 'count', value: ({ unstarted }) => unstarted },
   { what: 'unrecorded', unit: 'count', value: ({ unrecorded }) => unrecorded, bound: 0 },
 ];
 
