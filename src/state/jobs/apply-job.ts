@@ -178,7 +178,9 @@ function refuseFormerName(ledger: Ledger, { name }: SubmittedJob): Refused | nul
  */
 function keptOf(ledger: Ledger, { retention }: SubmittedJob, stored: JobRecord | undefined): number {
   if (stored === undefined) return 0;
-  return stored.executionsKept - dropSurplus(ledger, { ...stored, retention });
+  return (
+    stored.executionsKept - dropSurplus(ledger, retention === stored.retention ? stored : { ...stored, retention })
+  );
 }
 
 /** Checks the job's parents. Returns an error, or null if they are valid. */

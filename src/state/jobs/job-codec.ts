@@ -144,6 +144,13 @@ function plainDefinition(job: JobDefinition): Plain {
   return plain;
 }
 
+/** Compares the stored forms, so the result is the same for a cached job and for a decoded one. */
+export const isSameDefinition = (a: JobDefinition, b: JobDefinition): boolean =>
+  codecs.every(
+    ({ property, plain }) =>
+      a[property] === b[property] || JSON.stringify(plain(a[property])) === JSON.stringify(plain(b[property])),
+  );
+
 type Unfilled = Record<string, unknown>;
 
 /** Copying a template preserves V8's fast object layout. Adding the fields one by one would lose it. */

@@ -1,4 +1,6 @@
+import type { StringMap } from '../../../common/string-map.ts';
 import { type JobName, type LogIndex, type NodeName, type WallMs, ZERO_INSTANT } from '../../../common/units.ts';
+import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { bindingOf } from '../../nodes/targets.ts';
@@ -6,7 +8,8 @@ import { endStaleAlarms, relieveJob } from '../../problems/instance-problems.ts'
 import { dropRows } from '../../problems/spreading-failures.ts';
 import { emptyRow } from '../../runs/node-rows/records.ts';
 import { applyDeleteJob, applySetJob } from '../apply-job.ts';
-import { definitionFields } from '../job-fields.ts';
+import { isSameDefinition } from '../job-codec.ts';
+import { changedJob } from '../job-fields.ts';
 import type { JobRecord, SubmittedJob } from '../records.ts';
 import { chainFrom, firstOfChain, instanceNames } from './instance-reads.ts';
 import { instanceName, isInstanceName, nodeOfInstance } from './names.ts';
@@ -26,18 +29,17 @@ export interface Edit {
 export function instanceOf(job: JobRecord, first: JobRecord, node: NodeName, isMatched: boolean): SubmittedJob {
   const parentJob = job.parentJob === '' ? '' : instanceName(job.parentJob, node);
   const isIdle = !isMatched && job.notify !== null;
-  return {
-    ...job,
+  const instance = changedJob(job, {
     name: instanceName(job.name, node),
     schedule: isMatched || parentJob !== '' ? job.schedule : '@manually',
-    tags: { ...first.tags, ...bindingOf(node) },
+    tags: inStoredOrder({ ...first.tags, ...bindingOf(node) }),
     parentJob,
     after: job.after && { ...job.after, jobs: [parentJob] },
     notify: isIdle ? { ...job.notify, overdueAfter: null, doneBy: null } : job.notify,
     latestOnly: job.latestOnly ?? true,
     perNode: null,
-    ...unused,
-  };
+  });
+  return Object.assign(instance, unused);
 }
 
 const unused = {
@@ -51,16 +53,16 @@ const unused = {
   dependentJobs: null,
 } as const;
 
-const isSameValue = (a: unknown, b: unknown): boolean =>
-  a === b || (typeof a === 'object' && JSON.stringify(a) === JSON.stringify(b));
+/** One server may have cached an instance while another one decodes it. Both must name its tags in the same order. */
+const inStoredOrder = (map: StringMap): StringMap =>
+  Object.fromEntries(Object.entries(map).sort(([a], [b]) => compareBytewise(a, b)));
 
 /** Creates an instance, or updates it if it differs from its job. */
 function saveInstance(ledger: Ledger, job: JobRecord, first: JobRecord, node: NodeName, edit: Edit): void {
   const isMatched = ledger.nodeRows.row(job.name, node) !== undefined;
   const wanted = instanceOf(job, first, node, isMatched);
   const stored = ledger.job(wanted.name);
-  if (stored !== undefined && definitionFields.every(({ property }) => isSameValue(stored[property], wanted[property])))
-    return;
+  if (stored !== undefined && isSameDefinition(stored, wanted)) return;
   // The ID stays the same if the deletion of the job is undone, so that the instance gets its work back.
   const jobId = instanceName(ledger.idOf(job.name), node);
   const hasSavedWork = stored === undefined && hasDeletedWork(ledger, wanted.name, jobId);

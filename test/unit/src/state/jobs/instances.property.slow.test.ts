@@ -4,6 +4,8 @@ import { epoch, type JobName, jobName, nodeName, wallMs, wallNsOf } from '../../
 import { instanceName } from '../../../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
+import { hashedRanges } from '../../../../../src/state/machine/keys.ts';
+import { RecordSum, type StateHash } from '../../../../../src/state/machine/state-hash.ts';
 import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { launchEach, matchNodes } from '../../../../support/state/fleet-jobs.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
@@ -106,6 +108,16 @@ class Cluster {
     this.state.apply({ type: 'assign', nowNs: wallNsOf(this.state.nowMs), items });
   }
 
+  hash(): StateHash {
+    const sum = new RecordSum();
+    for (const range of hashedRanges)
+      this.state.store.range(range, (key, value) => {
+        sum.add(RecordSum.of(key, value));
+        return true;
+      });
+    return sum.hash;
+  }
+
   /** Returns the runs, results and owed work of each job on each node, without names and IDs. */
   decisions() {
     const { reader } = this.state;
@@ -133,11 +145,16 @@ it('a job with per_node and handwritten jobs for each node get the same runs, re
   fc.assert(
     fc.property(settings, settings, fc.array(event, { minLength: 15, maxLength: 40 }), (first, edited, events) => {
       const [perNode, handwritten] = [new Cluster(true, first), new Cluster(false, first)];
+      // Servers cache different records, and one whose state differs from the leader's stops.
+      const uncached = new Cluster(true, first);
       for (const next of events) {
+        uncached.state.restart();
+        uncached.play(next, edited);
         perNode.play(next, edited);
         handwritten.play(next, edited);
         expect(perNode.decisions()).toEqual(handwritten.decisions());
       }
+      expect(perNode.hash()).toEqual(uncached.hash());
       for (const { owed } of perNode.decisions()) for (const [, state] of owed) seen.add(state);
       expect(perNode.state.reader.list('affectedJobs').filter(({ job }) => job.includes('@'))).toEqual([]);
     }),

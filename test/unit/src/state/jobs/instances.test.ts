@@ -173,3 +173,16 @@ describe('per_node is refused', () => {
     expect(state.apply(rename)).toMatchObject({ code: 'per_node_conflict' });
   });
 });
+
+it('a server that has cached the instances gets the same state as one that reads them from the disk', () => {
+  const [cached, restarted] = [withChain(), withChain()];
+  restarted.restart();
+  for (const state of [cached, restarted]) {
+    state.launch('dump@a', DAY_MS, []);
+    state.assignAll([]);
+    state.setJob('dump', dump);
+  }
+  expect(openProblems(cached.reader)).toMatchObject([{ cause: { code: 'no_node' } }]);
+  expect(openProblems(cached.reader)).toEqual(openProblems(restarted.reader));
+  expect(cached.changes).toEqual(restarted.changes);
+});
