@@ -39,6 +39,7 @@ export const otherJudges = [
   'leased-jobs',
   'payment-chain',
   'payments',
+  'reminder-ledger',
   'thread-deaths',
   'upgrade',
 ].map((name) => `test/cluster/${name}`);

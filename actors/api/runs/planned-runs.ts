@@ -1,5 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { instantOfMs, type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
+import { parseRfc3339 } from '../../../src/encoding/calendar.ts';
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import {
   constant,
@@ -123,6 +124,11 @@ function isSameTime({ rules }: Reads, job: JobRecord, { plan, scheduledAtMs }: P
   return statedMs !== null && goDurationMs(at) === null && Math.abs(statedMs - scheduledAtMs) < 1_000;
 }
 
+function isLaterInstant(at: string, { scheduledAtMs }: PlannedRecord): boolean {
+  const parsed = parseRfc3339(at);
+  return parsed.ok && wallMsOfInstant(parsed.instant) > scheduledAtMs;
+}
+
 function checkKey(key: string, name: string): void {
   if (key.includes('/') || isDotSegment(key))
     refuse('run_invalid', `${name} of a planned run becomes part of a path, so it can't contain /, or be "." or ".."`);
@@ -205,8 +211,9 @@ const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
     const input = params === undefined ? storedInput(creates ? known : stored) : (inputOf(params) ?? null);
     const hasStarted = known !== undefined && known.runStamp !== 0n;
     // The time of a repeated request may have passed long ago.
-    if (creates && hasStarted && isSameTime(services, job, known, at) && isSamePlan(known, input))
-      return plannedRunJson(services, known);
+    const isRepeated = creates && hasStarted && isSameTime(services, job, known, at) && isSamePlan(known, input);
+    // `isSameTime` ignores fractions of a second, but confirming a later time would make the call early.
+    if (isRepeated && !isLaterInstant(at, known)) return plannedRunJson(services, known);
     const atMs = startTime(services, job, at);
     const run: PlannedRun = { id: path.run, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
     return propose(services.writes, { type: 'setPlannedRun', run, timeText: at, ...reuse }, () =>

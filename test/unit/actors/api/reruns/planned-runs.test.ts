@@ -89,3 +89,12 @@ it('a key shows the success of a rerun that was recorded as lost at first', () =
   }
   expect(world.read('a').result).toBe('succeeded');
 });
+
+it('a run that has started cannot be moved, even by less than a second', () => {
+  const world = new ReminderWorld();
+  const { nowMs } = world.state;
+  const moveTo = (afterMs: number) => world.put('a', new Date(nowMs + afterMs).toISOString())[0];
+  moveTo(1_000);
+  world.start(1_000);
+  expect([moveTo(1_000), moveTo(1_800)]).toEqual([200, 409]);
+});
