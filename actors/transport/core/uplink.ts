@@ -21,6 +21,8 @@ export const limits = {
   minRetryMs: 250,
   busyRetryMs: 1_000,
   idleRetryMs: 8_000,
+  /** The longest additional pause of an agent whose handshakes take too long. */
+  overloadRetryMs: 60_000,
   /** Agents with running jobs return within this time, even if there are thousands. */
   busySpreadMs: 1_500,
   /**
@@ -86,6 +88,8 @@ export class Uplink {
   #attempts = 0;
   #failures = 0;
   #dialedAtMs = 0;
+  /** The time spent on slow handshakes that have failed since the last connection. */
+  #wastedMs = 0;
   /** Null until the executor has announced its epoch. */
   #report: AgentReport | null = null;
   #sentReport: AgentReport | null = null;
@@ -189,7 +193,19 @@ export class Uplink {
   broken(now: Times, failure: Failure, out: UplinkEffect[]): void {
     const step = this.#phase.type === 'greeting' ? 'hello' : failure.step;
     const why = this.isOpen ? failure.code : explainFailure({ ...failure, step }, secondOf(now.wallMs));
-    this.#retry(now, why, out);
+    const spentMs = now.monoMs - this.#dialedAtMs;
+    const isSlowHandshake = !this.isOpen && isHandshake(step) && spentMs > limits.busyStepMs;
+    if (isSlowHandshake) this.#wastedMs += spentMs;
+    this.#retry(now, why, out, isSlowHandshake ? this.#overloadPauseMs() : 0);
+  }
+
+  /**
+   * If hundreds of agents share a starved machine or line, and all try again at once, no handshake is ever completed in
+   * time. So they take turns, but only when it is too late for their leases anyway.
+   */
+  #overloadPauseMs(): number {
+    if (this.#wastedMs < limits.staleMs) return 0;
+    return this.#options.chance() * Math.min(this.#wastedMs, limits.overloadRetryMs);
   }
 
   /** Does everything that is due. Must be called at `nextDeadline` and after each batch of messages. */
@@ -231,7 +247,7 @@ export class Uplink {
   #stepUntilMs(now: Times, step: Step): number {
     const firstMs = this.#hasWork ? limits.busyStepMs : limits.idleStepMs;
     const grownMs = firstMs * (1 + this.#rounds / 2);
-    if (step !== 'identity' && step !== 'hello') return now.monoMs + Math.min(limits.idleStepMs, grownMs);
+    if (!isHandshake(step)) return now.monoMs + Math.min(limits.idleStepMs, grownMs);
     return now.monoMs + Math.min(limits.staleMs, this.#hasWork ? 2 * grownMs : grownMs);
   }
 
@@ -258,6 +274,7 @@ export class Uplink {
     this.#phase = { type: 'open', tunnel, outbox: new Outbox(tunnel) };
     tunnel.waited(now.monoMs - this.#dialedAtMs);
     this.#failures = 0;
+    this.#wastedMs = 0;
     this.#unknownSinceMs = null;
     this.setWork(this.#hasWork);
     const { instance, token } = this.#options;
@@ -286,7 +303,7 @@ export class Uplink {
     out.push({ type: 'hangUp' }, { type: 'giveUp', why: text });
   }
 
-  #retry(now: Times, why: string, out: UplinkEffect[]): void {
+  #retry(now: Times, why: string, out: UplinkEffect[], addedPauseMs = 0): void {
     const phase = this.#phase;
     if (phase.type === 'over' || phase.type === 'waiting') return;
     out.push({ type: 'hangUp' }, { type: phase.type === 'open' ? 'lost' : 'failed', url: this.#url, why });
@@ -303,7 +320,7 @@ export class Uplink {
     const longestMs = this.#hasWork ? limits.busyRetryMs : limits.idleRetryMs;
     const roundMs = Math.min(longestMs, limits.minRetryMs * 2 ** (this.#rounds - 1));
     const pauseMs = this.#failures % urls.length === 0 ? roundMs * (0.5 + chance() / 2) : 0;
-    this.#phase = { type: 'waiting', untilMs: now.monoMs + pauseMs };
+    this.#phase = { type: 'waiting', untilMs: now.monoMs + pauseMs + addedPauseMs };
   }
 
   #sendReport(tunnel: Tunnel): void {
@@ -318,6 +335,8 @@ export class Uplink {
     if (bytes !== null) out.push({ type: 'write', bytes });
   }
 }
+
+const isHandshake = (step: Step): boolean => step === 'identity' || step === 'hello';
 
 function timeoutOf(phase: Extract<Phase, { type: 'dialing' | 'greeting' }>): Failure {
   if (phase.type === 'greeting') return { step: 'hello', code: TIMED_OUT };

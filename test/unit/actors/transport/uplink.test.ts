@@ -28,3 +28,29 @@ it('an agent announces its command level, and gives up if the servers have not k
   const times = [0, limits.unknownAgentMs - limits.idleRetryMs, limits.unknownAgentMs];
   expect(times.map(givesUpAt)).toEqual([false, false, true]);
 });
+
+/** Returns the pauses of an agent with running jobs, each of whose attempts fails in this step after `attemptMs`. */
+function pausesAfterFailures(step: 'connect' | 'identity', attemptMs: number): readonly number[] {
+  const uplink = new Uplink({ name, urls: ['http://s1/'], token: null, instance: 'i', chance: () => 1 }, registration);
+  const at = (ms: number) => ({ monoMs: monoMs(ms), wallMs: wallMs(ms) });
+  uplink.setSelf({ ...memberOf({ name, port: 0 }), epoch: epoch(1) });
+  uplink.stored(at(0), true);
+  uplink.setWork(true);
+  return Array.from({ length: 7 }, () => {
+    const dialedMs = uplink.nextDeadline() ?? 0;
+    uplink.tick(at(dialedMs), []);
+    uplink.broken(at(dialedMs + attemptMs), { step, code: 'closed' }, []);
+    return (uplink.nextDeadline() ?? 0) - dialedMs - attemptMs;
+  });
+}
+
+it('an agent whose handshakes keep taking too long leaves time for the others, once its lease is over', () => {
+  expect(pausesAfterFailures('identity', 10_000)).toEqual([250, 500, 31_000, 41_000, 51_000, 61_000, 61_000]);
+});
+
+it.each([
+  ['connect', 10_000],
+  ['identity', 10],
+] as const)('an agent tries again within a second if the step %s fails after %i ms', (step, attemptMs) => {
+  expect(Math.max(...pausesAfterFailures(step, attemptMs))).toBe(limits.busyRetryMs);
+});
