@@ -316,9 +316,13 @@ it('three servers and an agent keep their jobs if all get USR2 together', {
   const [server] = nodes as [NodeProcess];
   try {
     const dkron = new DkronClient(server);
-    const isListed = async () =>
-      JSON.parse((await server.request({ method: 'GET', path: '/v1/members' })).text).length === nodes.length;
-    await waitUntil(isListed, { what: 'the agent has joined', deadlineMs: 60_000 });
+    // Only a result shows that the leader, which may be any server, can reach a node.
+    for (const { name } of nodes) {
+      const probe = { name: `probe-${name}`, tags: { node: name }, executor_config: { command: 'true' } };
+      await dkron.create({ ...probe, schedule: '@every 1s' });
+      await dkron.untilEnded(probe.name, 1);
+      await dkron.create(probe);
+    }
     const pids: number[] = [];
     for (const node of nodes) {
       const job = { tags: { node: node.name } };

@@ -36,6 +36,8 @@ export interface NodeRecord {
   awaySinceMs: MonoMs | null;
   /** See `findWorkers`. */
   isLongAway: boolean;
+  /** True if the node is alive, but hasn't published the epoch of its process yet. */
+  isStarting: boolean;
   /** The node's current process. Null if the node is offline. */
   worker: Worker | null;
   /**
@@ -94,6 +96,7 @@ const newRecord = (name: NodeName): NodeRecord => ({
   wasListed: false,
   awaySinceMs: null,
   isLongAway: false,
+  isStarting: false,
   worker: null,
   status: 'unreported',
   isStopping: false,
@@ -227,7 +230,9 @@ export class Nodes {
       const { worker } = this.of(name);
       if (worker !== null) workers.set(name, worker);
     }
+    const starting = new Set(unannounced.filter((name) => !workers.has(name)));
     for (const node of this.#nodes.values()) {
+      node.isStarting = starting.has(node.name);
       if (workers.has(node.name)) continue;
       node.worker = null;
       node.refusal = null;
@@ -414,6 +419,12 @@ export class Nodes {
       .filter((node) => this.isHandingOver(node) && !chosen.some((target) => target.node === node.name))
       .flatMap(({ name: node, handover }) => (handover === null ? [] : [{ node, epoch: handover.epoch }]));
     return [...chosen, ...away.slice(0, missing)];
+  }
+
+  /** Whether no node with these tags, or with this name, is available yet, but one is about to be. */
+  awaitsStart(tags: StringMap | null, name: NodeName | null): boolean {
+    const suitable = this.#suitable(tags, name);
+    return suitable.some(({ isStarting }) => isStarting) && !suitable.some((node) => this.#availableOf(node));
   }
 
   #suitable(tags: StringMap | null, name: NodeName | null): readonly NodeRecord[] {

@@ -50,6 +50,8 @@ import { byDueTime, WaitingWork, type WaitingWorkItem } from './waiting-work.ts'
 export const limits = {
   /** While this many commands that assign waiting work are pending, further work stays in the queues of the nodes. */
   pendingAssignments: 2,
+  /** A script may request a run as soon as its node is listed. The request waits this long for the node to finish its start. */
+  startingNodeMs: 3_000,
 } as const;
 
 /** Whether one node is enough for the work, even if the job runs on several. */
@@ -93,6 +95,8 @@ export class Placement {
   readonly #launches = new LaunchBatches<DueLaunch>();
   /** Manual runs that are not proposed yet, for example because a new leader still waits for reports of the nodes. */
   readonly #runs = new LaunchBatches<RunRequest>();
+  /** Manual runs that wait for a starting node, and until when. */
+  readonly #earlyRuns = new Map<RunRequest, MonoMs>();
   readonly #queued = new QueuedWork();
   readonly #capacity: NodeCapacity;
   readonly #nodeQueues: NodeQueues;
@@ -144,7 +148,9 @@ export class Placement {
 
   end(out: Effect[]): void {
     this.#forget();
-    for (const { origin } of this.#runs.takeAll()) out.push({ type: 'requestEnded', origin, refusal: 'not_leader' });
+    for (const { origin } of [...this.#earlyRuns.keys(), ...this.#runs.takeAll()])
+      out.push({ type: 'requestEnded', origin, refusal: 'not_leader' });
+    this.#earlyRuns.clear();
   }
 
   /** Sets the number of known workers, and the number of nodes that are likely to become workers soon. */
@@ -170,7 +176,20 @@ export class Placement {
 
   /** Each server limits its pending requests, and the scheduler its pending launches. */
   run(now: Now, request: RunRequest): void {
-    this.#runs.add(now.monoMs, [request]);
+    if (this.#isEarly(request)) this.#earlyRuns.set(request, monoMs(now.monoMs + limits.startingNodeMs));
+    else this.#runs.add(now.monoMs, [request]);
+  }
+
+  #isEarly({ tags, input }: RunRequest): boolean {
+    return this.#nodes.awaitsStart(tags, input?.node ?? null);
+  }
+
+  #releaseEarlyRuns(nowMs: MonoMs): void {
+    for (const [request, untilMs] of this.#earlyRuns) {
+      if (nowMs < untilMs && this.#isEarly(request)) continue;
+      this.#earlyRuns.delete(request);
+      this.#runs.add(nowMs, [request]);
+    }
   }
 
   workOpened(now: Now, given: WaitingWorkInput): void {
@@ -307,6 +326,7 @@ export class Placement {
     const isPaused = this.isPaused || this.#nodes.areAllStopping;
     // While launches are paused, due ones are dropped here. The scheduler sends them again until they are recorded.
     if (!isPaused) this.#launch(now, due, out);
+    this.#releaseEarlyRuns(now.monoMs);
     for (const request of this.#runs.take(now.monoMs)) this.#run(now, request, out);
     if (!isPaused) this.#assignDue(now, out);
   }
@@ -317,7 +337,12 @@ export class Placement {
     const ofWork = isPaused
       ? []
       : [this.#work.nextDeadline(), this.#poolPace.nextDeadline(), this.#holds.nextDeadline()];
-    return earliestOf([...ofWork, this.#launches.nextDeadline(), this.#runs.nextDeadline()]);
+    return earliestOf([
+      ...ofWork,
+      this.#launches.nextDeadline(),
+      this.#runs.nextDeadline(),
+      ...this.#earlyRuns.values(),
+    ]);
   }
 
   check(): void {

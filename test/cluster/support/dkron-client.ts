@@ -61,7 +61,10 @@ export class DkronClient {
   /** Starts a manual run. With `?wait`, the request takes until the run has ended. */
   async run(name: string, how: '' | '?wait' = ''): Promise<void> {
     const answer = await this.#node.request({ method: 'POST', path: `/v1/jobs/${name}/run${how}` });
-    expect([answer.status, answer.text]).toEqual([200, expect.stringContaining(`"name":"${name}"`)]);
+    expect([answer.status, answer.text], String(answer.headers['carillon-error'])).toEqual([
+      200,
+      expect.stringContaining(`"name":"${name}"`),
+    ]);
   }
 
   /** Returns the executions of a job, oldest first. */

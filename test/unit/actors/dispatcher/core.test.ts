@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { limits as batchingLimits } from '../../../../actors/dispatcher/core/batching.ts';
 import type { DispatcherCore } from '../../../../actors/dispatcher/core/dispatcher.ts';
 import { giveUpTimeoutMs, limits as openExecutionsLimits } from '../../../../actors/dispatcher/core/open-executions.ts';
+import { limits as placementLimits } from '../../../../actors/dispatcher/core/placement.ts';
 import { limits as reportRequestsLimits } from '../../../../actors/dispatcher/core/report-requests.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
 import { logLimits } from '../../../../actors/log/core/limits.ts';
@@ -371,6 +372,38 @@ describe('the dispatcher', () => {
     expect(run(4)).toBe(0);
     core.tick(at(4 + batchingLimits.batchWaitMs), out);
     expect(effects('propose')).toHaveLength(1);
+  });
+
+  describe('a manual run whose only node is listed, but still starting', () => {
+    const late = nodeName('late');
+    const tags = { role: 'db' };
+
+    beforeEach(() => {
+      core.begin(at(0), term(5), initialState(), out);
+      core.reported(at(0), report(), out);
+      core.tick(at(0), out);
+      core.setWorkers([], [N0, late], out);
+      core.setListed(at(0), new Map([[late, tags]]));
+      core.run(at(0), { origin: originOf(0), name: jobName('job1'), tags }, out);
+      core.tick(at(0), out);
+      expect(effects('propose')).toEqual([]);
+    });
+
+    it('runs there when the node has started', () => {
+      core.setWorkers([{ node: late, epoch: epoch(1), tags }], [N0], out);
+      core.tick(at(400), out);
+      expect(effects('propose')).toMatchObject([{ command: { type: 'run', targets: [{ node: late }] } }]);
+    });
+
+    it('gets no node if the start takes too long', () => {
+      core.tick(at(placementLimits.startingNodeMs), out);
+      expect(effects('propose')).toMatchObject([{ command: { type: 'run', targets: [] } }]);
+    });
+
+    it('is refused if the server stops leading', () => {
+      core.end(out);
+      expect(effects('requestEnded')).toMatchObject([{ refusal: 'not_leader' }]);
+    });
   });
 
   it('records urgent results that arrive within a few milliseconds in one log entry', () => {
