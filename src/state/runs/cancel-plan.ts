@@ -106,7 +106,10 @@ function markCancelled(ledger: Ledger, { job: name, scheduledAtMs, plan }: Plann
   plans.setApart({ ...ended, plan: settled, reason: because('cancelled', ledger.requester) });
 }
 
-/** If the latest failure is cancelled, no rerun reaches its time. The success of an earlier run then shows that the job works. */
+/**
+ * A job counts as failing until a run succeeds that was due no earlier than the failed one. A cancelled run is never
+ * repeated, so any success must count then.
+ */
 function releaseFailure(ledger: Ledger, name: JobName, cancelledMs: WallMs): void {
   const job = ledger.job(name);
   if (job?.failure?.forMs === cancelledMs)

@@ -353,9 +353,9 @@ function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
   const taken = takeUnrepeated(ledger, job.name, purpose);
   if (taken === undefined && isRepair(purpose) && mayBeCounted(job, purpose.forMs))
     countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
-  // A late success corrects its own result. But if the run is a rerun, the first result of the work remains.
-  const repairsOther = isRepetition(run) && ledger.hasRules(release011Level);
-  if (taken === undefined || (taken.runStamp === run.runStamp && !repairsOther)) return;
+  // If a lost run succeeds late, it has only corrected itself. A lost rerun has also repaired the run that failed first.
+  const isRerun = isRepetition(run) && ledger.hasRules(release011Level);
+  if (taken === undefined || (taken.runStamp === run.runStamp && !isRerun)) return;
   planSettled(ledger, job.name, purpose, nowMs, run.runStamp);
   if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
   if (run.cause !== 'manual' || !awaitsAll(job)) return;

@@ -1,8 +1,8 @@
 import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
 import { shortGoDuration } from '../../../encoding/go-text.ts';
 import { maxNodesOf, UNLIMITED } from '../../nodes/targets.ts';
-import { awaitsAll, parentsOf } from '../../runs/chains/after.ts';
-import { leaderAmong, offsetOf, rhythmsIn } from '../../runs/chains/leaders.ts';
+import { awaitsAll, offsetOf, parentsOf } from '../../runs/chains/after.ts';
+import { leaderAmong, rhythmsIn } from '../../runs/chains/leaders.ts';
 import { localTimeOfRun, previousDueMs } from '../../runs/fill-run-dates.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import type { SubmittedJob } from '../records.ts';

@@ -96,6 +96,12 @@ export const defaultWithin = '12h';
 export const getParentWaitMs = (after: AfterRule | null): number =>
   goDurationMs(after?.within ?? '') ?? jobLimits.maxParentWaitMs;
 
+/** Returns a parent's entry in `after.offsets`, in ms. */
+export function offsetOf({ after }: Pick<JobDefinition, 'after'>, parent: string): number {
+  const offsets = after?.offsets ?? {};
+  return Object.hasOwn(offsets, parent) ? (goDurationMs(offsets[parent] ?? '') ?? 0) : 0;
+}
+
 /** Describes a job that waits for its remaining parents, because some of them have finished and others haven't. */
 export interface AwaitedParents {
   readonly jobs: readonly string[];

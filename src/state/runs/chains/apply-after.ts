@@ -256,8 +256,8 @@ export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: C
   const isNeeded = child.after?.on !== 'failure' && isExpectedToRun(ledger, child, { endedAtMs: atMs });
   const blocked: RunPurpose[] = [];
   for (const cycle of isNeeded ? cycles.expiredAt(atMs) : []) {
-    const parents = cycles.disabledParents(cycle);
-    const distant = cycles.distantParents(cycle);
+    const parents = cycles.missingParents(cycle, 'disabled');
+    const distant = cycles.missingParents(cycle, 'distant');
     if (parents.length + distant.length === 0) continue;
     const purpose = withoutRepair(cycles.purposeOf(cycle));
     const blockedBy = parents.map((job) => ({ job, work: { forMs: purpose.forMs, id: purpose.id } }));

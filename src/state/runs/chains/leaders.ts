@@ -1,5 +1,4 @@
 import { type JobName, jobName } from '../../../common/units.ts';
-import { goDurationMs } from '../../../encoding/go-text.ts';
 import { countYearly } from '../../../schedule/yearly-count.ts';
 import type { JobDefinition } from '../../jobs/records.ts';
 import { awaitsAll, isPoll, parentsOf } from './after.ts';
@@ -24,17 +23,17 @@ export function rhythmsIn<Job extends JobDefinition>(jobs: Definitions<Job>): (n
     if (job === undefined || isPoll(job)) return null;
     const parents = parentsOf(job);
     if (parents.length === 0) return countYearly(job.schedule) > 0 ? { root: job, isExact: true } : null;
-    if (parents.length === 1) return rhythmOf(parents[0] ?? '');
-    const rhythms = awaitsAll(job) ? parents.map(rhythmOf) : [];
+    const rhythms = parents.length === 1 || awaitsAll(job) ? parents.map(rhythmOf) : [];
     const leading = rhythms[leaderAmong(rhythms) ?? -1];
     const isExact = rhythms.every((one) => one === null || (one.isExact && one.root === leading?.root));
     return leading ? { root: leading.root, isExact } : null;
   }
   function rhythmOf(name: string): Rhythm<Job> | null {
-    if (known.has(name)) return known.get(name) ?? null;
-    // Files can contain jobs that run after each other in a circle.
-    known.set(name, null);
-    known.set(name, find(name));
+    if (!known.has(name)) {
+      // Files can contain jobs that run after each other in a circle.
+      known.set(name, null);
+      known.set(name, find(name));
+    }
     return known.get(name) ?? null;
   }
   return rhythmOf;
@@ -51,9 +50,3 @@ const frequencyOf = ({ schedule, calendars }: JobDefinition) => ({
   count: countYearly(schedule),
   calendars: (calendars?.only?.length ?? 0) > 0 ? 2 : Math.sign(calendars?.except?.length ?? 0),
 });
-
-/** Returns a parent's entry in `after.offsets`, in ms. */
-export function offsetOf({ after }: Pick<JobDefinition, 'after'>, parent: string): number {
-  const offsets = after?.offsets ?? {};
-  return Object.hasOwn(offsets, parent) ? (goDurationMs(offsets[parent] ?? '') ?? 0) : 0;
-}

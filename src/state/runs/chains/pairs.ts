@@ -13,26 +13,11 @@ import type { Cycle, ParentResult } from './records.ts';
  * neighbouring due times, which the scheduler has computed.
  */
 
-/** What the definitions say about the parents of a join, by their positions. */
-export interface Parents {
-  /** The permanent IDs of each parent and of its ancestors. */
-  readonly ancestorIds: readonly ReadonlySet<string>[];
-  /** Null for polls, and for parents without fixed due times. */
-  readonly offsetsMs: readonly (number | null)[];
-  readonly leader: number | undefined;
-}
-
 type Timed = Pick<ParentResult, 'parent' | 'purpose'>;
-type Ancestry = Pick<Parents, 'ancestorIds'>;
+/** The permanent IDs of each parent and of its ancestors. */
+type Ancestry = { readonly ancestorIds: readonly ReadonlySet<string>[] };
 
 export const hasDueTime = ({ purpose }: Timed): boolean => purpose.gapMs > 0;
-
-/** Whether the due time of a result decides about its cycle. */
-export const isDated = ({ offsetsMs }: Parents, result: Timed): boolean =>
-  offsetsMs[result.parent] !== null && hasDueTime(result) && result.purpose.id === '';
-
-export const findLeading = (parents: Parents, results: readonly Timed[]): Timed | undefined =>
-  results.find((result) => result.parent === parents.leader && isDated(parents, result));
 
 /** Whether both results stem from the same work of their common ancestors. Null if they have none. */
 export function haveSameAncestry({ ancestorIds }: Ancestry, one: Timed, other: Timed): boolean | null {
@@ -57,55 +42,73 @@ export const predatesCycle = (parents: Ancestry, requested: Timed, other: Timed)
 
 const gapBeforeOf = ({ gapBeforeMs, gapMs }: RunPurpose): number => gapBeforeMs ?? gapMs;
 
-/** Returns the due times of the leader for which this result is the closest one, after `fromMs` and until `untilMs`. */
-export function servedPeriod({ offsetsMs }: Parents, { parent, purpose }: Timed) {
-  const ownMs = purpose.forMs - (offsetsMs[parent] ?? 0);
-  return { fromMs: ownMs - gapBeforeOf(purpose) / 2, untilMs: ownMs + purpose.gapMs / 2 };
-}
+/** `offsetsMs` has an entry for each parent. It is null for polls, and for parents without fixed due times. */
+export function pairsOf(ancestry: Ancestry, offsetsMs: readonly (number | null)[], leader: number | undefined) {
+  /** A `dated` result is paired by its due time. A parent without due times contributes its `latest` one. */
+  function kindOf(result: Timed) {
+    if (offsetsMs[result.parent] === null) return 'latest';
+    return hasDueTime(result) && result.purpose.id === '' ? 'dated' : 'manual';
+  }
+  const isDated = (result: Timed): boolean => kindOf(result) === 'dated';
+  const leads = (result: Timed): boolean => result.parent === leader && isDated(result);
+  const beginsCycle = (result: Timed): boolean => leader === undefined || leads(result) || kindOf(result) === 'manual';
+  const shareWork = (one: Timed, other: Timed) => haveSameAncestry(ancestry, one, other);
 
-function serves(parents: Parents, result: Timed, leaderMs: number): boolean {
-  const { fromMs, untilMs } = servedPeriod(parents, result);
-  return fromMs < leaderMs && leaderMs <= untilMs;
-}
+  /** Returns the due times of the leader for which this result is the closest one, after `fromMs` and until `untilMs`. */
+  function servedPeriod({ parent, purpose }: Timed) {
+    const ownMs = purpose.forMs - (offsetsMs[parent] ?? 0);
+    return { fromMs: ownMs - gapBeforeOf(purpose) / 2, untilMs: ownMs + purpose.gapMs / 2 };
+  }
 
-const servesEarlier = (parents: Parents, result: Timed, { purpose }: Timed): boolean =>
-  serves(parents, result, purpose.forMs - gapBeforeOf(purpose));
+  function serves(result: Timed, leaderMs: number): boolean {
+    const { fromMs, untilMs } = servedPeriod(result);
+    return fromMs < leaderMs && leaderMs <= untilMs;
+  }
 
-/** Whether a result of the leader's cycle also belongs to the cycle before or after it. */
-export function servesOthers(parents: Parents, result: Timed, { results }: Cycle): boolean {
-  const leading = findLeading(parents, results);
-  if (leading === undefined || haveSameAncestry(parents, result, leading) !== null) return false;
-  const nextMs = leading.purpose.forMs + leading.purpose.gapMs;
-  return servesEarlier(parents, result, leading) || serves(parents, result, nextMs);
-}
+  const servesEarlier = (result: Timed, { purpose }: Timed) => serves(result, purpose.forMs - gapBeforeOf(purpose));
 
-/** Whether two results of different parents belong together. Null if only other results can show that. */
-export function belongTogether(parents: Parents, one: Timed, other: Timed): boolean | null {
-  if (predatesCycle(parents, one, other) || predatesCycle(parents, other, one)) return false;
-  const byAncestor = haveSameAncestry(parents, one, other);
-  if (byAncestor !== null || !isDated(parents, one) || !isDated(parents, other)) return byAncestor;
-  if (one.parent === parents.leader) return serves(parents, other, one.purpose.forMs);
-  return other.parent === parents.leader ? serves(parents, one, other.purpose.forMs) : null;
-}
+  /** Whether a result of the leader's cycle also belongs to the cycle before or after it. */
+  function servesOthers(result: Timed, { results }: Cycle): boolean {
+    const leading = results.find(leads);
+    if (leading === undefined || shareWork(result, leading) !== null) return false;
+    return servesEarlier(result, leading) || serves(result, leading.purpose.forMs + leading.purpose.gapMs);
+  }
 
-/** Returns the purpose of the run that these results start. The earliest due time among them is its date. */
-export function purposeOfCycle(parents: Parents, results: readonly Timed[]): RunPurpose {
-  const leading = findLeading(parents, results);
-  // Two cycles must not have the same date, so a result only dates the first one that it serves.
-  const isOwn = (result: Timed): boolean =>
-    isDated(parents, result) && (result === leading || !leading || !servesEarlier(parents, result, leading));
-  const dating = [results.filter(isOwn), results.filter(({ purpose }) => purpose.id === ''), results];
-  const [first] = dating.find((some) => some.length > 0)?.toSorted((a, b) => a.purpose.forMs - b.purpose.forMs) ?? [];
-  assert(first !== undefined, 'a cycle must have a result');
-  const purposes = results.map(({ purpose }) => purpose);
-  const forks = [...new Map(purposes.flatMap((one) => one.forks ?? []).map((fork) => [fork.jobId, fork])).values()];
-  const rhythm = (leading ?? first).purpose;
-  const combined = {
-    ...first.purpose,
-    gapMs: rhythm.gapMs,
-    gapBeforeMs: gapBeforeOf(rhythm),
-    ...(purposes.some((one) => one.eachCounts === true) && { eachCounts: true as const }),
-    ...(forks.length > 0 && { forks }),
-  };
-  return purposes.some(isBelated) ? belated(combined) : combined;
+  /** Whether two results belong together. Null if only other results can show that. */
+  function match(one: Timed, other: Timed): boolean | null {
+    const byAncestor = shareWork(one, other);
+    if (one.parent === other.parent || byAncestor !== null) return byAncestor;
+    if (predatesCycle(ancestry, one, other) || predatesCycle(ancestry, other, one)) return false;
+    const [leading, led] = leads(one) ? [one, other] : [other, one];
+    return leads(leading) && isDated(led) ? serves(led, leading.purpose.forMs) : null;
+  }
+
+  /** Whether a result belongs to those of the other parents in a cycle. Null if none of them decides that. */
+  function fits(result: Timed, { results }: Cycle): boolean | null {
+    const answers = results.filter(({ parent }) => parent !== result.parent).map((other) => match(result, other));
+    return answers.includes(false) ? false : answers.includes(true) || null;
+  }
+
+  /** Returns the purpose of the run that a cycle starts. The earliest due time among its results is its date. */
+  function purposeOf({ results }: Cycle): RunPurpose {
+    const leading = results.find(leads);
+    // Two cycles must not have the same date, so a result only dates the first one that it serves.
+    const isOwn = (one: Timed) => isDated(one) && (one === leading || !leading || !servesEarlier(one, leading));
+    const byDate = results.toSorted((a, b) => a.purpose.forMs - b.purpose.forMs);
+    const first = byDate.find(isOwn) ?? byDate.find(({ purpose }) => purpose.id === '') ?? byDate[0];
+    assert(first !== undefined, 'a cycle must have a result');
+    const purposes = results.map(({ purpose }) => purpose);
+    const forks = [...new Map(purposes.flatMap((one) => one.forks ?? []).map((fork) => [fork.jobId, fork])).values()];
+    const rhythm = (leading ?? first).purpose;
+    const combined = {
+      ...first.purpose,
+      gapMs: rhythm.gapMs,
+      gapBeforeMs: gapBeforeOf(rhythm),
+      ...(purposes.some((one) => one.eachCounts) && { eachCounts: true as const }),
+      ...(forks.length > 0 && { forks }),
+    };
+    return purposes.some(isBelated) ? belated(combined) : combined;
+  }
+
+  return { leader, kindOf, isDated, leads, beginsCycle, shareWork, servedPeriod, servesOthers, match, fits, purposeOf };
 }

@@ -35,6 +35,8 @@ export function forgetCycles({ overlay, runs }: Ledger, job: JobName): void {
 export const resultOf = ({ results }: Cycle, parent: number): ParentResult | undefined =>
   results.find((one) => one.parent === parent);
 
+export const isDecided = ({ blocked, repeats }: Cycle): boolean => (blocked ?? repeats) !== undefined;
+
 /** The incomplete cycles of a job that waits for all of its parents. A subclass decides which results form a cycle. `save` stores the changes. */
 export abstract class StoredCycles {
   protected readonly ledger: Ledger;
@@ -52,8 +54,8 @@ export abstract class StoredCycles {
     this.cycles = this.stored;
   }
 
-  /** Returns the parents without a result that won't deliver one, for example because they or their ancestors are disabled. */
-  abstract disabledParents(cycle: Cycle): readonly JobName[];
+  /** Returns the parents that won't deliver a result: they are `disabled` or paused, or their due times are too `distant`. */
+  abstract missingParents(cycle: Cycle, why: 'disabled' | 'distant'): readonly JobName[];
   protected abstract waitsFor(): Progress['waitsFor'];
 
   isWanted(result: ParentResult | undefined): boolean {
@@ -109,10 +111,9 @@ export abstract class StoredCycles {
     const byValue = this.cycles.toSorted((a, b) => Number(a.blocked !== undefined) - Number(b.blocked !== undefined));
     const dropped = new Set(byValue.slice(0, -limits.cyclesPerJob));
     this.drop((cycle) => dropped.has(cycle));
-    const [table, unchanged] = [this.ledger.overlay.table('cycles'), new Set(this.stored)];
-    const kept = new Set(this.cycles.map(({ ordinal }) => ordinal));
-    for (const cycle of this.stored) if (!kept.has(cycle.ordinal)) table.delete(cycleKey(name, cycle.ordinal), cycle);
-    for (const cycle of this.cycles) if (!unchanged.has(cycle)) table.put(cycleKey(name, cycle.ordinal), cycle);
+    const [table, before, now] = [this.ledger.overlay.table('cycles'), new Set(this.stored), new Set(this.cycles)];
+    for (const cycle of before) if (!now.has(cycle)) table.delete(cycleKey(name, cycle.ordinal), cycle);
+    for (const cycle of now) if (!before.has(cycle)) table.put(cycleKey(name, cycle.ordinal), cycle);
     const job = this.ledger.job(name) ?? this.job;
     const waitsFor = this.#withExpiry(this.waitsFor(), job.waitsFor?.expiresMs, nowMs);
     if (JSON.stringify(waitsFor) !== JSON.stringify(job.waitsFor)) this.ledger.changeProgress(job, { waitsFor });
@@ -165,15 +166,14 @@ export abstract class StoredCycles {
 
   /** Infinity if the cycle doesn't wait for a parent. */
   #expiryOf(cycle: Cycle): number {
-    if (cycle.blocked !== undefined || cycle.repeats !== undefined || cycle.isUsed || this.isComplete(cycle))
-      return Number.POSITIVE_INFINITY;
+    if (isDecided(cycle) || cycle.isUsed || this.isComplete(cycle)) return Number.POSITIVE_INFINITY;
     const expiring = cycle.results.filter((one) => this.isWanted(one) && !isBelated(one.purpose));
     return Math.ceil(Math.min(...expiring.map(({ endedAtMs }) => endedAtMs)) + this.withinMs);
   }
 
   /** Such a cycle is blocked when its result expires, so it keeps its deadline after the next cycle has begun. */
   protected awaitsDisabledParent(cycle: Cycle): boolean {
-    return Number.isFinite(this.#expiryOf(cycle)) && this.disabledParents(cycle).length > 0;
+    return Number.isFinite(this.#expiryOf(cycle)) && this.missingParents(cycle, 'disabled').length > 0;
   }
 
   /** Whether one of the parents in this cycle hasn't been due again since. */

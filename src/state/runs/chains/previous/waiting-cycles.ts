@@ -40,7 +40,7 @@ export class PreviousCycles extends StoredCycles {
    * Returns the parents without a result that weren't due around an expired one. Empty if that is normal, because the other
    * parents are due more often, or if the same gap has already blocked the previous cycle.
    */
-  distantParents(cycle: Cycle): readonly JobName[] {
+  #distantParents(cycle: Cycle): readonly JobName[] {
     if (!cycle.results.every((one) => hasDueTime(one) && this.isWanted(one))) return [];
     const missing = [...this.lines.keys()]
       .filter((parent) => resultOf(cycle, parent) === undefined)
@@ -68,7 +68,8 @@ export class PreviousCycles extends StoredCycles {
     return roots.every(({ highWaterMs, effectiveFromMs }) => highWaterMs >= effectiveFromMs);
   }
 
-  disabledParents(cycle: Cycle): readonly JobName[] {
+  missingParents(cycle: Cycle, why: 'disabled' | 'distant'): readonly JobName[] {
+    if (why === 'distant') return this.#distantParents(cycle);
     const missing = this.lines.filter((_, parent) => resultOf(cycle, parent) === undefined);
     return missing.filter((line) => line.some(({ disabled }) => disabled)).flatMap((line) => line[0]?.name ?? []);
   }

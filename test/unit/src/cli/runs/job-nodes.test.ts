@@ -197,7 +197,7 @@ it('a rerun says if a named job does not exist', async () => {
   expect(error).toContain('job backup@h-0019 does not exist');
 });
 
-it('a node that still owes its part is among the failed nodes, also after a run on it while another node hung', async () => {
+it('run-failed includes a failed node, even if a manual run succeeded there while another node hung', async () => {
   const { api, run } = fleetWith(false);
   const { state } = api;
   const cli = await commandLineOf(api);
