@@ -43,9 +43,11 @@ export const fleetSuite = (options: ComparisonOptions): Suite => ({
     const setting = { scope, effort, profiles: options.profiles, hosts, systems };
     // The previous release has no such jobs.
     const ours = systems.filter(({ key }) => key === 'carillon');
+    // The previous release may need the whole time limit for each trouble, and no target refers to it.
+    const troubled = options.systems.length === 0 ? ours : systems;
     const experiments = [
       costExperiment(setting),
-      ...troubles.map((trouble) => troubleExperiment(setting, trouble)),
+      ...troubles.map((trouble) => troubleExperiment({ ...setting, systems: troubled }, trouble)),
       ...(ours.length === 0 ? [] : [perNodeExperiment({ ...setting, systems: ours }, options.jobs)]),
     ];
     const isSelected = (name: string): boolean => options.cases.some((one) => name.startsWith(`${one} `));

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { ComparisonOptions } from '../frame/options.ts';
 import { atLeast, atMost, type Reading, type Target } from '../frame/reading.ts';
 import type { Scope } from '../frame/scope.ts';
+import { median } from '../frame/statistics.ts';
 import type { Suite } from '../frame/suite.ts';
 import { measureBurst, type Outcome } from '../midnight/burst.ts';
 import { type System, systemsOf } from '../midnight/systems.ts';
@@ -22,6 +23,7 @@ interface Setting {
   readonly bullMq: StartDeliverer | null;
   readonly count: number;
   readonly waiting: number;
+  readonly rounds: number;
   readonly profiles: string | null;
 }
 
@@ -62,6 +64,7 @@ export const remindersSuite = (options: ComparisonOptions): Suite => ({
       systems: systemsOf(scope, { ...options, systems: keys }),
       count,
       waiting: options.waiting ?? 50 * count,
+      rounds: effort.amount(3, 1),
       profiles: options.profiles,
     };
     const selected = Object.entries(cases).filter(
@@ -129,20 +132,23 @@ async function pages({ scope, systems, count }: Setting) {
   );
 }
 
-async function midnight({ scope, systems, count, profiles }: Setting) {
-  const results = new Map<string, Outcome>();
+/** The systems take turns, because the speed of a host can change by more than they differ. */
+async function midnight({ scope, systems, count, rounds, profiles }: Setting) {
+  const results = new Map<string, Outcome[]>(systems.map(({ name }) => [name, []]));
   const folder = profiles === null ? null : join(profiles, 'midnight');
-  for (const system of systems)
-    results.set(system.name, await measureBurst(scope, system, { jobs: count, work: 'instant' }, folder));
+  for (let round = 0; round < rounds; round += 1)
+    for (const system of systems)
+      results.get(system.name)?.push(await measureBurst(scope, system, { jobs: count, work: 'instant' }, folder));
+  const cpuMsOf = (outcomes: readonly Outcome[]): number => median(outcomes.map(({ cpuMs }) => cpuMs));
   return [
     ...compared(
       results,
       'jobs that succeeded',
       'count',
-      ({ succeeded }) => succeeded,
+      (outcomes) => Math.min(...outcomes.map(({ succeeded }) => succeeded)),
       () => atLeast(count, 'all'),
     ),
-    ...compared(results, 'CPU time', 'ms', ({ cpuMs }) => cpuMs, shareOfPrevious(0.85, '0.85 ×')),
+    ...compared(results, 'CPU time', 'ms', cpuMsOf, shareOfPrevious(0.85, '0.85 ×')),
   ];
 }
 
