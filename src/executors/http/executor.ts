@@ -45,11 +45,15 @@ import { SignedCall } from './signed-call.ts';
 
 export const limits = {
   /**
-   * Maximum number of cached HTTP requests, and the longest job config that is cached. Each request takes 2 to 6 KB. If
-   * more jobs run in turn, each of their requests is prepared again, which takes as long as sending it.
+   * Maximum number of cached HTTP requests, and the longest job config that is cached. Each request takes 2 to 6 KB.
    */
   httpRequests: 4_096,
   httpRequestChars: 2_048,
+  /**
+   * A full cache only takes one of this many new requests. Otherwise, the daily jobs of a large burst would displace all
+   * frequent ones, and each of their requests would live long enough to need a full garbage collection.
+   */
+  missesPerReplacement: 16,
   /**
    * `expectBody` is only matched against this many bytes at the end of a response body, since they have to be in
    * memory.
@@ -81,6 +85,7 @@ type Config = Readonly<Record<string, string>>;
 export class PreparedRequestCache {
   readonly userAgent: string;
   readonly #known = new Map<string, PreparedRequest>();
+  #misses = 0;
 
   constructor(userAgent: string) {
     this.userAgent = userAgent;
@@ -101,8 +106,10 @@ export class PreparedRequestCache {
     const known = this.#known.get(key);
     if (known !== undefined) return known;
     const prepared = this.#prepare(config);
-    for (const oldest of this.#known.keys()) {
-      if (this.#known.size < limits.httpRequests) break;
+    if (this.#known.size >= limits.httpRequests) {
+      this.#misses += 1;
+      if (this.#misses % limits.missesPerReplacement !== 0) return prepared;
+      const [oldest = ''] = this.#known.keys();
       this.#known.delete(oldest);
     }
     this.#known.set(key, prepared);

@@ -360,6 +360,17 @@ describe('the request of an HTTP job', () => {
     expect(requests.size).toBe(httpExecutorLimits.httpRequests);
   });
 
+  it('a burst of new requests leaves most of a full cache alone, and a frequent request still gets in', () => {
+    const { httpRequests, missesPerReplacement } = httpExecutorLimits;
+    const requests = new PreparedRequestCache('test');
+    const prepare = (path: unknown) => requests.of({ url: `http://a/${path}`, method: 'GET' });
+    const cached = Array.from({ length: httpRequests }, (_, n) => prepare(n));
+    for (let n = 0; n < httpRequests; n += 1) prepare(`daily-${n}`);
+    expect(prepare(httpRequests / 2)).toBe(cached[httpRequests / 2]);
+    for (let n = 0; n < missesPerReplacement; n += 1) prepare('frequent');
+    expect(prepare('frequent')).toBe(prepare('frequent'));
+  });
+
   it('the request has the configured method, path, headers and body', async () => {
     const url = await serve(echo);
     const headers = '["x-api-KEY: a:b: c ","Accept: */*","X-A: 1","x-a: ü"]';
