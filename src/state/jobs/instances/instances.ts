@@ -65,7 +65,7 @@ function saveInstance(ledger: Ledger, job: JobRecord, first: JobRecord, node: No
   if (stored !== undefined && isSameDefinition(stored, wanted)) return;
   // The ID stays the same if the deletion of the job is undone, so that the instance gets its work back.
   const jobId = instanceName(ledger.idOf(job.name), node);
-  const hasSavedWork = stored === undefined && hasDeletedWork(ledger, wanted.name, jobId);
+  const hasSavedWork = stored === undefined && hasKeyWith(ledger, 'deletedWork', `${wanted.name}\0${jobId}\0`);
   if (stored === undefined) ledger.overlay.table('jobIds').put(wanted.name, jobId);
   // With `H`, the instance is due at another time than its job. Its first launch stores that time.
   const next = isMatched ? job.next : null;
@@ -76,9 +76,9 @@ function saveInstance(ledger: Ledger, job: JobRecord, first: JobRecord, node: No
   if (saved !== undefined && stored !== undefined) endStaleAlarms(ledger, saved, edit.nowMs);
 }
 
-function hasDeletedWork({ overlay }: Ledger, name: JobName, jobId: string): boolean {
+function hasKeyWith({ overlay }: Ledger, table: 'jobIds' | 'deletedWork', prefix: string): boolean {
   let isFound = false;
-  overlay.table('deletedWork').visit(`${name}\0${jobId}\0`, () => {
+  overlay.table(table).visit(prefix, () => {
     isFound = true;
     return false;
   });
@@ -120,7 +120,7 @@ export function updateInstances(ledger: Ledger, first: number, edit: Edit, isRes
     const job = ledger.job(change.schedule.name);
     if (job?.perNode !== true) continue;
     const root = firstOfChain(ledger, job);
-    if (!isRestore && nodesOf(ledger, job.name).length === 0) {
+    if (!isRestore && !hasKeyWith(ledger, 'jobIds', instanceName(job.name, ''))) {
       if (job !== root) copyRows(ledger, job);
       for (const node of firstNodesOf(ledger, job)) saveInstance(ledger, job, root, node, edit);
       continue;
