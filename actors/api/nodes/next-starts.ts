@@ -26,6 +26,7 @@ interface Search {
   readonly node: NodeName;
   /** Only jobs whose names begin with this text. */
   readonly prefix: string;
+  readonly isListed: (job: JobName) => boolean;
   readonly limit: number;
   /** The waiting work of the whole cluster. */
   readonly waiting: readonly UnplacedWork[];
@@ -44,7 +45,7 @@ export function* readNextStarts(
   search: Search,
 ): TimeSliced<readonly NextStart[]> {
   const { state, cluster } = sources;
-  const { node, prefix, limit, waiting } = search;
+  const { node, prefix, isListed, limit, waiting } = search;
   const period = nextDay(sources.nowMs());
   const hasNode = placeTest(mayRunOn(cluster.regionMembers(), node), (name) => state.listedJob(jobName(name)));
   const filter = { prefix, owner: null, hasNode, endedSince: Number.POSITIVE_INFINITY, toMs: period.toMs };
@@ -55,8 +56,8 @@ export function* readNextStarts(
   const irregular = [...triggered, ...paused, ...[...plans, ...retries].map(({ job }) => job)];
   const regular = yield* byFirstDueTime(sources, scheduled, period);
   const candidates = [
-    { earliestMs: period.nowMs, jobs: irregular.filter((job) => job.startsWith(prefix)) },
-    ...regular,
+    { earliestMs: period.nowMs, jobs: irregular.filter(isListed) },
+    ...regular.map(({ earliestMs, jobs }) => ({ earliestMs, jobs: jobs.filter(isListed) })),
   ];
 
   const expected = new ExpectedStarts(sources, period);

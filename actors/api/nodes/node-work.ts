@@ -68,7 +68,13 @@ const workSchema = objectOf({
   ),
   owed: section(
     'The runs that wait for this node, or whose work on it was not done.',
-    objectOf({ job: text, scheduled_at: time, state: text, ...listedMarks }),
+    objectOf({
+      job: text,
+      scheduled_at: time,
+      id: optional({ ...text, description: 'Identifies work that was not done, together with its time.' }),
+      state: text,
+      ...listedMarks,
+    }),
   ),
   results: optional({ ...listOf(lastResultSchema), description: 'How the listed jobs have last ended on this node.' }),
 });
@@ -83,23 +89,25 @@ interface Found {
   readonly member: ClusterMember;
   /** The caller may only see the jobs whose names begin with this text. */
   readonly prefix: string;
+  /** Whether the caller may see a job, and it matches their search. */
+  readonly isListed: (job: JobName) => boolean;
   readonly executions: readonly ExecutionRecord[];
   readonly waiting: readonly UnplacedWork[];
   readonly due: readonly NextStart[];
   readonly onlyHere: readonly JobName[];
 }
 
-function* readOwed({ state, cluster }: AgendaServices, { member, prefix, waiting }: Found): TimeSliced<Work['owed']> {
+function* readOwed({ state, cluster }: AgendaServices, { member, isListed, waiting }: Found): TimeSliced<Work['owed']> {
   const find = (name: string) => state.listedJob(jobName(name));
   const isOnlyHere = placeTest(runsOnlyOn(cluster.regionMembers(), member.name), find);
   // A disabled job can owe work too, so `onlyHere` isn't enough.
   const needsNode = oncePerKey((name: JobName) => [find(name)].some((job) => job !== undefined && isOnlyHere(job)));
   const isOwed = (job: JobName, nodes: readonly NodeName[] | undefined): boolean =>
-    job.startsWith(prefix) && (nodes?.includes(member.name) ?? needsNode(job));
+    isListed(job) && (nodes?.includes(member.name) ?? needsNode(job));
   const owed = [];
   for (const [at, { job, node, scheduledAtMs }] of waiting.entries()) {
     if (isOwed(job, node === null ? undefined : [node]))
-      owed.push({ job, atMs: scheduledAtMs, state: 'waiting', reason: undefined });
+      owed.push({ job, atMs: scheduledAtMs, state: 'waiting', reason: undefined, purpose: undefined });
     if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
   }
   let jobs = 0;
@@ -113,6 +121,7 @@ function* readOwed({ state, cluster }: AgendaServices, { member, prefix, waiting
   const { total, rows } = firstRows(owed, (run) => ({
     job: run.job,
     scheduled_at: timeOf(run.atMs),
+    id: run.purpose?.id,
     state: run.state,
     ...listedMarksJson(run.reason),
   }));
@@ -155,13 +164,14 @@ function noteOnStart(cause: NextStart['cause'], { cordon }: ClusterMember): stri
 }
 
 function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
-  const { member, prefix, executions, due, onlyHere } = found;
+  const { member, prefix, isListed, executions, due, onlyHere } = found;
   const usualMs = usualDurations(services.state);
   const running = executions.filter(({ job, node }) => node === member.name && job.startsWith(prefix));
+  const listedRunning = running.filter(({ job }) => isListed(job));
   const work = {
     node: member.name,
     answer: rebootSentences(services, found, running.length),
-    running: firstRows(running, ({ job, stamp, node, startedAtNs }) => ({
+    running: firstRows(listedRunning, ({ job, stamp, node, startedAtNs }) => ({
       job,
       execution: executionId(stamp, node),
       started_at: timeOf(wallMs(Number(startedAtNs / 1_000_000n))),
@@ -178,7 +188,7 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
         usual_ms: usualMs(job) ?? undefined,
       })),
     },
-    only_here: firstRows(onlyHere, (job) => ({ job })),
+    only_here: firstRows(onlyHere.filter(isListed), (job) => ({ job })),
     owed: yield* readOwed(services, found),
   };
   const listed = [work.running, work.due, work.only_here, work.owed].flatMap(({ rows }) => rows.map(({ job }) => job));
@@ -195,21 +205,28 @@ const getNodeWork = route('GET /v1/members/:node/work', {
   tag: 'members',
   summary: 'Get what runs on a node, what is due there, what can run nowhere else, and what it owes.',
   access: 'viewer of their jobs',
+  query: { q: { ...text, description: 'Only list jobs whose name contains this text, in any letter case.' } },
   answers: { 200: ['The work of the node.', workSchema] },
   errors: ['node_not_found'],
-  handle({ path, caller }, services: AgendaServices) {
+  handle({ path, query, caller }, services: AgendaServices) {
     const { activeWork, cluster, jobIndex, after } = services;
     const member = findMember(services, path.node);
     const prefix = caller?.jobs ?? '';
+    const searched = query.q?.toLowerCase() ?? '';
+    const isListed = (job: JobName): boolean => job.startsWith(prefix) && job.toLowerCase().includes(searched);
     return ({ answer }) =>
       activeWork.executions(null, (executions) =>
         activeWork.waiting(null, (waiting) =>
           jobIndex((index) => {
             const all = index.enabledWhere(runsOnlyOn(cluster.regionMembers(), member.name));
             const onlyHere = all.filter((job) => job.startsWith(prefix));
-            const search = { node: member.name, prefix, limit: limits.listedRows + 1, waiting };
+            const search = { node: member.name, prefix, isListed, limit: limits.listedRows + 1, waiting };
             runInSlices(readNextStarts(services, index, search), after, (due) =>
-              runInSlices(workJson(services, { member, prefix, executions, waiting, due, onlyHere }), after, answer),
+              runInSlices(
+                workJson(services, { member, prefix, isListed, executions, waiting, due, onlyHere }),
+                after,
+                answer,
+              ),
             );
           }),
         ),

@@ -1,26 +1,36 @@
 import { Link } from 'wouter';
 import type { Operations } from '../../../../dist/api-types.d.ts';
+import { SearchField } from '../../components/search-field.tsx';
 import { State } from '../../components/state.tsx';
 import { FromNow } from '../../components/times.tsx';
 import { roughly } from '../../format/duration.ts';
 import { countText } from '../../format/formats.ts';
 import { jobPath, runPath } from '../../format/job-state.ts';
 import { minuteWords } from '../../format/time-of-day.ts';
+import { RerunButton } from '../reruns/not-repeated.tsx';
 
 type Work = Operations['GET /v1/members/{node}/work']['answer'];
 
+interface Props {
+  readonly work: Work;
+  readonly search: string;
+  readonly onSearch: (text: string) => void;
+}
+
 /** One row for each job of a node: those with work that is not done, then running ones, and then by their next run. */
-export function NodeJobs({ work }: { readonly work: Work }) {
+export function NodeJobs({ work, search, onSearch }: Props) {
   const { owed, running, due, only_here: bound } = work;
   const jobs = [...new Set([owed, running, due, bound].flatMap(({ rows }) => rows.map(({ job }) => job)))];
   const isCut = due.has_more || [owed, running, bound].some(({ total, rows }) => total > rows.length);
   return (
     <section className="panel" aria-label="Jobs">
-      <div className="section-head">
+      <div className="section-head flows">
         <h2>Jobs</h2>
+        <span className="push" />
+        <SearchField label="Find a job" placeholder="Find a job" value={search} onChange={onSearch} />
       </div>
       {jobs.length === 0 ? (
-        <p className="quiet">No job is running here, or is due within 24 hours.</p>
+        <p className="quiet">No {search !== '' && 'matching '}job is running here, or is due within 24 hours.</p>
       ) : (
         <table className="lined">
           <thead>
@@ -31,6 +41,9 @@ export function NodeJobs({ work }: { readonly work: Work }) {
               <th>Next</th>
               <th className="time-column">Only here</th>
               <th className="time-column">Not done</th>
+              <th className="time-column">
+                <span className="only-reader">Actions</span>
+              </th>
             </tr>
           </thead>
           <tbody>
@@ -60,6 +73,7 @@ function Row({ job, work }: RowProps) {
   const success = work.results?.find(isOwn)?.last_success;
   const next = work.due.rows.find(isOwn);
   const owed = work.owed.rows.filter(isOwn).length;
+  const repeatable = work.owed.rows.filter((row) => isOwn(row) && row.id !== undefined);
   const isBound = next?.only_here === true || work.only_here.rows.some(isOwn);
   return (
     <tr>
@@ -83,6 +97,13 @@ function Row({ job, work }: RowProps) {
             {countText(owed, 'run')}
             {work.owed.total > work.owed.rows.length && ' or more'}
           </Link>
+        )}
+      </td>
+      <td className="act">
+        {repeatable.length > 0 && (
+          <RerunButton asked={{ runs: repeatable }} job={job} className="button low">
+            Rerun<span className="only-reader"> {job}</span>
+          </RerunButton>
         )}
       </td>
     </tr>

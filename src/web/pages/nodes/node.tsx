@@ -1,3 +1,4 @@
+import { useState } from 'react';
 import { Link } from 'wouter';
 import type { Member } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
@@ -14,9 +15,10 @@ import { CordonButton } from './node-table.tsx';
 export default function NodePage() {
   const { name: node = '' } = usePathNames();
   useTitle(node);
+  const [search, setSearch] = useState('');
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/members/{node}/work',
-    {},
+    { q: search.trim() },
     { path: { node }, concerns: () => true, restMs: 5_000 },
   );
   const members = useLiveQuery('GET /v1/members', {}, { concerns: ({ topic }) => topic === 'member' });
@@ -64,7 +66,7 @@ export default function NodePage() {
             <h2>{work.answer[0]}</h2>
             <p className="quiet">{work.answer.slice(1).join(' ')}</p>
           </section>
-          <NodeJobs work={work} />
+          <NodeJobs work={work} search={search} onSearch={setSearch} />
         </>
       )}
     </>

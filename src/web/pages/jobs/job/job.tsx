@@ -42,7 +42,7 @@ import { OutputPane } from './output.tsx';
 import { PastRuns } from './past-runs.tsx';
 import { PlannedRuns } from './planned-runs.tsx';
 import { Rename } from './rename.tsx';
-import { isExecution, isUnrun, isWaiting, Runs } from './runs.tsx';
+import { isExecution, isUnrun, isWaiting, lastAttemptsOf, Runs } from './runs.tsx';
 import { Status } from './status.tsx';
 import { Warnings } from './warnings.tsx';
 
@@ -214,7 +214,8 @@ function OnOneNode({ job, loaded, isWhole }: OneNodeProps) {
       {hasOutput && <OutputPane key={run.id} execution={run} />}
     </div>
   );
-  const history = historyOf(runs, missedAmong(unrun), drawnRuns);
+  const listed = lastAttemptsOf(runs);
+  const history = historyOf(listed, missedAmong(unrun), drawnRuns);
   return (
     <>
       {!isLoaded &&
@@ -230,13 +231,13 @@ function OnOneNode({ job, loaded, isWhole }: OneNodeProps) {
         <HistoryViews job={job.name} summary={stateCounts(history)}>
           {history.length > 0 && <History entries={history} selected={run?.id} select={select} />}
           <Runs
-            runs={all ? runs : runs.slice(0, fewRuns)}
+            runs={all ? listed : listed.slice(0, fewRuns)}
             unrun={unrun}
             waiting={waiting}
             selected={run?.id}
             select={select}
           />
-          {runs.length > fewRuns && !all && (
+          {(listed.length > fewRuns || runs.length >= drawnRuns) && !all && (
             <p className="foot">
               <button className="row-button link" type="button" onClick={() => setAll(true)}>
                 Show all

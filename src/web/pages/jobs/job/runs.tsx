@@ -23,6 +23,16 @@ export const isUnrun = (entry: Entry): entry is UnrunLaunch => 'count' in entry;
 export const isWaiting = (entry: Entry): entry is WaitingExecution =>
   entry.state === 'waiting' && !('id' in entry) && 'due_at' in entry && entry.attempts === undefined;
 
+/** A retried run has one row, and its page shows the earlier attempts. A run that began on several nodes has a row for each. */
+export function lastAttemptsOf(attempts: readonly RecentExecution[]): readonly RecentExecution[] {
+  const firsts = new Map<string, number>();
+  for (const { run, attempt } of attempts) if (attempt === 1) firsts.set(run, (firsts.get(run) ?? 0) + 1);
+  const keyOf = ({ run, node_name: node }: RecentExecution, attempt: number): string =>
+    `${run} ${attempt} ${(firsts.get(run) ?? 0) > 1 ? node : ''}`;
+  const retried = new Set(attempts.map((one) => keyOf(one, one.attempt - 1)));
+  return attempts.filter((one) => !retried.has(keyOf(one, one.attempt)));
+}
+
 interface Props {
   readonly runs: readonly RecentExecution[];
   /** Due times that were missed or skipped. */

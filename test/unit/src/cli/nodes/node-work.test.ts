@@ -77,6 +77,15 @@ it('the work of a node contains no jobs of another team', () => {
   expect(text).not.toMatch(/by-|zone/);
 });
 
+it('a search finds a job that the lists of a node would leave out, and the sentences still count all jobs', () => {
+  for (let n = 0; n < 30; n += 1) api.create({ name: `a-${n}`, schedule: '0 * * * * *', tags: { node: 'n0' } });
+  const workOf = (query: string) => JSON.parse(textOf(api.harness.send('GET', `/v1/members/n0/work${query}`)));
+  const [all, found] = [workOf(''), workOf('?q=TAG')];
+  expect(jobsIn(all.due.rows)).not.toContain('by-tag');
+  expect([jobsIn(found.due.rows), jobsIn(found.only_here.rows)]).toEqual([['by-tag'], ['by-tag']]);
+  expect(found.answer).toEqual(all.answer);
+});
+
 it('a one-time job only needs its node until it has run, unlike a manual job', async () => {
   const { state } = api.harness;
   const tags = { node: 'n0' };
