@@ -421,7 +421,7 @@ export class Nodes {
     return [...chosen, ...away.slice(0, missing)];
   }
 
-  /** Whether no node with these tags, or with this name, is available yet, but one is about to be. */
+  /** Just after a cluster has started, a run would be refused although its node is ready a moment later. */
   awaitsStart(tags: StringMap | null, name: NodeName | null): boolean {
     const suitable = this.#suitable(tags, name);
     return suitable.some(({ isStarting }) => isStarting) && !suitable.some((node) => this.#availableOf(node));

@@ -50,8 +50,8 @@ export const limits = {
   httpRequests: 4_096,
   httpRequestChars: 2_048,
   /**
-   * A full cache only takes one of this many new requests. Otherwise, the daily jobs of a large burst would displace all
-   * frequent ones, and each of their requests would live long enough to need a full garbage collection.
+   * A full cache replaces an entry after this many misses. If it did so after each miss, the daily jobs at midnight would
+   * push out the requests of all frequent jobs.
    */
   missesPerReplacement: 16,
   /**

@@ -107,8 +107,8 @@ function markCancelled(ledger: Ledger, { job: name, scheduledAtMs, plan }: Plann
 }
 
 /**
- * A job counts as failing until a run succeeds that was due no earlier than the failed one. A cancelled run is never
- * repeated, so any success must count then.
+ * If the reminder for 10:00 has failed, a success of the one for 9:00 normally leaves the job failing. But once the
+ * failed reminder is cancelled, nobody will repeat it. So the next success of any run ends the failure.
  */
 function releaseFailure(ledger: Ledger, name: JobName, cancelledMs: WallMs): void {
   const job = ledger.job(name);

@@ -173,9 +173,11 @@ export class OpenCycles extends StoredCycles {
     const isCycle = !this.isSpare(cycle) || isDisabled(this.lines[this.#pairs.leader ?? -1]);
     if (isCycle && isDisabled(this.lines[parent])) return 'disabled';
     const isIdle = this.lines[parent]?.every(({ openRuns }) => openRuns === 0);
-    const [due, root] = [cycle.results.find(this.#pairs.leads)?.purpose, this.#rhythms[parent]?.root];
+    const due = cycle.results.find(this.#pairs.leads)?.purpose;
+    const root = this.#rhythms[parent]?.root;
     if (due !== undefined && root !== undefined) {
-      const [sinceMs, untilMs] = [due.forMs - root.highWaterMs, wallMsOfInstant(root.next) - due.forMs];
+      const sinceMs = due.forMs - root.highWaterMs;
+      const untilMs = wallMsOfInstant(root.next) - due.forMs;
       const offsetMs = this.#offsetsMs[parent] ?? 0;
       const hasSkipped = isIdle && sinceMs + offsetMs <= untilMs - offsetMs;
       // Whoever pauses a daily job for a day doesn't mean to leave out a monthly report, so that must be listed.

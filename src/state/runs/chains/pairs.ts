@@ -44,7 +44,7 @@ const gapBeforeOf = ({ gapBeforeMs, gapMs }: RunPurpose): number => gapBeforeMs 
 
 /** `offsetsMs` has an entry for each parent. It is null for polls, and for parents without fixed due times. */
 export function pairsOf(ancestry: Ancestry, offsetsMs: readonly (number | null)[], leader: number | undefined) {
-  /** A `dated` result is paired by its due time. A parent without due times contributes its `latest` one. */
+  /** Scheduled results are paired by their due times. If a parent has no due times, only its latest result counts. */
   function kindOf(result: Timed) {
     if (offsetsMs[result.parent] === null) return 'latest';
     return hasDueTime(result) && result.purpose.id === '' ? 'dated' : 'manual';
@@ -54,7 +54,7 @@ export function pairsOf(ancestry: Ancestry, offsetsMs: readonly (number | null)[
   const beginsCycle = (result: Timed): boolean => leader === undefined || leads(result) || kindOf(result) === 'manual';
   const shareWork = (one: Timed, other: Timed) => haveSameAncestry(ancestry, one, other);
 
-  /** Returns the due times of the leader for which this result is the closest one, after `fromMs` and until `untilMs`. */
+  /** A result serves all cycles in this period, which reaches halfway to the parent's previous and next due time. */
   function servedPeriod({ parent, purpose }: Timed) {
     const ownMs = purpose.forMs - (offsetsMs[parent] ?? 0);
     return { fromMs: ownMs - gapBeforeOf(purpose) / 2, untilMs: ownMs + purpose.gapMs / 2 };

@@ -48,13 +48,15 @@ export abstract class StoredCycles {
   protected cycles: readonly Cycle[];
 
   constructor(ledger: Ledger, job: JobRecord) {
-    [this.ledger, this.job, this.withinMs] = [ledger, job, getParentWaitMs(job.after)];
+    this.ledger = ledger;
+    this.job = job;
+    this.withinMs = getParentWaitMs(job.after);
     this.lines = parentsOf(job).map((parent) => lineOf(ledger, parent));
     this.stored = readCycles(ledger.runs.reads, job.name);
     this.cycles = this.stored;
   }
 
-  /** Returns the parents that won't deliver a result: they are `disabled` or paused, or their due times are too `distant`. */
+  /** Returns the parents that won't deliver a result. `disabled` includes pauses, and `distant` means not due in time. */
   abstract missingParents(cycle: Cycle, why: 'disabled' | 'distant'): readonly JobName[];
   protected abstract waitsFor(): Progress['waitsFor'];
 
@@ -111,7 +113,9 @@ export abstract class StoredCycles {
     const byValue = this.cycles.toSorted((a, b) => Number(a.blocked !== undefined) - Number(b.blocked !== undefined));
     const dropped = new Set(byValue.slice(0, -limits.cyclesPerJob));
     this.drop((cycle) => dropped.has(cycle));
-    const [table, before, now] = [this.ledger.overlay.table('cycles'), new Set(this.stored), new Set(this.cycles)];
+    const table = this.ledger.overlay.table('cycles');
+    const before = new Set(this.stored);
+    const now = new Set(this.cycles);
     for (const cycle of before) if (!now.has(cycle)) table.delete(cycleKey(name, cycle.ordinal), cycle);
     for (const cycle of now) if (!before.has(cycle)) table.put(cycleKey(name, cycle.ordinal), cycle);
     const job = this.ledger.job(name) ?? this.job;
