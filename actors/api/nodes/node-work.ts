@@ -1,6 +1,6 @@
 import { oncePerKey } from '../../../src/common/caches.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { executionId, type JobName, jobName, type NodeName, wallMs } from '../../../src/common/units.ts';
+import { executionId, type JobName, jobName, type NodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -15,6 +15,7 @@ import {
 import { placeTest, runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import type { AgendaServices } from '../schedules/agenda-routes.ts';
@@ -73,6 +74,8 @@ const workSchema = objectOf({
       scheduled_at: time,
       id: optional({ ...text, description: 'Identifies work that was not done, together with its time.' }),
       state: text,
+      total_of_job: { ...count, description: 'The number of such runs of this job, including unlisted ones.' },
+      has_other_nodes: { ...flag, description: 'Whether other nodes owe this run too. A rerun includes them.' },
       ...listedMarks,
     }),
   ),
@@ -97,6 +100,46 @@ interface Found {
   readonly onlyHere: readonly JobName[];
 }
 
+interface OwedRun extends Partial<Pick<UnrepeatedRun, 'purpose' | 'reason' | 'nodes'>> {
+  readonly job: JobName;
+  readonly atMs: WallMs;
+  readonly state: string;
+}
+
+/** The jobs take turns in filling the rows, so that a thousand failed reminders don't hide a failed backup. */
+class OwedRuns {
+  readonly #byJob = new Map<JobName, { total: number; readonly first: OwedRun[] }>();
+  #total = 0;
+
+  add(run: OwedRun): void {
+    this.#total += 1;
+    if (!this.#byJob.has(run.job) && this.#byJob.size >= limits.listedRows) return;
+    const ofJob = this.#byJob.get(run.job) ?? { total: 0, first: [] };
+    this.#byJob.set(run.job, ofJob);
+    ofJob.total += 1;
+    if (ofJob.first.length < limits.listedRows) ofJob.first.push(run);
+  }
+
+  toJson(): Work['owed'] {
+    const all = [...this.#byJob.values()].flatMap(({ total, first }) =>
+      first.map((run, turn) => ({ run, turn, total })),
+    );
+    const chosen = new Set(all.toSorted((a, b) => a.turn - b.turn).slice(0, limits.listedRows));
+    const rows = all
+      .filter((one) => chosen.has(one))
+      .map(({ run, total }) => ({
+        job: run.job,
+        scheduled_at: timeOf(run.atMs),
+        id: run.purpose?.id,
+        state: run.state,
+        total_of_job: total,
+        has_other_nodes: (run.nodes?.length ?? 0) > 1,
+        ...listedMarksJson(run.reason),
+      }));
+    return { total: this.#total, rows };
+  }
+}
+
 function* readOwed({ state, cluster }: AgendaServices, { member, isListed, waiting }: Found): TimeSliced<Work['owed']> {
   const find = (name: string) => state.listedJob(jobName(name));
   const isOnlyHere = placeTest(runsOnlyOn(cluster.regionMembers(), member.name), find);
@@ -104,28 +147,18 @@ function* readOwed({ state, cluster }: AgendaServices, { member, isListed, waiti
   const needsNode = oncePerKey((name: JobName) => [find(name)].some((job) => job !== undefined && isOnlyHere(job)));
   const isOwed = (job: JobName, nodes: readonly NodeName[] | undefined): boolean =>
     isListed(job) && (nodes?.includes(member.name) ?? needsNode(job));
-  const owed = [];
+  const owed = new OwedRuns();
   for (const [at, { job, node, scheduledAtMs }] of waiting.entries()) {
-    if (isOwed(job, node === null ? undefined : [node]))
-      owed.push({ job, atMs: scheduledAtMs, state: 'waiting', reason: undefined, purpose: undefined });
+    if (isOwed(job, node === null ? undefined : [node])) owed.add({ job, atMs: scheduledAtMs, state: 'waiting' });
     if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
   }
   let jobs = 0;
-  let unlisted = 0;
   for (const runs of unrepeatedParts(state)) {
-    owed.push(...runs.filter(({ job, nodes }) => isOwed(job, nodes)));
-    unlisted += owed.splice(limits.listedRows).length;
+    for (const run of runs) if (isOwed(run.job, run.nodes)) owed.add(run);
     jobs += 1;
     if (jobs % JOBS_PER_SLICE === 0) yield;
   }
-  const { total, rows } = firstRows(owed, (run) => ({
-    job: run.job,
-    scheduled_at: timeOf(run.atMs),
-    id: run.purpose?.id,
-    state: run.state,
-    ...listedMarksJson(run.reason),
-  }));
-  return { total: total + unlisted, rows };
+  return owed.toJson();
 }
 
 function rebootSentences({ cluster }: AgendaServices, { member, prefix, onlyHere }: Found, running: number): string[] {

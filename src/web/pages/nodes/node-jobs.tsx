@@ -7,7 +7,7 @@ import { roughly } from '../../format/duration.ts';
 import { countText } from '../../format/formats.ts';
 import { jobPath, runPath } from '../../format/job-state.ts';
 import { minuteWords } from '../../format/time-of-day.ts';
-import { RerunButton } from '../reruns/not-repeated.tsx';
+import { RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
 
 type Work = Operations['GET /v1/members/{node}/work']['answer'];
 
@@ -72,8 +72,7 @@ function Row({ job, work }: RowProps) {
   const isOwn = (row: { readonly job: string }): boolean => row.job === job;
   const success = work.results?.find(isOwn)?.last_success;
   const next = work.due.rows.find(isOwn);
-  const owed = work.owed.rows.filter(isOwn).length;
-  const repeatable = work.owed.rows.filter((row) => isOwn(row) && row.id !== undefined);
+  const owed = work.owed.rows.find(isOwn)?.total_of_job ?? 0;
   const isBound = next?.only_here === true || work.only_here.rows.some(isOwn);
   return (
     <tr>
@@ -95,18 +94,28 @@ function Row({ job, work }: RowProps) {
         {owed > 0 && (
           <Link className="link" href={jobPath(job)}>
             {countText(owed, 'run')}
-            {work.owed.total > work.owed.rows.length && ' or more'}
           </Link>
         )}
       </td>
       <td className="act">
-        {repeatable.length > 0 && (
-          <RerunButton asked={{ runs: repeatable }} job={job} className="button low">
-            Rerun<span className="only-reader"> {job}</span>
-          </RerunButton>
-        )}
+        <Rerun job={job} work={work} />
       </td>
     </tr>
+  );
+}
+
+/** If only some runs of the job are listed, the dialog shows the plan for all of them. */
+function Rerun({ job, work }: RowProps) {
+  const wholeJob = useAskedFor({ job });
+  const listed = work.owed.rows.filter((row) => row.job === job);
+  const runs = listed.filter(({ id }) => id !== undefined);
+  if (runs.length === 0) return null;
+  const areAllListed = listed.length === listed[0]?.total_of_job;
+  return (
+    <RerunButton asked={areAllListed ? { runs } : wholeJob} job={job} className="button low">
+      Rerun<span className="only-reader"> {job}</span>
+      {runs.some((run) => run.has_other_nodes) && ' on failed nodes'}
+    </RerunButton>
   );
 }
 

@@ -67,6 +67,20 @@ it('members show says what a reboot would interrupt, and what the node owes', as
   expect(jobsIn((await json('members show web1')).owed.rows)).not.toContain('by-name');
 });
 
+it('a job with many failed runs does not hide the failed run of another job', async () => {
+  const { state } = api.harness;
+  for (const name of [...Array.from({ length: 30 }, () => 'by-name'), 'zone']) {
+    state.nowMs = wallMs(state.nowMs + 3_600_000);
+    api.create({ name, schedule: '0 0 * * * *', tags: { node: 'n0' }, latest_only: false });
+    state.launch(name, 0);
+    for (const record of state.running(name)) state.finish(record, 'failed');
+  }
+  const { rows } = (await json('members show n0')).owed;
+  expect(rows).toHaveLength(20);
+  expect(rows[0]).toMatchObject({ job: 'by-name', total_of_job: 30 });
+  expect(rows.at(-1)).toMatchObject({ job: 'zone', total_of_job: 1, has_other_nodes: false });
+});
+
 it('the work of a node contains no jobs of another team', () => {
   const { state } = api.harness;
   for (const name of ['by-name', 'by-tag']) state.launch(name, 0);
