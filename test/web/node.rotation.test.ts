@@ -38,4 +38,26 @@ describe('the page of a node', needsBrowser, () => {
         .toEqual([expect.stringMatching(/^Succeeded/), expect.stringMatching(/^Failed.*attempt 3/i)]);
     });
   });
+
+  it('repeats all failed runs of a job with more than the page lists, and that of an instance', async () => {
+    const reminder = { name: 'reminder', latest_only: false };
+    const sync = { name: 'sync', per_node: true, tags: { node: node().name } };
+    const failing = { executor_config: { command: 'false' } };
+    const schedule = `@at ${new Date(Date.now() + 10_000).toISOString()}`;
+    await create({ ...sync, ...failing, schedule }, { ...reminder, ...failing });
+    for (let count = 0; count < 25; count += 1)
+      await node().request({ method: 'POST', path: '/v1/jobs/reminder/planned-runs', body: '{"at": "1s"}' });
+    await visit(`/ui/nodes/${node().name}`, async (page) => {
+      const instance = page.getByRole('button', { name: /^Rerun sync/ });
+      await page.getByRole('link', { name: '25 runs' }).waitFor();
+      await instance.waitFor();
+      await create(reminder, { ...sync, schedule });
+      for (const button of [page.getByRole('button', { name: 'Rerun reminder' }), instance]) {
+        await button.click();
+        await page.getByRole('dialog').getByRole('button', { name: 'Start' }).click();
+        await page.getByRole('dialog').waitFor({ state: 'hidden' });
+        await button.waitFor({ state: 'detached' });
+      }
+    });
+  });
 });

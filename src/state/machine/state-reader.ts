@@ -499,7 +499,7 @@ export class StateReader extends StoredTables {
     return users;
   }
 
-  /** Returns the changes to a job, latest first. */
+  /** Returns the changes to a job, latest first. Those of an instance are only stored for the job that defines it. */
   jobChanges(job: JobName): readonly JobChange[] {
     const changes: JobChange[] = [];
     this.scan(

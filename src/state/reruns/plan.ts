@@ -4,6 +4,7 @@ import type { TimeSliced } from '../../common/time-slices.ts';
 import { type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
 import { byWhom } from '../access/access.ts';
+import { jobOfInstance } from '../jobs/instances/names.ts';
 import { readVersion } from '../jobs/job-changes.ts';
 import { definitionFields } from '../jobs/job-fields.ts';
 import { everyJob, selectsJob } from '../jobs/job-selector.ts';
@@ -563,7 +564,8 @@ function manualRunSince(state: PlanSources['state'], job: JobRecord, sinceMs: Wa
 function changesSince(state: PlanSources['state'], steps: readonly PlannedStep[]): RerunPlan['notes'] {
   const changed: RerunPlan['notes'][number][] = [];
   const seen = new Set<JobName>();
-  for (const { job, scheduledAtMs } of steps) {
+  for (const { job: name, scheduledAtMs } of steps) {
+    const job = jobOfInstance(name);
     const [latest] = seen.has(job) ? [] : state.jobChanges(job);
     seen.add(job);
     if (latest === undefined || latest.by.atMs < scheduledAtMs) continue;
