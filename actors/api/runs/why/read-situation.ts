@@ -25,7 +25,9 @@ import {
   parseTags,
   tagsWithName,
 } from '../../../../src/state/nodes/targets.ts';
+import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import { runsAfterPause } from '../../../../src/state/pauses/run-after-pause.ts';
+import { pausedJobKey } from '../../../../src/state/pauses/schedule-pauses.ts';
 import { skippedDueMs } from '../../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, lineOf, parentsOf } from '../../../../src/state/runs/chains/after.ts';
 import {
@@ -500,7 +502,15 @@ export class JobTimes {
   #pausesAt(atMs: WallMs, job: JobDefinition): Situation['pauses'] {
     return this.#sources.state
       .list('schedulePauses')
-      .filter(({ fromMs, untilMs, selector }) => fromMs <= atMs && atMs < untilMs && selectsJob(selector, job));
+      .filter((pause) => selectsJob(pause.selector, job) && this.#beginningOf(pause) <= atMs && atMs < pause.untilMs);
+  }
+
+  /** A pause also skips a run that was due before it began, but wasn't launched yet. */
+  #beginningOf(pause: SchedulePause): number {
+    const { state } = this.#sources;
+    const paused = state.get('pausedJobs', pausedJobKey(pause, this.#name));
+    const skipped = paused && state.get('runs', absentRuns(this.#name) + paused.note);
+    return Math.min(pause.fromMs, skipped?.scheduledAtMs ?? pause.fromMs);
   }
 }
 

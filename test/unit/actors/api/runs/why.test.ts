@@ -656,6 +656,19 @@ describe('a job at the end of a chain', () => {
   });
 });
 
+it('names a pause that began between the due time and the launch, but not for earlier runs', () => {
+  world.api.state.adoptRules();
+  world.launch('report', '2027-03-22T02:00:00+01:00');
+  world.finish('report');
+  world.clock('2027-03-23T02:00:01+01:00');
+  const body = JSON.stringify({ until: '2027-03-23T02:30:00+01:00', reason: 'upgrade' });
+  world.api.send('POST', '/v1/schedule-pauses', { body });
+  world.launch('report', '2027-03-23T02:00:00+01:00', { lateMs: 2_000 });
+  const pauseAt = (time: string) => world.ask('report', time).facts.find(({ kind }) => kind === 'pause')?.text;
+  expect(pauseAt('02:00')).toMatch(/^Paused until 02:30.*upgrade/);
+  expect(pauseAt('yesterday 02:00')).toBe('Not paused');
+});
+
 it('names the run after a pause, and its result', () => {
   world.api.state.adoptRules();
   world.clock('2027-03-22T01:30:00+01:00');
