@@ -28,7 +28,7 @@ const scripts = {
   'two words.cmd': '@echo batch %1\r\n@exit /b 4\r\n',
 };
 
-describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
+describe('Windows', { ...needsWindows, timeout: 360_000 }, () => {
   let machine: WindowsMachine;
   let server: NodeProcess;
   let api: DkronClient;
@@ -57,7 +57,11 @@ describe('Windows', { ...needsWindows, timeout: 180_000 }, () => {
       return agent.output().includes('nodeStarted');
     });
     await until('the agent runs jobs', async () => {
-      const { status } = await server.request({ method: 'POST', path: '/v1/jobs/probe/run?wait' });
+      // After a restart, the probe shares the agent with all runs that are caught up.
+      const { status } = await server.request(
+        { method: 'POST', path: '/v1/jobs/probe/run?wait' },
+        { timeoutMs: 90_000 },
+      );
       return status === 200 && machine.lines('probe.txt').length > probes;
     });
   }

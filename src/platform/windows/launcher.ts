@@ -6,17 +6,33 @@ import { TERMINATED_CODE } from './job-object.ts';
 import { fromConsoleCodePage, OutputDecoder } from './output-decoder.ts';
 import type { WindowsProcessTable } from './process-table.ts';
 
+type JobObjects = Pick<WindowsProcessTable, 'enclose' | 'release'>;
+
 /** Starts each job in its own job object, and converts its output to UTF-8. */
 export class WindowsLauncher implements Launcher {
-  readonly #table: WindowsProcessTable;
+  readonly #table: JobObjects;
+  readonly #waiting: WindowsProcess[] = [];
 
-  constructor(table: WindowsProcessTable) {
+  constructor(table: JobObjects) {
     this.#table = table;
   }
 
   /** The words of the plan must already be quoted, as `windowsCommand` does. */
   launch(plan: LaunchPlan, events: LaunchEvents): Launch {
-    return new WindowsProcess(plan, events, this.#table);
+    const launch = new WindowsProcess(plan, events, this.#table);
+    this.#waiting.push(launch);
+    if (this.#waiting.length === 1) setImmediate(() => this.#startNext());
+    return launch;
+  }
+
+  /**
+   * On a busy host, creating a process can block the thread for most of a second. If a whole burst started in one turn of
+   * the event loop, the thread would count as hanging, and all its running jobs would be lost.
+   */
+  #startNext(): void {
+    const next = this.#waiting.shift();
+    if (this.#waiting.length > 0) setImmediate(() => this.#startNext());
+    next?.start();
   }
 
   close(): void {
@@ -28,14 +44,22 @@ const killed: ProcessEnd = { type: 'signalled', signal: constants.signals.SIGKIL
 
 class WindowsProcess implements Launch {
   readonly #events: LaunchEvents;
-  readonly #table: WindowsProcessTable;
+  readonly #table: JobObjects;
   /** The decoders of the streams that are still open and wanted. */
   readonly #decoders = new Set<OutputDecoder>();
   #pid: number | null = null;
+  #waitingPlan: LaunchPlan | null;
 
-  constructor(plan: LaunchPlan, events: LaunchEvents, table: WindowsProcessTable) {
+  constructor(plan: LaunchPlan, events: LaunchEvents, table: JobObjects) {
+    this.#waitingPlan = plan;
     this.#events = events;
     this.#table = table;
+  }
+
+  start(): void {
+    const plan = this.#waitingPlan;
+    if (plan === null) return;
+    this.#waitingPlan = null;
     try {
       const child = spawn(plan.program, [...plan.args], {
         argv0: plan.argumentZero,
@@ -57,7 +81,9 @@ class WindowsProcess implements Launch {
   }
 
   withdraw(): boolean {
-    return false;
+    const wasWaiting = this.#waitingPlan !== null;
+    this.#waitingPlan = null;
+    return wasWaiting;
   }
 
   abandonOutput(): void {
