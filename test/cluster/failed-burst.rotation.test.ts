@@ -45,7 +45,8 @@ async function ask(node: NodeProcess, path: string, body?: object) {
   return JSON.parse(text);
 }
 
-async function saveJobs(server: NodeProcess): Promise<void> {
+/** Returns their due time, which is minutes away if the host was busy while they were saved. */
+async function saveJobs(server: NodeProcess): Promise<number> {
   const { port } = application.address() as AddressInfo;
   const jobs = Array.from({ length: JOBS }, (_, index) => ({
     name: customerName(index),
@@ -56,8 +57,10 @@ async function saveJobs(server: NodeProcess): Promise<void> {
     notify: { on: ['failure', 'recovery'], to: ['mail:ops@example.com'] },
   }));
   const pool = new Pool(server.url, { connections: 16 });
-  expect(await saveDueSoon(pool, jobs, JOBS > 5_000 ? 2 : 6)).not.toBeNull();
+  const dueMs = await saveDueSoon(pool, jobs, JOBS > 5_000 ? 2 : 6);
   await pool.close();
+  if (dueMs === null) throw new Error('the jobs were due before all of them were saved');
+  return dueMs;
 }
 
 it('a burst that fails is one problem, and one rerun repeats it once although the leader is killed', {
@@ -69,8 +72,12 @@ it('a burst that fails is one problem, and one rerun repeats it once although th
   const follower = nodes.find((node) => node !== leader) as NodeProcess;
   const until = (what: string, isDone: () => boolean | Promise<boolean>): Promise<unknown> =>
     waitUntil(isDone, { what, deadlineMs: PHASE_MS, intervalMs: 500 });
-  await saveJobs(leader);
-  await until('all jobs have failed', async () => (await ask(follower, '/v1/problems')).counts.failed === JOBS);
+  const dueMs = await saveJobs(leader);
+  await waitUntil(async () => (await ask(follower, '/v1/problems')).counts.failed === JOBS, {
+    what: 'all jobs have failed',
+    deadlineMs: dueMs - Date.now() + PHASE_MS,
+    intervalMs: 500,
+  });
   const { causes: all } = await ask(follower, '/v1/problems');
   // On a busy host, late starts are a problem of their own.
   const causes = all.filter(({ code }: { code: string }) => code !== 'no_server');

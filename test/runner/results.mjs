@@ -27,7 +27,9 @@ const maxRetriedFiles = 8;
 
 /** Whether this is the error of `waitUntil`, of a request or of Vitest when their time is over. */
 export const isTimeout = (message) =>
-  /^(?:Waited \d+ ms in vain|(?:Test|Hook) timed out|The operation was aborted due to timeout)/.test(message);
+  /^(?:Waited \d+ ms in vain|(?:Test|Hook) timed out|The operation was aborted due to timeout|[A-Z]+ \S+: no response within)/.test(
+    message,
+  );
 
 /** Like the files with the mark `guarantee`, these compare what real nodes have done with the guarantees. */
 export const otherJudges = [

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { afterRetry, failure, filesToRetry, isGreen, row } from '../../../runner/results.mjs';
+import { afterRetry, failure, filesToRetry, isGreen, isTimeout, row } from '../../../runner/results.mjs';
 
 const cluster = 'test/cluster/a.test.ts';
 const passed = (name: string) => row(name, { passed: 1 });
@@ -36,4 +36,9 @@ describe('running files again', () => {
   ])('a file whose second attempt %s', (_, second, expected) => {
     expect(isGreen(afterRetry([passed('other'), failure(cluster, 'first')], second))).toBe(expected);
   });
+});
+
+it('a request of a test without a response is a timeout, but such a text in a wrong result is not', () => {
+  expect(isTimeout('POST /v1/jobs/a/run?wait: no response within 30000 ms')).toBe(true);
+  expect(isTimeout("expected 'failed: no response within 1 s' to be 'ok'")).toBe(false);
 });
