@@ -78,6 +78,7 @@ describe('the table of nodes', needsBrowser, () => {
       await takeAllLooks(page, 'instance');
       await page.getByRole('link', { name: 'own', exact: true }).click();
       rmSync(flag());
+      await takeAllLooks(page, 'job-instances');
       await page.getByRole('button', { name: /^Rerun.*No space left/ }).click();
       await expect.poll(() => totalsOf('own')).toMatchObject({ failed: 0, fine: 2 });
       expect(await ask('GET', '/v1/jobs/own')).toMatchObject({ success_count: 2, error_count: 1 });

@@ -1,6 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import type { Locator } from 'playwright-core';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
-import { needsBrowser } from './support/browser.ts';
+import { needsBrowser, showAs } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
 import { allLooks, takePicture } from './support/pictures.ts';
 
@@ -60,4 +63,34 @@ describe('the page of a node', needsBrowser, () => {
       }
     });
   });
+
+  it('says that a rerun includes other nodes, in a button that neither covers a long name nor leaves its row', async () => {
+    const flags = [fewThreads, `--retry-join=${node().gossipAddress}`];
+    const agent = await NodeProcess.start({ name: 'web-1', isAgent: true, flags });
+    onTestFinished(() => agent.dispose());
+    await create({ name: 'probe', tags: { node: agent.name } });
+    const probe = () => node().request({ method: 'POST', path: '/v1/jobs/probe/run?wait' });
+    await waitUntil(async () => (await probe()).status === 200, { what: 'the agent runs jobs' });
+    const name = 'rotate_the_access_logs_of_all_sites';
+    await create({ name, latest_only: false, executor_config: { command: 'false' } });
+    await node().request({ method: 'POST', path: `/v1/jobs/${name}/planned-runs`, body: '{"at": "1s"}' });
+    await visit(`/ui/nodes/${node().name}`, async (page) => {
+      const button = page.getByRole('button', { name: `Rerun ${name} on failed nodes` });
+      const link = page.getByRole('link', { name, exact: true });
+      const row = page.locator('tr').filter({ has: button });
+      for (const [look, size] of allLooks) {
+        await showAs(page, size);
+        const { left, right } = await edgesOf(button);
+        await takePicture(page, `node-shared-${look}`);
+        expect((await edgesOf(link)).right, look).toBeLessThanOrEqual(left);
+        expect((await edgesOf(row)).right, look).toBeGreaterThanOrEqual(right);
+      }
+    });
+  });
 });
+
+async function edgesOf(element: Locator) {
+  const box = await element.boundingBox();
+  if (box === null) throw new Error('the element is hidden');
+  return { left: Math.round(box.x), right: Math.round(box.x + box.width) };
+}

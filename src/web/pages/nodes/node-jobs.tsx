@@ -39,9 +39,9 @@ export function NodeJobs({ work, search, onSearch }: Props) {
               <th>Last result here</th>
               <th className="time-column">Last success</th>
               <th>Next</th>
-              <th className="time-column">Only here</th>
-              <th className="time-column">Not done</th>
-              <th className="time-column">
+              <th className="word-column">Only here</th>
+              <th className="word-column">Not done</th>
+              <th className={owed.rows.some((run) => run.has_other_nodes) ? 'long-action-column' : 'time-column'}>
                 <span className="only-reader">Actions</span>
               </th>
             </tr>
@@ -113,8 +113,10 @@ function Rerun({ job, work }: RowProps) {
   const areAllListed = listed.length === listed[0]?.total_of_job;
   return (
     <RerunButton asked={areAllListed ? { runs } : wholeJob} job={job} className="button low">
-      Rerun<span className="only-reader"> {job}</span>
-      {runs.some((run) => run.has_other_nodes) && ' on failed nodes'}
+      <span>
+        Rerun<span className="only-reader"> {job}</span>
+        {runs.some((run) => run.has_other_nodes) && ' on failed nodes'}
+      </span>
     </RerunButton>
   );
 }
