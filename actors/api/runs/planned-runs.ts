@@ -1,6 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { instantOfMs, type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
-import { parseRfc3339 } from '../../../src/encoding/calendar.ts';
+import { instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import {
   constant,
@@ -116,17 +115,14 @@ function startTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at
     : reject('at', 'at must be in the future, or a date and time that are at most an hour ago');
 }
 
-/** Whether a repeated request means the time of the stored run. That time may have passed by now. */
-function isSameTime({ rules }: Reads, job: JobRecord, { plan, scheduledAtMs }: PlannedRecord, at: string): boolean {
+/** Compares the time in a repeated request with that of the stored run, which may have passed by now. */
+function compareTime({ rules }: Reads, job: JobRecord, { plan, scheduledAtMs }: PlannedRecord, at: string) {
+  if (at === plan.timeText) return 'same';
   // Release 0.7 hasn't stored the text, and without it, a duration can't be compared.
-  if (plan.timeText === undefined ? goDurationMs(at) !== null : plan.timeText === at) return true;
+  if (goDurationMs(at) !== null) return plan.timeText === undefined ? 'same' : 'different';
   const statedMs = readLocalTime(at, zoneOfJob(rules, job), wallMs(scheduledAtMs - 1_000), 'next');
-  return statedMs !== null && goDurationMs(at) === null && Math.abs(statedMs - scheduledAtMs) < 1_000;
-}
-
-function isLaterInstant(at: string, { scheduledAtMs }: PlannedRecord): boolean {
-  const parsed = parseRfc3339(at);
-  return parsed.ok && wallMsOfInstant(parsed.instant) > scheduledAtMs;
+  if (statedMs === null || Math.abs(statedMs - scheduledAtMs) >= 1_000) return 'different';
+  return statedMs > scheduledAtMs ? 'slightly_later' : 'same';
 }
 
 function checkKey(key: string, name: string): void {
@@ -164,7 +160,8 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
     const input = inputOf(params) ?? null;
     // The time of a repeated request may have passed, and its job may be disabled by now.
     const { known, reuse } = holderOf(services, job, key);
-    if (known !== undefined && !isSameTime(services, job, known, at)) refuse('run_invalid', otherTimeMessage);
+    if (known !== undefined && compareTime(services, job, known, at) === 'different')
+      refuse('run_invalid', otherTimeMessage);
     if (known !== undefined)
       return isSamePlan(known, input) ? plannedRunJson(services, known) : refuse('run_invalid', reusedKeyMessage);
     const atMs = startTime(services, job, at);
@@ -210,10 +207,9 @@ const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
     const { stored, known, reuse } = holderOf(services, job, path.run);
     const input = params === undefined ? storedInput(creates ? known : stored) : (inputOf(params) ?? null);
     const hasStarted = known !== undefined && known.runStamp !== 0n;
-    // The time of a repeated request may have passed long ago.
-    const isRepeated = creates && hasStarted && isSameTime(services, job, known, at) && isSamePlan(known, input);
-    // `isSameTime` ignores fractions of a second, but confirming a later time would make the call early.
-    if (isRepeated && !isLaterInstant(at, known)) return plannedRunJson(services, known);
+    // The run has started, so confirming even a slightly later time would mean that its call was early.
+    const isRepeated = creates && hasStarted && compareTime(services, job, known, at) === 'same';
+    if (isRepeated && isSamePlan(known, input)) return plannedRunJson(services, known);
     const atMs = startTime(services, job, at);
     const run: PlannedRun = { id: path.run, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
     return propose(services.writes, { type: 'setPlannedRun', run, timeText: at, ...reuse }, () =>
