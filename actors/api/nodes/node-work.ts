@@ -74,7 +74,7 @@ const workSchema = objectOf({
       scheduled_at: time,
       id: optional({ ...text, description: 'Identifies work that was not done, together with its time.' }),
       state: text,
-      total_of_job: { ...count, description: 'The number of such runs of this job, including unlisted ones.' },
+      total_of_job: { ...count, description: 'How many runs of this job the node owes in total.' },
       has_other_nodes: { ...flag, description: 'Whether other nodes owe this run too. A rerun includes them.' },
       ...listedMarks,
     }),

@@ -54,7 +54,10 @@ export function pairsOf(ancestry: Ancestry, offsetsMs: readonly (number | null)[
   const beginsCycle = (result: Timed): boolean => leader === undefined || leads(result) || kindOf(result) === 'manual';
   const shareWork = (one: Timed, other: Timed) => haveSameAncestry(ancestry, one, other);
 
-  /** A result serves all cycles in this period, which reaches halfway to the parent's previous and next due time. */
+  /**
+   * A cycle uses the result that is closest to it in time. For example, without an offset, the 10:00 result of an hourly
+   * parent serves the cycles after 9:30 and until 10:30.
+   */
   function servedPeriod({ parent, purpose }: Timed) {
     const ownMs = purpose.forMs - (offsetsMs[parent] ?? 0);
     return { fromMs: ownMs - gapBeforeOf(purpose) / 2, untilMs: ownMs + purpose.gapMs / 2 };

@@ -56,7 +56,10 @@ export abstract class StoredCycles {
     this.cycles = this.stored;
   }
 
-  /** Returns the parents that won't deliver a result. `disabled` includes pauses, and `distant` means not due in time. */
+  /**
+   * Returns the parents that won't deliver a result for this cycle. A paused parent counts as `disabled`. A parent is
+   * `distant` if its due times are too far from the time of the cycle.
+   */
   abstract missingParents(cycle: Cycle, why: 'disabled' | 'distant'): readonly JobName[];
   protected abstract waitsFor(): Progress['waitsFor'];
 
