@@ -23,7 +23,7 @@ import { actionsOnJob } from '../jobs/job-actions.ts';
 import {
   changedProperties,
   changeJson,
-  changesOf,
+  findChanges,
   jobChangeSchema,
   RequestChanges,
   type ShownChange,
@@ -283,7 +283,7 @@ function* rerunEntries(
 /** The request is refused before the first slice, because an error in a later one couldn't be answered. */
 function jobEntries(question: Question, name: string, timezone: string | undefined): TimeSliced<readonly Entry[]> {
   const { state, rules, nowMs, caller, matches } = question;
-  const changes = (mayAccessJob(caller, name) ? changesOf(state, name) : null) ?? refuseJob(name);
+  const changes = mayAccessJob(caller, name) ? findChanges(state, name) : refuseJob(name);
   const job = state.job(jobName(name));
   const times = new LocalTimes(zoneOfTexts(rules, timezone, job), nowMs(), 'minute');
   const actions = (job === undefined ? [] : actionsOnJob(state, job, times))

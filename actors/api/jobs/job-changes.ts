@@ -15,6 +15,7 @@ import type { Requester } from '../../../src/state/access/records.ts';
 import { undecidedFlags } from '../../../src/state/jobs/definition/defined-part.ts';
 import { draftOfStored, versionJson } from '../../../src/state/jobs/definition/job-json.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { readVersion } from '../../../src/state/jobs/job-changes.ts';
 import { definitionFields, keyOf, namedFields } from '../../../src/state/jobs/job-fields.ts';
 import type { JobDefinition, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
@@ -73,11 +74,12 @@ export interface ShownChange {
  * The changes of a job, most recent first. The last entry shows who created the job. If that is no longer stored, the
  * entry says so.
  */
-export function changesOf(state: StateReads, name: string): readonly ShownChange[] | null {
+export function changesOf(state: StateReads, jobOrInstance: JobName): readonly ShownChange[] | null {
+  const name = jobOfInstance(jobOrInstance);
   if (!isJobName(name)) return null;
-  const job = state.job(jobName(name));
+  const job = state.job(name);
   if (job === undefined) {
-    const deleted = state.deletedJob(jobName(name));
+    const deleted = state.deletedJob(name);
     if (deleted === undefined) return null;
     const { index: id, by, former } = deleted;
     return [{ id, type: 'deleted', by, before: readVersion(former), after: null }];
@@ -87,6 +89,12 @@ export function changesOf(state: StateReads, name: string): readonly ShownChange
   const firstName = state.get('firstNames', job.name) ?? job.name;
   const by = creatorOf(state.access.audit, firstName, creationMs(job, records));
   return [...changes, { id: 0, type: by === null ? 'not_kept' : 'created', by, before: null, after: first }];
+}
+
+/** Refuses the name of an instance: undoing a change of `backup@web-1` would change `backup` on all nodes. */
+export function findChanges(state: StateReads, name: string): readonly ShownChange[] {
+  if (!isJobName(name)) return refuseJob(name);
+  return changesOf(state, jobName(name)) ?? refuseJob(name);
 }
 
 /** Returns the stored changes of a job, and the version of the job before the first of them. */
@@ -178,7 +186,7 @@ const listChanges = route('GET /v1/jobs/:job/changes', {
   answers: { 200: ['The stored changes, latest first.', listOf(jobChangeSchema)] },
   errors: ['job_not_found'],
   handle({ path }, { state, secrets }: Pick<Services, 'state' | 'secrets'>) {
-    const changes = changesOf(state, path.job) ?? refuseJob(path.job);
+    const changes = findChanges(state, path.job);
     return changes.map((change) => changeJson(change, (job) => secrets.hide(job)));
   },
 });
@@ -254,7 +262,7 @@ type ChangeInput = Pick<Input<'job' | 'change'>, 'path' | 'caller' | 'call'>;
 
 /** Returns the change that is named in the path, or the latest one. If there is none, the request is refused. */
 function findChange({ state }: Pick<Services, 'state'>, { job, change: wanted }: ChangeInput['path']): ShownChange {
-  const changes = changesOf(state, job) ?? refuseJob(job);
+  const changes = findChanges(state, job);
   const change = wanted === 'latest' ? changes[0] : changes.find(({ id }) => String(id) === wanted);
   return change ?? refuse('change_not_found');
 }

@@ -11,7 +11,6 @@ import {
   time,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { changedSettings, changesOf, type ShownChange, settingsJson } from '../jobs/job-changes.ts';
@@ -71,7 +70,7 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
       query.with === undefined
         ? (lastGood(state, run) ?? refuse('execution_not_found', 'No earlier successful run is stored.'))
         : (state.execution(run.job, query.with as ExecutionId) ?? refuse('execution_not_found'));
-    const changes = changesOf(state, jobOfInstance(run.job)) ?? [];
+    const changes = changesOf(state, run.job) ?? [];
     const [before, after] = [good, run].map((one) => versionAt(changes, one));
     const settings = before == null || after == null ? [] : settingsJson(before, after, (job) => secrets.hide(job));
     const shown = recentExecutions(services);

@@ -11,7 +11,6 @@ import {
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
-import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { definitionAt } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { isLateExecution } from '../../../src/state/machine/reads.ts';
@@ -48,7 +47,7 @@ export function datesFrom({
   state,
   rules,
 }: Pick<Services, 'state' | 'rules'>): (execution: ExecutionRecord) => ExecutionRecord {
-  const changesOf = oncePerKey((job: JobName) => state.jobChanges(jobOfInstance(job)));
+  const changesOf = oncePerKey((job: JobName) => state.jobChanges(job));
   return (execution) => {
     const { input, job: name } = execution;
     if (input === undefined || !hasRunDates(input.params)) return execution;

@@ -13,7 +13,6 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
-import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { actionsOfRun, runActions } from '../../../src/state/runs/actions.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
@@ -152,7 +151,7 @@ export function findRun({ state }: Pick<Services, 'state'>, id: string, caller: 
 
 /** Null if the run is no longer stored. */
 const situationOf = (services: RunReads, job: JobName, runStamp: Stamp) =>
-  new JobTimes(services, job, changesOf(services.state, jobOfInstance(job)) ?? []).ofRun(runStamp);
+  new JobTimes(services, job, changesOf(services.state, job) ?? []).ofRun(runStamp);
 
 /** `formerName`: the name of the job at the start of the request. It may have been renamed during the run. */
 export function runWithOutputJson(

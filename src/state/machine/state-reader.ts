@@ -499,12 +499,12 @@ export class StateReader extends StoredTables {
     return users;
   }
 
-  /** Returns the changes to a job, latest first. Those of an instance are only stored for the job that defines it. */
+  /** Returns the changes to a job, latest first. For `backup@web-1`, these are the changes to `backup`. */
   jobChanges(job: JobName): readonly JobChange[] {
     const changes: JobChange[] = [];
     this.scan(
       'jobChanges',
-      `${job}\0`,
+      `${jobOfInstance(job)}\0`,
       (key, record) => changes.push({ index: Number(key.slice(-16)), ...record }) > 0,
     );
     return changes.reverse();

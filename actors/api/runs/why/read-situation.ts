@@ -13,7 +13,7 @@ import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import type { Requester } from '../../../../src/state/access/records.ts';
 import { oldestDeliveries } from '../../../../src/state/inbound/deliveries.ts';
 import { shownPings } from '../../../../src/state/inbound/shown-pings.ts';
-import { isInstanceName, jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
+import { isInstanceName } from '../../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
 import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
@@ -109,8 +109,7 @@ export class JobTimes {
     this.#sources = sources;
     this.#name = name;
     this.#deleted = changes[0]?.type === 'deleted' ? changes[0].by : null;
-    const oldestFromMs =
-      state.jobChanges(jobOfInstance(name)).at(-1)?.formerFromMs ?? state.job(name)?.effectiveFromMs ?? 0;
+    const oldestFromMs = state.jobChanges(name).at(-1)?.formerFromMs ?? state.job(name)?.effectiveFromMs ?? 0;
     this.#versions = versionsOf(changes, oldestFromMs);
     this.#nowMs = nowMs();
     this.#outcomes = new StoredOutcomes(state, name, rules);
@@ -209,7 +208,7 @@ export class JobTimes {
       waitingWork: (name: JobName) => (isOver ? [] : state.waitingWork(name)),
       job: (name: JobName) => {
         const parent = state.job(name);
-        const changedMs = state.jobChanges(jobOfInstance(name))[0]?.by.atMs ?? 0;
+        const changedMs = state.jobChanges(name)[0]?.by.atMs ?? 0;
         return parent?.disabled === true && changedMs > atMs ? { ...parent, disabled: false } : parent;
       },
     };

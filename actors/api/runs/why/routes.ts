@@ -15,7 +15,7 @@ import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
 import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
 import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
-import { instanceName, jobOfInstance, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
+import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/run-results.ts';
@@ -125,8 +125,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     // Nothing but the results is stored of an ephemeral job that has succeeded.
     const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
-      changesOf(services.state, jobOfInstance(name)) ??
-      (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
+      changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
     const job = new JobTimes(services, name, changes, query.timezone);
     const atMs =
       (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??

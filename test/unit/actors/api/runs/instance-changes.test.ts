@@ -40,3 +40,13 @@ it('the comparison with the last success of an instance shows the change of its 
   expect(comparison.changed_by).toMatchObject([{ who: 'ann' }]);
   expect(JSON.stringify(comparison.settings)).toMatch(/tar.*tra/);
 });
+
+it('the problem of failed instances says that their job was changed after its last success', () => {
+  expect(textOf(api.send('GET', '/v1/problems'))).toContain('"changed_at":');
+});
+
+it.each(['undo', 'restore'])('%s through the name of an instance leaves the job of all nodes alone', (action) => {
+  expect(api.send('POST', `/v1/jobs/backup@h-0000/changes/latest/${action}`).status).toBe(404);
+  expect(get('/v1/jobs/backup').executor_config.command).toBe('tra');
+  expect(api.send('POST', `/v1/jobs/backup/changes/latest/${action}`).status).toBe(200);
+});

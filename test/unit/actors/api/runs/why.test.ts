@@ -545,7 +545,7 @@ it('explains stored reasons for skipped runs, such as too many unfinished runs',
   const situation = new JobTimes(
     world.api.services,
     jobName('report'),
-    changesOf(world.api.services.state, 'report') ?? [],
+    changesOf(world.api.services.state, jobName('report')) ?? [],
   );
   const texts = [
     because('too_many_runs'),
