@@ -82,7 +82,8 @@ async function untilItStops(node: NodeProcess): Promise<void> {
 
 const command = (name: string) => ({ name, executor_config: { command: `echo ${name}` } });
 
-describe('carillon recover', { timeout: 90_000 }, () => {
+// A test starts up to eight processes in turn, and each can take 20 s while other files keep the host busy.
+describe('carillon recover', { timeout: 180_000 }, () => {
   const shared = new SharedNode({ flags: [fewThreads] });
   const dkron = new DkronClient(shared);
   const copyOf = (node: NodeProcess): string => path.join(node.dataDir, 'copy');
