@@ -1,7 +1,7 @@
 import type { ExecutionId, NodeName } from '../../src/common/units.ts';
 import type { Context, Ref } from '../../src/runtime/types.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
-import type { OutputPart } from '../../src/state/runs/node-messages.ts';
+import type { OutputPart } from '../../src/state/runs/attempts/node-messages.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
 import type { DispatcherCommand, OutputEvent, OutputSubscription } from './protocol.ts';
 

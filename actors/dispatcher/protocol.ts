@@ -1,8 +1,13 @@
 import type { ExecutionId, JobName, NodeName } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
+import type {
+  BusyExecution,
+  ManualRun,
+  OutputPart,
+  RefusingNode,
+} from '../../src/state/runs/attempts/node-messages.ts';
 import type { MissedItem } from '../../src/state/runs/command-fields.ts';
-import type { BusyExecution, ManualRun, OutputPart, RefusingNode } from '../../src/state/runs/node-messages.ts';
 import type { DueLaunch } from '../../src/state/schedules/schedule-changes.ts';
 import type { ExecutorEvent } from '../executor/protocol.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';

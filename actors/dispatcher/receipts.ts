@@ -5,7 +5,7 @@ import type { Change } from '../../src/state/machine/changes.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { identitySecretName } from '../../src/state/nodes/records.ts';
 import { outboundTag } from '../../src/state/nodes/targets.ts';
-import type { Receipt, RefusedAttach, SeenState, WorkerReport } from '../../src/state/runs/node-messages.ts';
+import type { Receipt, RefusedAttach, SeenState, WorkerReport } from '../../src/state/runs/attempts/node-messages.ts';
 import type { Member } from '../membership/protocol.ts';
 import type { CheckedRefusal } from './core/types.ts';
 

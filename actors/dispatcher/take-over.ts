@@ -1,6 +1,6 @@
 import { type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
 import { nodeLimits } from '../../src/state/nodes/limits.ts';
-import type { AttachRefusal, RefusedAttach } from '../../src/state/runs/node-messages.ts';
+import type { AttachRefusal, RefusedAttach } from '../../src/state/runs/attempts/node-messages.ts';
 
 /** The result of a take-over: which nodes of another cluster now belong to this one. */
 export interface TakeOverReport {

@@ -26,8 +26,8 @@ import { fillEnvironment, fillPlaceholders, findPlaceholders, hasPlaceholders } 
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { getRetainedBytes } from '../../src/state/outputs/outputs.ts';
-import type { AttachRefusal, RefusedAttach } from '../../src/state/runs/node-messages.ts';
-import { placeholderLookupOf } from '../../src/state/runs/run-placeholders.ts';
+import type { AttachRefusal, RefusedAttach } from '../../src/state/runs/attempts/node-messages.ts';
+import { placeholderLookupOf } from '../../src/state/runs/placeholders/run-placeholders.ts';
 import { runId } from '../../src/state/runs/runs.ts';
 import { isStoreDamage, StoreFull } from '../../src/store/port.ts';
 import type { OutputsKept } from '../api/protocol.ts';

@@ -17,8 +17,8 @@ import {
   text,
   withFiller,
 } from '../../src/encoding/shapes.ts';
-import { resultDetails } from '../../src/state/runs/execution-result.ts';
-import { receipt } from '../../src/state/runs/node-messages.ts';
+import { resultDetails } from '../../src/state/runs/attempts/execution-result.ts';
+import { receipt } from '../../src/state/runs/attempts/node-messages.ts';
 import type { JournalContents, JournalEntry, JournalWrite } from './core/types.ts';
 
 /*

@@ -1,7 +1,12 @@
 import type { ExecutionId } from '../../src/common/units.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
 import type { OutputPiece } from '../../src/state/outputs/whole-outputs.ts';
-import type { LeaderRequest, Receipt, RefusedAttach, WorkerEvent } from '../../src/state/runs/node-messages.ts';
+import type {
+  LeaderRequest,
+  Receipt,
+  RefusedAttach,
+  WorkerEvent,
+} from '../../src/state/runs/attempts/node-messages.ts';
 import type { LeaderClaim } from './core/leader-fence.ts';
 
 /** Messages that `executor` accepts. */

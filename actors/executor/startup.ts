@@ -1,7 +1,7 @@
 import { type Epoch, epoch, monoMs } from '../../src/common/units.ts';
 import type { Context } from '../../src/runtime/types.ts';
 import type { Executor } from '../../src/state/jobs/executors.ts';
-import type { WorkerEpoch } from '../../src/state/runs/node-messages.ts';
+import type { WorkerEpoch } from '../../src/state/runs/attempts/node-messages.ts';
 import { StoreFull } from '../../src/store/port.ts';
 import { executorLimits } from './core/limits.ts';
 import type { AdoptedExecution, JournalContents } from './core/types.ts';

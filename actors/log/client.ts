@@ -7,7 +7,7 @@ import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { encodeEntry, levelOf, rowOf } from '../../src/state/machine/log-entries.ts';
 import type { TableReader } from '../../src/state/machine/overlay.ts';
 import { EMPTY_META } from '../../src/state/machine/state-meta.ts';
-import type { ManualRun } from '../../src/state/runs/node-messages.ts';
+import type { ManualRun } from '../../src/state/runs/attempts/node-messages.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
 import type { ProposalApplied } from '../state/protocol.ts';
 import { JoinedProposals, joinProposals } from './joined-proposals.ts';

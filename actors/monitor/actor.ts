@@ -6,7 +6,7 @@ import type { CalendarSource } from '../../src/schedule/calendars.ts';
 import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
-import { readOverdueRuns } from '../../src/state/runs/held-runs.ts';
+import { readOverdueRuns } from '../../src/state/runs/waiting/held-runs.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';

@@ -14,9 +14,9 @@ import {
   seenWith,
   validAcknowledgement,
 } from '../../src/state/problems/problem-reads.ts';
-import { readRunning, readWaiting } from '../../src/state/runs/active-runs.ts';
-import { type ClusterSituation, readHeldRuns, unstartedRuns } from '../../src/state/runs/held-runs.ts';
 import { type JobOwners, reportRuns } from '../../src/state/runs/report/report.ts';
+import { readRunning, readWaiting } from '../../src/state/runs/storage/active-runs.ts';
+import { type ClusterSituation, readHeldRuns, unstartedRuns } from '../../src/state/runs/waiting/held-runs.ts';
 import { LocalTimes, readLocalTime } from '../../src/state/schedules/local-time.ts';
 import { zoneOfSummary } from './core/summary-schedule.ts';
 import { type OpenProblem, writeSummary } from './summary-message.ts';

@@ -3,10 +3,10 @@ import { pageOfProblem } from '../../src/notifications/problem-titles.ts';
 import type { GroupedJob, JobGroup } from '../../src/notifications/reported-problems.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import { onNodeOf } from '../../src/state/inbound/records.ts';
-import type { HeldRun } from '../../src/state/runs/held-runs.ts';
 import type { ExecutionRecord } from '../../src/state/runs/records.ts';
 import type { Period } from '../../src/state/runs/report/due-times.ts';
 import type { RunReport, StepTotals } from '../../src/state/runs/report/report.ts';
+import type { HeldRun } from '../../src/state/runs/waiting/held-runs.ts';
 import { formatDuration, type LocalTimes } from '../../src/state/schedules/local-time.ts';
 
 export interface OpenProblem {

@@ -1,7 +1,7 @@
 import { type JobName, type MonoMs, monoMs, type WallMs, wallNsOf } from '../../src/common/units.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
-import { parseListKey, planLists, readPlan } from '../../src/state/runs/plan-ledger.ts';
+import { parseListKey, planLists, readPlan } from '../../src/state/runs/planned/plan-ledger.ts';
 import type { PlannedRunRef } from '../../src/state/runs/records.ts';
 
 const limits = {

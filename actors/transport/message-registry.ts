@@ -30,8 +30,8 @@ import type { MailThread, NotifiedExecution } from '../../src/notifications/noti
 import { relayedMessage } from '../../src/outbound/relayed.ts';
 import { inboundRequest } from '../../src/state/inbound/requests.ts';
 import { keptOutput, outputPiece } from '../../src/state/outputs/whole-outputs.ts';
-import { ending } from '../../src/state/runs/endings.ts';
-import { measurements } from '../../src/state/runs/execution-result.ts';
+import { ending } from '../../src/state/runs/attempts/endings.ts';
+import { measurements } from '../../src/state/runs/attempts/execution-result.ts';
 import {
   busyExecution,
   leaderRequests,
@@ -42,7 +42,7 @@ import {
   refusedAttach,
   refusingNode,
   workerEvents,
-} from '../../src/state/runs/node-messages.ts';
+} from '../../src/state/runs/attempts/node-messages.ts';
 import { causes, startedBy, stopReason } from '../../src/state/runs/records.ts';
 import type { ApiCommand, SharedSecretKeys } from '../api/protocol.ts';
 import type { CrontabsCommand, CrontabsReply, ListedLines } from '../crontabs/protocol.ts';

@@ -2,7 +2,7 @@ import type { DispatcherCommand } from '../../actors/dispatcher/protocol.ts';
 import { assert } from '../../src/common/assert.ts';
 import type { ExecutionId } from '../../src/common/units.ts';
 import type { Actor, ActorDefinition, Context, ReplyToken } from '../../src/runtime/types.ts';
-import type { BusyExecution } from '../../src/state/runs/node-messages.ts';
+import type { BusyExecution } from '../../src/state/runs/attempts/node-messages.ts';
 import { itemsPerTurn, itemsUnderWay } from '../mailbox/window.ts';
 import { asked, numbered } from './names.ts';
 import type { CallerCommand } from './protocol.ts';

@@ -6,7 +6,7 @@ import { jobName, wallMs } from '../../src/common/units.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../src/state/machine/state-writes.ts';
 import { StoredTables } from '../../src/state/machine/stored-tables.ts';
-import { findPlan, type PlannedRecord } from '../../src/state/runs/plan-ledger.ts';
+import { findPlan, type PlannedRecord } from '../../src/state/runs/planned/plan-ledger.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { Store } from '../../src/store/port.ts';
 import { jobCalling, reminderText, timeText, withinMonthMs } from './reminder.ts';

@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import { describeOffset } from '../state/inbound/offset-text.ts';
-import { endingRows } from '../state/runs/ending-rows.ts';
-import type { Ending, WayOfEnding } from '../state/runs/endings.ts';
+import { endingRows } from '../state/runs/attempts/ending-rows.ts';
+import type { Ending, WayOfEnding } from '../state/runs/attempts/endings.ts';
 import { NO_RESPONSE_ADVICE } from '../state/runs/explanations/shown-failure.ts';
 import { formatDuration } from '../state/schedules/local-time.ts';
 

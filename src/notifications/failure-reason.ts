@@ -1,6 +1,6 @@
 import { previousEnding } from '../state/conversion/previous-endings.ts';
 import { encodeText } from '../state/outputs/outputs.ts';
-import type { Ending } from '../state/runs/endings.ts';
+import type { Ending } from '../state/runs/attempts/endings.ts';
 import type { NotifiedExecution } from './notification.ts';
 
 type EndedExecution = Pick<NotifiedExecution, 'job' | 'outcome' | 'output' | 'droppedBytes' | 'ending'>;

@@ -4,7 +4,7 @@ import type { ReportedEvent } from '../state/notifications/notify-policy.ts';
 import { causeOfFailure, shorten } from '../state/problems/causes.ts';
 import type { JobAlarm, RunEvidence } from '../state/problems/records.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
-import { isReplacement } from '../state/runs/reasons.ts';
+import { isReplacement } from '../state/runs/reasons/reasons.ts';
 import type { RunNote } from '../state/runs/records.ts';
 import { describeTrigger } from '../state/runs/runs.ts';
 import { formatDuration, type LocalTimes } from '../state/schedules/local-time.ts';

@@ -3,7 +3,7 @@ import type { CauseCode, CauseValues } from '../state/problems/cause-rows.ts';
 import { namedValuesOf, reasonOfCause } from '../state/problems/causes.ts';
 import type { Problem, ProblemCause, RunEvidence } from '../state/problems/records.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
-import type { Reason } from '../state/runs/reasons.ts';
+import type { Reason } from '../state/runs/reasons/reasons.ts';
 import type { LateStartCause } from '../state/runs/records.ts';
 import type { LocalTimes } from '../state/schedules/local-time.ts';
 import { describeEnding } from './ending-texts.ts';

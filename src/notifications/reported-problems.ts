@@ -12,7 +12,7 @@ import {
 } from '../state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../state/problems/records.ts';
 import { readFailure } from '../state/problems/stored-failure.ts';
-import { plainEnding } from '../state/runs/endings.ts';
+import { plainEnding } from '../state/runs/attempts/endings.ts';
 import { explainSkip } from '../state/runs/explanations/reason-texts.ts';
 import { findExecution } from '../state/runs/history/stored-outcomes.ts';
 import type { ExecutionRecord } from '../state/runs/records.ts';

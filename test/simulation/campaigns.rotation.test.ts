@@ -45,7 +45,7 @@ describe('the test campaign scripts', () => {
   it('stop a simulation that never ends because of a patch', { timeout: 600_000 }, () => {
     const directory = mkdtempSync(join(tmpdir(), 'carillon-campaign-'));
     const patch = join(directory, 'endless.patch');
-    const file = 'src/state/runs/end-attempt.ts';
+    const file = 'src/state/runs/attempts/end-attempt.ts';
     const lines = readFileSync(join(repository, file), 'utf8').split('\n');
     const at = lines.findIndex((line) => line.startsWith('function endAttempt(') && line.endsWith('{'));
     const added = '+  while (out.length >= 0) out.at(0);';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { jobName } from '../../src/common/units.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
-import { hasSucceeded } from '../../src/state/runs/run-results.ts';
+import { hasSucceeded } from '../../src/state/runs/results/run-results.ts';
 import { Fleet } from './support/fleet.ts';
 import { storeOf } from './support/upgraded-fleet.ts';
 

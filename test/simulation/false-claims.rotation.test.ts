@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { executorActor } from '../../actors/executor/actor.ts';
 import { hosted } from '../../src/runtime/actor-host.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
-import type { SeenState } from '../../src/state/runs/node-messages.ts';
+import type { SeenState } from '../../src/state/runs/attempts/node-messages.ts';
 import { textOf } from '../support/api/api-harness.ts';
 import type { SimulationTable } from './host/table.ts';
 import { Fleet } from './support/fleet.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ExecutorCommand } from '../../actors/executor/protocol.ts';
 import { type ExecutionId, jobName } from '../../src/common/units.ts';
 import { localRef } from '../../src/runtime/types.ts';
-import { firstResultOf } from '../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../src/state/runs/attempts/attempt-state.ts';
 import { HandoverScene } from './support/handover-storm.ts';
 import type { OneNode } from './support/one-node.ts';
 

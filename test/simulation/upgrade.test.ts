@@ -11,7 +11,7 @@ import { needsConversion, singleKey, tableKey } from '../../src/state/machine/ke
 import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { SINGLES_CODE, singles, tables } from '../../src/state/machine/tables.ts';
-import { firstResultOf } from '../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../src/state/runs/attempts/attempt-state.ts';
 import type { Store, StoreName } from '../../src/store/port.ts';
 import type { MemoryStore } from '../support/fakes/memory-store.ts';
 import { sampleOf } from '../support/sample.ts';

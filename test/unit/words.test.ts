@@ -5,9 +5,9 @@ import { explainedJson } from '../../actors/api/runs/launch-schemas.ts';
 import { reasonOf } from '../../src/cli/jobs/job-notes.ts';
 import { shownReason } from '../../src/cli/runs/execution-requests.ts';
 import { jobName } from '../../src/common/units.ts';
-import { refusalOf } from '../../src/state/runs/check-run.ts';
 import { reasonText } from '../../src/state/runs/explanations/reason-texts.ts';
-import { because, reasonCodes } from '../../src/state/runs/reasons.ts';
+import { refusalOf } from '../../src/state/runs/launch/check-run.ts';
+import { because, reasonCodes } from '../../src/state/runs/reasons/reasons.ts';
 import { readSources } from '../support/repository/source-tree.ts';
 
 /** Doesn't match the names of routes, keys, flags and commands. */
@@ -29,7 +29,7 @@ const fixedTexts: Readonly<Record<string, RegExp>> = {
   'src/state/conversion/previous-reasons.ts': /./,
   'src/state/machine/ledger.ts': /^more executions run/,
   'src/state/outputs/outputs.ts': /^grpc: /,
-  'src/state/runs/reason-rows.ts': /./,
+  'src/state/runs/reasons/reason-rows.ts': /./,
 };
 
 interface SyntaxNode {

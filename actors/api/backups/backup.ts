@@ -33,8 +33,8 @@ import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
-import { plainStates } from '../../../src/state/runs/attempt-state.ts';
-import { lostInBackup } from '../../../src/state/runs/ending-rows.ts';
+import { plainStates } from '../../../src/state/runs/attempts/attempt-state.ts';
+import { lostInBackup } from '../../../src/state/runs/attempts/ending-rows.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { local } from '../access/authentication.ts';
 import { calendarChange } from '../calendars/calendar-change.ts';

@@ -15,7 +15,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../../src/state/jobs/job-fields.ts';
-import { jobActions } from '../../../src/state/runs/actions.ts';
+import { jobActions } from '../../../src/state/runs/actions/actions.ts';
 
 const described = (schema: Schema, about: string): Schema => ({ ...schema, description: about });
 

@@ -2,7 +2,7 @@ import { type JobName, jobName, wallMsOfInstant } from '../../../src/common/unit
 import type { JobRecord, Progress } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import { purposeOf } from '../../../src/state/runs/purposes.ts';
+import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 
 const limits = {
   /** Number of jobs that are read to find a stopped ancestor. Lists do this for each child. */

@@ -5,7 +5,7 @@ import { type AskOutcome, type Context, localRef, type Ref } from '../../../src/
 import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
 import type { RunSummary } from '../../../src/state/notifications/records.ts';
 import type { OutputPiece } from '../../../src/state/outputs/whole-outputs.ts';
-import type { BusyExecution, RefusingNode } from '../../../src/state/runs/node-messages.ts';
+import type { BusyExecution, RefusingNode } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { TakeOverReport } from '../../dispatcher/take-over.ts';
 import type { ReadOutput } from '../../executor/protocol.ts';
 import type { LogCommand, RemovalReply, ServersReply } from '../../log/protocol.ts';

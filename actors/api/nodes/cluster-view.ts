@@ -4,7 +4,7 @@ import { type AskOutcome, type Context, localRef, type Ref, type Replies } from 
 import { readSealingKeyId, type SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { Cordon } from '../../../src/state/nodes/records.ts';
-import type { ClusterSituation } from '../../../src/state/runs/held-runs.ts';
+import type { ClusterSituation } from '../../../src/state/runs/waiting/held-runs.ts';
 import { hasSecretKey } from '../../../src/state/secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { DispatcherCommand } from '../../dispatcher/protocol.ts';

@@ -3,7 +3,7 @@ import { objectOf, oneOf, optional, text, time, type ValueOf } from '../../../sr
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
 import { isFailing } from '../../../src/state/runs/node-rows/spread.ts';
-import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
 
 const limits = {

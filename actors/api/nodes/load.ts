@@ -10,9 +10,9 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
-import type { Running } from '../../../src/state/runs/active-runs.ts';
-import { isNodeWait } from '../../../src/state/runs/launch-rules.ts';
-import { endStates, hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { isNodeWait } from '../../../src/state/runs/launch/launch-rules.ts';
+import { endStates, hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
+import type { Running } from '../../../src/state/runs/storage/active-runs.ts';
 import { isListed } from '../access/authentication.ts';
 import { findEndedLast } from '../runs/ended-last.ts';
 import { timeOf } from '../server/answers.ts';

@@ -1,7 +1,7 @@
 import type { WallMs } from '../../../src/common/units.ts';
 import { causeOf } from '../../../src/state/problems/causes.ts';
 import type { ProblemCause } from '../../../src/state/problems/records.ts';
-import type { RefusingNode } from '../../../src/state/runs/node-messages.ts';
+import type { RefusingNode } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { ClusterRequests } from './cluster-requests.ts';
 import type { ClusterView } from './cluster-view.ts';
 

@@ -3,7 +3,7 @@ import { type JobName, type Stamp, wallMsOf, wallNs } from '../../../src/common/
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { minuteOf, limits as statsLimits } from '../../../src/state/runs/history/minute-stats.ts';
 import { type Run, startedRuns } from '../../../src/state/runs/records.ts';
-import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 
 export const limits = {
   /** Maximum number of jobs with deleted outputs that a search names. It doesn't look for further ones. */

@@ -4,7 +4,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { marksOf, type OutputMark, TimedLines, unpackMarks } from '../../../src/state/outputs/outputs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import type { DispatcherCommand, OutputEvent } from '../../dispatcher/protocol.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
 import type { ApiCommand } from '../protocol.ts';

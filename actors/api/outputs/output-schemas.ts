@@ -10,7 +10,7 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
-import { endStates } from '../../../src/state/runs/run-results.ts';
+import { endStates } from '../../../src/state/runs/results/run-results.ts';
 import { limits as deletedLimits } from './deleted-outputs.ts';
 
 export const droppedBytes = {

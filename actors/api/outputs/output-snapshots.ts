@@ -1,5 +1,5 @@
 import type { ExecutionId } from '../../../src/common/units.ts';
-import type { OutputPart } from '../../../src/state/runs/node-messages.ts';
+import type { OutputPart } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { Clock } from '../server/clock.ts';
 
 const limits = {

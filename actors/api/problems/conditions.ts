@@ -21,12 +21,12 @@ import { explainMissingNode, hasNode, type LiveTags, liveTags } from '../../../s
 import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
+import { workingSinceMs } from '../../../src/state/runs/attempts/outside-progress.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { workingSinceMs } from '../../../src/state/runs/outside-progress.ts';
-import { longestWaiting } from '../../../src/state/runs/planned-runs.ts';
+import { longestWaiting } from '../../../src/state/runs/planned/planned-runs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';

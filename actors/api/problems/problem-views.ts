@@ -8,7 +8,7 @@ import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { openSince, seenWith } from '../../../src/state/problems/problem-reads.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, RunEvidence } from '../../../src/state/problems/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { because } from '../../../src/state/runs/reasons.ts';
+import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { Activity } from '../runs/activity.ts';
 import { endingJson, usualDurations } from '../runs/execution-texts.ts';

@@ -2,10 +2,10 @@ import { type WallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { causeOf } from '../../../src/state/problems/causes.ts';
 import type { Problem, ProblemCause, ReportFinding } from '../../../src/state/problems/records.ts';
-import { calledHost } from '../../../src/state/runs/called-hosts.ts';
-import { hostOf } from '../../../src/state/runs/hosts.ts';
+import { calledHost } from '../../../src/state/runs/calls/called-hosts.ts';
+import { hostOf } from '../../../src/state/runs/calls/hosts.ts';
+import { isRefusing } from '../../../src/state/runs/calls/refusing-hosts.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
-import { isRefusing } from '../../../src/state/runs/refusing-hosts.ts';
 
 export const limits = {
   /** It is a problem if a run has waited this long for a host that refuses calls. */

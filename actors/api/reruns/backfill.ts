@@ -29,7 +29,7 @@ import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import { findPastRuns, gapAfter, gapBefore } from '../../../src/state/reruns/past-runs.ts';
 import { resultsByDay } from '../../../src/state/runs/days/results-by-day.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
-import { isExclusive } from '../../../src/state/runs/launch-rules.ts';
+import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
 import type { DueOutcome } from '../../../src/state/runs/records.ts';
 import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { nextAttempt, shownAttempt } from '../runs/next-attempts.ts';

@@ -10,10 +10,10 @@ import {
   tagsWithName,
   UNLIMITED,
 } from '../../../src/state/nodes/targets.ts';
-import { purposeOf } from '../../../src/state/runs/purposes.ts';
-import { leavesOutNodes } from '../../../src/state/runs/reasons.ts';
+import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import { leavesOutNodes } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { type Services, untaggedRule } from '../server/services.ts';

@@ -25,7 +25,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findProblem, partKey } from '../../../src/state/problems/problem-reads.ts';
 import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
-import { actionsOfListed, runActions } from '../../../src/state/runs/actions.ts';
+import { actionsOfListed, runActions } from '../../../src/state/runs/actions/actions.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { runId } from '../../../src/state/runs/runs.ts';

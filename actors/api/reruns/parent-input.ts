@@ -2,7 +2,7 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import { STATUS_VALUE } from '../../../src/state/runs/chains/after.ts';
 import { keyOfRun, type RunParent } from '../../../src/state/runs/records.ts';
-import { lastAttempts } from '../../../src/state/runs/run-results.ts';
+import { lastAttempts } from '../../../src/state/runs/results/run-results.ts';
 import { type DateSources, repeatedParams } from './repeated-params.ts';
 
 /**

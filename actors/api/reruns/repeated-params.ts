@@ -1,8 +1,8 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
 import type { JobName } from '../../../src/common/units.ts';
-import { dateOfWork, fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
+import { dateOfWork, fillRunDates } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
+import { hasRunDates } from '../../../src/state/runs/placeholders/run-dates.ts';
 import type { RunPurpose } from '../../../src/state/runs/records.ts';
-import { hasRunDates } from '../../../src/state/runs/run-dates.ts';
 import type { Services } from '../server/services.ts';
 
 export type DateSources = Pick<Services, 'state' | 'rules'>;

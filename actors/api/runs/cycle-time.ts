@@ -1,6 +1,6 @@
 import type { WallMs } from '../../../src/common/units.ts';
 import { optional, time } from '../../../src/encoding/json-schema.ts';
-import { isBelated } from '../../../src/state/runs/purposes.ts';
+import { isBelated } from '../../../src/state/runs/launch/purposes.ts';
 import type { RunPurpose } from '../../../src/state/runs/records.ts';
 import { timeOf } from '../server/answers.ts';
 

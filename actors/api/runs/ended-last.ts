@@ -5,7 +5,7 @@ import type { RunEntry, TimeRange } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { type EndState, endStateOf } from '../../../src/state/runs/run-results.ts';
+import { type EndState, endStateOf } from '../../../src/state/runs/results/run-results.ts';
 import type { EndedJob, JobIndex } from '../jobs/job-index/job-index.ts';
 import type { Services } from '../server/services.ts';
 

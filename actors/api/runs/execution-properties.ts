@@ -8,7 +8,7 @@ import {
   text,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
-import type { ResultDetails } from '../../../src/state/runs/execution-result.ts';
+import type { ResultDetails } from '../../../src/state/runs/attempts/execution-result.ts';
 import { droppedBytes } from '../outputs/output-schemas.ts';
 import { repeatedBy } from '../reruns/repetitions.ts';
 import { endingSchema } from './execution-texts.ts';

@@ -14,7 +14,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { causes } from '../../../src/state/runs/records.ts';
-import { endStates } from '../../../src/state/runs/run-results.ts';
+import { endStates } from '../../../src/state/runs/results/run-results.ts';
 import { droppedBytes, longerOutput } from '../outputs/output-schemas.ts';
 import { recentProperties } from './execution-properties.ts';
 import { explained, noted } from './launch-schemas.ts';

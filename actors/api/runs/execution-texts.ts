@@ -7,14 +7,14 @@ import { latenessNs } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { shorten } from '../../../src/state/problems/causes.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
+import type { WayOfEnding } from '../../../src/state/runs/attempts/endings.ts';
+import { endingCodes } from '../../../src/state/runs/attempts/endings.ts';
 import { STATUS_VALUE } from '../../../src/state/runs/chains/after.ts';
-import type { WayOfEnding } from '../../../src/state/runs/endings.ts';
-import { endingCodes } from '../../../src/state/runs/endings.ts';
 import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt.ts';
 import { UNEXPECTED_STATUS } from '../../../src/state/runs/explanations/shown-failure.ts';
-import { isBlocked } from '../../../src/state/runs/reasons.ts';
+import { isBlocked } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { knownResultOf } from '../../../src/state/runs/run-results.ts';
+import { knownResultOf } from '../../../src/state/runs/results/run-results.ts';
 import type { listedJobSchema } from '../jobs/job-schemas.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
 

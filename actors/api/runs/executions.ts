@@ -21,12 +21,12 @@ import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { RecentPage } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
-import { isEarlier } from '../../../src/state/runs/run-ledger.ts';
-import { endStates, lastAttempts } from '../../../src/state/runs/run-results.ts';
+import { endStates, lastAttempts } from '../../../src/state/runs/results/run-results.ts';
 import { stampOfRunId } from '../../../src/state/runs/runs.ts';
+import { isEarlier } from '../../../src/state/runs/storage/run-ledger.ts';
 import type { Caller } from '../access/authentication.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
 import type { Call } from '../server/call.ts';

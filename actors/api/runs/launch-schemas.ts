@@ -11,7 +11,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { isBlocked, isLeftByPause, isStop, type Reason } from '../../../src/state/runs/reasons.ts';
+import { isBlocked, isLeftByPause, isStop, type Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import { runIdSchema } from './run-schemas.ts';
 
 /** Due times at which a job did not run. */

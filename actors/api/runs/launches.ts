@@ -3,11 +3,11 @@ import { either, listOf, oneOf, text, type ValueOf } from '../../../src/encoding
 import type { RecentPage, RecentQuery } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
-import { awaitsNode } from '../../../src/state/runs/launch-rules.ts';
+import { awaitsNode } from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { ExecutionRecord, RunNote, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
+import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
 import { page } from '../server/query.ts';
 import { route } from '../server/route.ts';

@@ -17,11 +17,12 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { JOBS_PER_SLICE } from '../../../src/state/runs/active-runs.ts';
-import { isSamePlan, otherTimeMessage } from '../../../src/state/runs/apply-planned-run.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
-import { isKeyFree } from '../../../src/state/runs/plan-ends.ts';
+import { forPlan } from '../../../src/state/runs/launch/purposes.ts';
+import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/launch/run-keys.ts';
+import { isSamePlan, otherTimeMessage } from '../../../src/state/runs/planned/apply-planned-run.ts';
+import { isKeyFree } from '../../../src/state/runs/planned/plan-ends.ts';
 import {
   findPlan,
   hasFailedToStart,
@@ -29,7 +30,7 @@ import {
   type PlannedRecord,
   readPlan,
   recordOfPlan,
-} from '../../../src/state/runs/plan-ledger.ts';
+} from '../../../src/state/runs/planned/plan-ledger.ts';
 import {
   countUpcoming,
   failedPlans,
@@ -37,13 +38,12 @@ import {
   plansWithPrefix,
   type UpcomingRef,
   upcomingRefs,
-} from '../../../src/state/runs/planned-runs.ts';
-import { forPlan } from '../../../src/state/runs/purposes.ts';
-import { because } from '../../../src/state/runs/reasons.ts';
+} from '../../../src/state/runs/planned/planned-runs.ts';
+import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { dueOutcomes, type PlannedRun } from '../../../src/state/runs/records.ts';
-import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/run-keys.ts';
-import { isFailedResult } from '../../../src/state/runs/run-results.ts';
+import { isFailedResult } from '../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
+import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';

@@ -9,8 +9,8 @@ import type { Cycle } from '../../../src/state/runs/chains/records.ts';
 import { readCycles } from '../../../src/state/runs/chains/stored-cycles.ts';
 import { describeReason, explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
-import { isSameWork, purposeOf } from '../../../src/state/runs/purposes.ts';
-import { because } from '../../../src/state/runs/reasons.ts';
+import { isSameWork, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { RunNote } from '../../../src/state/runs/records.ts';
 import {
   type ExecutionRecord,
@@ -20,7 +20,7 @@ import {
   type StartedBy,
   startedRuns,
 } from '../../../src/state/runs/records.ts';
-import { hadNothingToDo, isStoppedResult, statusOfResult } from '../../../src/state/runs/run-results.ts';
+import { hadNothingToDo, isStoppedResult, statusOfResult } from '../../../src/state/runs/results/run-results.ts';
 import { isRepetition, type StoredRun } from '../../../src/state/runs/runs.ts';
 import { latestUnrepeated } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';

@@ -14,12 +14,12 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
-import { actionsOfRun, runActions } from '../../../src/state/runs/actions.ts';
+import { actionsOfRun, runActions } from '../../../src/state/runs/actions/actions.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { purposeOf } from '../../../src/state/runs/purposes.ts';
-import { reasonOfAbsence } from '../../../src/state/runs/reasons.ts';
+import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import { reasonOfAbsence } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts';
-import { hasSucceeded, lastAttempts } from '../../../src/state/runs/run-results.ts';
+import { hasSucceeded, lastAttempts } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun, runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';

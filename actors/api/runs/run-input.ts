@@ -13,8 +13,8 @@ import {
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import { findInexactNumber } from '../../../src/state/jobs/spelling/usual-forms.ts';
+import { isRunKey } from '../../../src/state/runs/launch/run-keys.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
-import { isRunKey } from '../../../src/state/runs/run-keys.ts';
 import type { Call } from '../server/call.ts';
 import { refuse, reject } from '../server/refusals.ts';
 

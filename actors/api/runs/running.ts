@@ -3,6 +3,7 @@ import { compareInstants, type JobName, wallMs, wallMsOfInstant } from '../../..
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import {
   inOrder,
   latestFirst,
@@ -10,9 +11,8 @@ import {
   readBusyJobs,
   readRunning,
   readWaiting,
-} from '../../../src/state/runs/active-runs.ts';
-import { type HeldRun, readHeldRuns, unstartedRuns } from '../../../src/state/runs/held-runs.ts';
-import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+} from '../../../src/state/runs/storage/active-runs.ts';
+import { type HeldRun, readHeldRuns, unstartedRuns } from '../../../src/state/runs/waiting/held-runs.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { Clock } from '../server/clock.ts';

@@ -11,7 +11,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
-import { because } from '../../../src/state/runs/reasons.ts';
+import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import type { Caller } from '../access/authentication.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';

@@ -1,9 +1,9 @@
 import type { WallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { awaitedNodeReason } from '../../../src/state/runs/held-runs.ts';
-import { awaitsNode } from '../../../src/state/runs/launch-rules.ts';
+import { type HostHold, isRefusing } from '../../../src/state/runs/calls/refusing-hosts.ts';
+import { awaitsNode } from '../../../src/state/runs/launch/launch-rules.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
-import { type HostHold, isRefusing } from '../../../src/state/runs/refusing-hosts.ts';
+import { awaitedNodeReason } from '../../../src/state/runs/waiting/held-runs.ts';
 
 /** `leader` and `launch` are for runs that are due, but haven't been launched. */
 export const waitCodes = [

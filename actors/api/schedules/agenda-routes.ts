@@ -7,7 +7,7 @@ import { mayRunOn, placeTest, selectedNodes } from '../../../src/state/nodes/job
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { describeReason, pauseReasonOf } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { isPause, type Reason } from '../../../src/state/runs/reasons.ts';
+import { isPause, type Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import { shownRepetition } from '../reruns/repetitions.ts';
 import { durationMs, usualDurations } from '../runs/execution-texts.ts';
 import { explainedJson } from '../runs/launch-schemas.ts';

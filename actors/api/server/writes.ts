@@ -9,7 +9,7 @@ import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import type { ManualRun } from '../../../src/state/runs/node-messages.ts';
+import type { ManualRun } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { ProposalOutcome, Proposer } from '../../log/client.ts';
 import type { ExecutionWaiters, RunWaiters } from '../runs/waiting-requests.ts';

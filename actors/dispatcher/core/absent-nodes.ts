@@ -12,7 +12,7 @@ import {
 import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { outboundTag } from '../../../src/state/nodes/targets.ts';
-import { isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { keyOfRun, type RunRef, type UnplacedWork } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { dispatcherLimits } from './limits.ts';

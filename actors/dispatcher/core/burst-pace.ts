@@ -1,5 +1,5 @@
 import { msUntil, type Now } from '../../../src/common/units.ts';
-import { calledHost } from '../../../src/state/runs/called-hosts.ts';
+import { calledHost } from '../../../src/state/runs/calls/called-hosts.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import { limits as capacityLimits, type NodeCapacity } from './node-capacity.ts';

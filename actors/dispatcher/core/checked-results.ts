@@ -1,8 +1,8 @@
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { storedOutput } from '../../../src/state/outputs/outputs.ts';
-import { detailsOf } from '../../../src/state/runs/execution-result.ts';
-import type { FinishedWork } from '../../../src/state/runs/node-messages.ts';
-import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
+import { detailsOf } from '../../../src/state/runs/attempts/execution-result.ts';
+import type { FinishedWork } from '../../../src/state/runs/attempts/node-messages.ts';
+import type { OutsideProgress } from '../../../src/state/runs/attempts/outside-progress.ts';
 
 export const limits = {
   /** Maximum length of the reason why an execution outside of the nodes makes no progress. */

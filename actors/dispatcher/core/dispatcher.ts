@@ -26,19 +26,19 @@ import { oldestLevel, release011Level } from '../../../src/state/machine/command
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
-import { calledHost } from '../../../src/state/runs/called-hosts.ts';
-import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
-import { lostWithKeeper } from '../../../src/state/runs/endings.ts';
-import { readableBy } from '../../../src/state/runs/execution-result.ts';
-import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
-import { hostOf } from '../../../src/state/runs/hosts.ts';
+import { lostWithKeeper } from '../../../src/state/runs/attempts/endings.ts';
+import { readableBy } from '../../../src/state/runs/attempts/execution-result.ts';
 import type {
   FinishedWork,
   LeaseRenewal,
   RefusingNode,
   WorkerReport,
   WrittenOutput,
-} from '../../../src/state/runs/node-messages.ts';
+} from '../../../src/state/runs/attempts/node-messages.ts';
+import { calledHost } from '../../../src/state/runs/calls/called-hosts.ts';
+import { hostOf } from '../../../src/state/runs/calls/hosts.ts';
+import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
+import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { ProposalOutcome } from '../../log/client.ts';

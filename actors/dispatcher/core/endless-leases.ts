@@ -1,5 +1,5 @@
 import type { NodeName } from '../../../src/common/units.ts';
-import type { LeaseRenewal } from '../../../src/state/runs/node-messages.ts';
+import type { LeaseRenewal } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { PendingProposals } from './batching.ts';
 import type { Effect } from './types.ts';
 

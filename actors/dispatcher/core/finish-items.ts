@@ -11,14 +11,14 @@ import {
   stopLine,
   storedOutput,
 } from '../../../src/state/outputs/outputs.ts';
+import type { Ending } from '../../../src/state/runs/attempts/endings.ts';
+import { deadKeeperKey, plainEnding } from '../../../src/state/runs/attempts/endings.ts';
+import { detailsOf } from '../../../src/state/runs/attempts/execution-result.ts';
+import type { FinishedWork, WrittenOutput } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
-import type { Ending } from '../../../src/state/runs/endings.ts';
-import { deadKeeperKey, plainEnding } from '../../../src/state/runs/endings.ts';
-import { detailsOf } from '../../../src/state/runs/execution-result.ts';
-import { noRetry } from '../../../src/state/runs/launch-rules.ts';
-import type { FinishedWork, WrittenOutput } from '../../../src/state/runs/node-messages.ts';
+import { noRetry } from '../../../src/state/runs/launch/launch-rules.ts';
 import type { ExecutionRecord, StopReason } from '../../../src/state/runs/records.ts';
-import { retryAt, retryPauseMs } from '../../../src/state/runs/retry-pauses.ts';
+import { retryAt, retryPauseMs } from '../../../src/state/runs/retries/retry-pauses.ts';
 import type { OpenExecution } from './types.ts';
 
 /** Creates the log item that records how an execution ended. `output` is what the job's processors returned. */

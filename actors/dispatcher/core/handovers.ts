@@ -11,7 +11,7 @@ import {
 } from '../../../src/common/units.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { Handover } from '../../../src/state/nodes/records.ts';
-import type { LeaseRenewal, WorkerReport } from '../../../src/state/runs/node-messages.ts';
+import type { LeaseRenewal, WorkerReport } from '../../../src/state/runs/attempts/node-messages.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { PendingProposals } from './batching.ts';
 import type { NodeRecord, Nodes } from './nodes.ts';

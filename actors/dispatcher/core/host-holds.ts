@@ -10,8 +10,8 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
-import type { FinishedWork } from '../../../src/state/runs/node-messages.ts';
-import { type HostHold, RefusalCounter } from '../../../src/state/runs/refusing-hosts.ts';
+import type { FinishedWork } from '../../../src/state/runs/attempts/node-messages.ts';
+import { type HostHold, RefusalCounter } from '../../../src/state/runs/calls/refusing-hosts.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
 import type { PendingProposals } from './batching.ts';
 import type { Effect, OpenExecution, WaitingWorkInput } from './types.ts';

@@ -1,7 +1,7 @@
 import type { NodeName } from '../../../src/common/units.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
+import { noProgress } from '../../../src/state/runs/attempts/outside-progress.ts';
 import type { ProgressItem } from '../../../src/state/runs/command-fields.ts';
-import { noProgress } from '../../../src/state/runs/outside-progress.ts';
 import { dispatcherLimits } from './limits.ts';
 import type { Nodes } from './nodes.ts';
 import type { OpenExecutions } from './open-executions.ts';

@@ -1,7 +1,7 @@
 import { type ExecutionId, executionId, type JobName } from '../../../src/common/units.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { executionStart } from '../../../src/state/runs/execution-start.ts';
+import { executionStart } from '../../../src/state/runs/attempts/execution-start.ts';
 import type { StoredRuns } from './types.ts';
 
 /**

@@ -11,7 +11,7 @@ import {
   UNLIMITED,
   type Worker,
 } from '../../../src/state/nodes/targets.ts';
-import type { LeaseRenewal } from '../../../src/state/runs/node-messages.ts';
+import type { LeaseRenewal } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import { NodeLoad } from './node-load.ts';

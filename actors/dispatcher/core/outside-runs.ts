@@ -1,13 +1,13 @@
 import { nodeOf } from '../../../src/common/units.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
-import type { ProgressItem } from '../../../src/state/runs/command-fields.ts';
 import {
   isSameProgress,
   mergeProgress,
   noProgress,
   type OutsideProgress,
-} from '../../../src/state/runs/outside-progress.ts';
+} from '../../../src/state/runs/attempts/outside-progress.ts';
+import type { ProgressItem } from '../../../src/state/runs/command-fields.ts';
 import type { OpenExecution, StoredRuns } from './types.ts';
 
 const storedProgress = (stored: StoredRuns, start: ExecutionStart): OutsideProgress =>

@@ -17,10 +17,15 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { neededTags, UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
 import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
-import { calledHost } from '../../../src/state/runs/called-hosts.ts';
+import { calledHost } from '../../../src/state/runs/calls/called-hosts.ts';
 import { findParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import type { AssignItem, LaunchItem, MissedItem } from '../../../src/state/runs/command-fields.ts';
-import { advantageMsOf, isCapacityWait, isFirstAttempt, isNodeWait } from '../../../src/state/runs/launch-rules.ts';
+import {
+  advantageMsOf,
+  isCapacityWait,
+  isFirstAttempt,
+  isNodeWait,
+} from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';

@@ -14,7 +14,7 @@ import {
   wallMsOf,
   wallNsOf,
 } from '../../../src/common/units.ts';
-import type { RefusedAttach, SeenState } from '../../../src/state/runs/node-messages.ts';
+import type { RefusedAttach, SeenState } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { Rollback } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Nodes } from './nodes.ts';

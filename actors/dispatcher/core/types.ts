@@ -4,9 +4,9 @@ import type { Origin } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { Handover } from '../../../src/state/nodes/records.ts';
-import type { FinishedWork, ManualRun, RefusedAttach } from '../../../src/state/runs/node-messages.ts';
+import type { FinishedWork, ManualRun, RefusedAttach } from '../../../src/state/runs/attempts/node-messages.ts';
+import type { HostHold } from '../../../src/state/runs/calls/refusing-hosts.ts';
 import type { Rollback, StopReason } from '../../../src/state/runs/records.ts';
-import type { HostHold } from '../../../src/state/runs/refusing-hosts.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { RefusalReason } from '../../log/protocol.ts';
 

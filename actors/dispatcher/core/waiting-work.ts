@@ -10,8 +10,8 @@ import {
 } from '../../../src/common/units.ts';
 import { withFields } from '../../../src/common/with-fields.ts';
 import type { Priority } from '../../../src/state/jobs/records.ts';
-import { advantageMsOf } from '../../../src/state/runs/launch-rules.ts';
-import { longestRetryPauseMs } from '../../../src/state/runs/retry-pauses.ts';
+import { advantageMsOf } from '../../../src/state/runs/launch/launch-rules.ts';
+import { longestRetryPauseMs } from '../../../src/state/runs/retries/retry-pauses.ts';
 import { RETRY_REFUSED_MS } from './batching.ts';
 import type { WaitingWorkInput } from './types.ts';
 

@@ -1,5 +1,5 @@
 import { type MonoMs, type NodeName, type Term, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
-import type { RefusedAttach, SeenState } from '../../../src/state/runs/node-messages.ts';
+import type { RefusedAttach, SeenState } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { Nodes } from './nodes.ts';
 
 export const limits = {

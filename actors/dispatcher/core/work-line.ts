@@ -1,6 +1,6 @@
 import { FairQueue, type Ticket } from '../../../src/common/fair-queue.ts';
 import type { JobName } from '../../../src/common/units.ts';
-import { advantageMsOf, isFirstAttempt } from '../../../src/state/runs/launch-rules.ts';
+import { advantageMsOf, isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { WaitingWorkInput } from './types.ts';
 import { byDueTime } from './waiting-work.ts';

@@ -1,5 +1,5 @@
 import { earliestOf, type MonoMs, monoMs } from '../../../src/common/units.ts';
-import type { LeaseRenewal } from '../../../src/state/runs/node-messages.ts';
+import type { LeaseRenewal } from '../../../src/state/runs/attempts/node-messages.ts';
 
 export const limits = {
   /** Longest time for which a node asks the leader to record its absence. A shorter `--drain-timeout` replaces it. */

@@ -1,6 +1,6 @@
 import type { MonoMs, Term } from '../../../src/common/units.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
-import type { AttachRefusal } from '../../../src/state/runs/node-messages.ts';
+import type { AttachRefusal } from '../../../src/state/runs/attempts/node-messages.ts';
 
 /** A new leader asks this node to follow it. */
 export interface LeaderClaim {

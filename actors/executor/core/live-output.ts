@@ -2,7 +2,7 @@ import { countLines, joinTail } from '../../../src/common/tail-buffer.ts';
 import { type ExecutionId, type MonoMs, monoMs, type Now, wallMsOf } from '../../../src/common/units.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { OutputClock, unpackMarks } from '../../../src/state/outputs/outputs.ts';
-import type { OutputPart } from '../../../src/state/runs/node-messages.ts';
+import type { OutputPart } from '../../../src/state/runs/attempts/node-messages.ts';
 
 /** The output that the node has stored, and the number of bytes that were dropped before it. */
 export interface Written {

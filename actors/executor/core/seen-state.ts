@@ -1,5 +1,5 @@
 import { type ExecutionId, type Stamp, stamp, stampOf } from '../../../src/common/units.ts';
-import type { Receipt, SeenState } from '../../../src/state/runs/node-messages.ts';
+import type { Receipt, SeenState } from '../../../src/state/runs/attempts/node-messages.ts';
 
 /**
  * Remembers how far the cluster's state has progressed. The node sends this in its first report to each leader. If the

@@ -3,7 +3,7 @@ import { FairQueue, type Ticket } from '../../../src/common/fair-queue.ts';
 import { type ExecutionId, earliestOf, type MonoMs, monoMs, msUntil, type Now } from '../../../src/common/units.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
-import { advantageMsOf } from '../../../src/state/runs/launch-rules.ts';
+import { advantageMsOf } from '../../../src/state/runs/launch/launch-rules.ts';
 
 export const limits = {
   /**

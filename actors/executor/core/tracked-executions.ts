@@ -16,9 +16,14 @@ import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import { closingLine, encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
-import { type Ending, plainEnding, shutdownLines } from '../../../src/state/runs/endings.ts';
-import { detailsOf } from '../../../src/state/runs/execution-result.ts';
-import type { SeenState, WorkerEvent, WorkerReport, WrittenOutput } from '../../../src/state/runs/node-messages.ts';
+import { type Ending, plainEnding, shutdownLines } from '../../../src/state/runs/attempts/endings.ts';
+import { detailsOf } from '../../../src/state/runs/attempts/execution-result.ts';
+import type {
+  SeenState,
+  WorkerEvent,
+  WorkerReport,
+  WrittenOutput,
+} from '../../../src/state/runs/attempts/node-messages.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
 import type { JournalEntry, WorkEnd, WorkerOptions } from './types.ts';
 

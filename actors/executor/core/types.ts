@@ -8,8 +8,8 @@ import type {
   SeenState,
   WorkerEpoch,
   WorkerEvent,
-} from '../../../src/state/runs/node-messages.ts';
-import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
+} from '../../../src/state/runs/attempts/node-messages.ts';
+import type { OutsideProgress } from '../../../src/state/runs/attempts/outside-progress.ts';
 import type { SkippedOutput, Written } from './live-output.ts';
 
 /**

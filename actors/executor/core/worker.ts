@@ -20,8 +20,8 @@ import {
   stoppedBeforeStart,
   unstartableOutput,
 } from '../../../src/state/outputs/outputs.ts';
-import type { RefusedAttach, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
-import type { OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
+import type { RefusedAttach, WorkerEvent } from '../../../src/state/runs/attempts/node-messages.ts';
+import type { OutsideProgress } from '../../../src/state/runs/attempts/outside-progress.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { WorkerHandover } from './handover.ts';
 import { judgeEnd } from './interruption.ts';

@@ -16,8 +16,8 @@ import {
   text,
 } from '../../../src/encoding/shapes.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
-import { wayOfEnding } from '../../../src/state/runs/endings.ts';
-import { resultDetails } from '../../../src/state/runs/execution-result.ts';
+import { wayOfEnding } from '../../../src/state/runs/attempts/endings.ts';
+import { resultDetails } from '../../../src/state/runs/attempts/execution-result.ts';
 import { causes } from '../../../src/state/runs/records.ts';
 
 /*

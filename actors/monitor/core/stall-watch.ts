@@ -1,5 +1,5 @@
 import type { MonoMs } from '../../../src/common/units.ts';
-import type { HeldRun } from '../../../src/state/runs/held-runs.ts';
+import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 
 /**
  * Time for which the leader may leave a due job waiting. It is longer than an election, restarts of its actors, and the

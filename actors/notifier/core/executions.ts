@@ -8,9 +8,9 @@ import {
   wasStopped,
 } from '../../../src/notifications/notifications.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
-import { hasSucceeded } from '../../../src/state/runs/run-results.ts';
+import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { NodeName, WallMs } from '../../../src/common/units.ts';
 import type { TaggedNode } from '../../../src/state/nodes/live-tags.ts';
 import type { Cordon } from '../../../src/state/nodes/records.ts';
-import type { ClusterSituation } from '../../../src/state/runs/held-runs.ts';
+import type { ClusterSituation } from '../../../src/state/runs/waiting/held-runs.ts';
 
 /** What the notifier knows about the cluster. Summaries use it to explain why runs are late. */
 export class KnownCluster implements ClusterSituation {

@@ -41,9 +41,14 @@ import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../src/state/runs/node-rows/spread.ts';
 import type { ExecutionRecord, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
-import { findAttempt } from '../../../src/state/runs/run-ledger.ts';
-import { hasSucceeded, isFailedResult, isStoppedResult, lastAttempts } from '../../../src/state/runs/run-results.ts';
+import {
+  hasSucceeded,
+  isFailedResult,
+  isStoppedResult,
+  lastAttempts,
+} from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
+import { findAttempt } from '../../../src/state/runs/storage/run-ledger.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { ChannelHealth } from './channel-health.ts';
 import { channelUses } from './channel-uses.ts';

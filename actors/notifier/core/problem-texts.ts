@@ -30,8 +30,8 @@ import type { JobInProblem } from '../../../src/state/problems/problem-reads.ts'
 import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from '../../../src/state/problems/records.ts';
 import { NAMED_NODES } from '../../../src/state/problems/run-troubles.ts';
+import { plainEnding } from '../../../src/state/runs/attempts/endings.ts';
 import { childrenOf } from '../../../src/state/runs/chains/after.ts';
-import { plainEnding } from '../../../src/state/runs/endings.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { NodeRow } from '../../../src/state/runs/node-rows/records.ts';
 import { groupByError } from '../../../src/state/runs/node-rows/row-reads.ts';

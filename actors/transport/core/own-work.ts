@@ -1,7 +1,7 @@
 import { type ExecutionId, type NodeName, nodeOf } from '../../../src/common/units.ts';
 import type { Envelope } from '../../../src/runtime/envelope.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
-import type { LeaderRequest, WorkerEvent } from '../../../src/state/runs/node-messages.ts';
+import type { LeaderRequest, WorkerEvent } from '../../../src/state/runs/attempts/node-messages.ts';
 
 const limits = {
   /** How many unanswered requests, and executions of other nodes, are remembered for each agent. */

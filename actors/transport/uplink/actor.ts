@@ -14,7 +14,7 @@ import {
   localRef,
   type RemoteGateway,
 } from '../../../src/runtime/types.ts';
-import type { WorkerEvent } from '../../../src/state/runs/node-messages.ts';
+import type { WorkerEvent } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { ExecutorCommand } from '../../executor/protocol.ts';
 import type { MembershipCommand } from '../../membership/protocol.ts';
 import type { Failure, Step } from '../core/failures.ts';

@@ -10,8 +10,8 @@ import type {
   ExecutionResult,
   Executor,
 } from '../../state/jobs/executors.ts';
-import type { WayOfEnding } from '../../state/runs/endings.ts';
-import { timeLimitOf } from '../../state/runs/endings.ts';
+import type { WayOfEnding } from '../../state/runs/attempts/endings.ts';
+import { timeLimitOf } from '../../state/runs/attempts/endings.ts';
 import { executionLimits } from '../limits.ts';
 import { OutputDrain } from '../output-drain.ts';
 import {

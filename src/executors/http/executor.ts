@@ -31,11 +31,11 @@ import type {
   Executor,
 } from '../../state/jobs/executors.ts';
 import { encodeText } from '../../state/outputs/outputs.ts';
+import type { WayOfEnding } from '../../state/runs/attempts/endings.ts';
+import type { Measurements } from '../../state/runs/attempts/execution-result.ts';
+import { noProgress } from '../../state/runs/attempts/outside-progress.ts';
 import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
-import type { WayOfEnding } from '../../state/runs/endings.ts';
-import type { Measurements } from '../../state/runs/execution-result.ts';
-import { advantageMsOf } from '../../state/runs/launch-rules.ts';
-import { noProgress } from '../../state/runs/outside-progress.ts';
+import { advantageMsOf } from '../../state/runs/launch/launch-rules.ts';
 import { hidden, JobSecrets } from '../../state/secrets/job-secrets.ts';
 import { HostConnections } from './host-connections.ts';
 import { redirectText, requestText, responseText } from './http-text.ts';

@@ -1,6 +1,6 @@
 import { keepRecent } from '../../common/caches.ts';
 import type { ExecutionResult } from '../../state/jobs/executors.ts';
-import { limits, RefusalCounter } from '../../state/runs/refusing-hosts.ts';
+import { limits, RefusalCounter } from '../../state/runs/calls/refusing-hosts.ts';
 
 /** By then, the leader knows of the refusals, and only hands over calls that it wants to be sent. */
 const RETURN_MS = 1_000;

@@ -10,8 +10,8 @@ import type {
   ExecutionRequest,
   ExecutionResult,
 } from '../../state/jobs/executors.ts';
-import type { PodFacts } from '../../state/runs/execution-result.ts';
-import { isSameProgress, noProgress, type OutsideProgress } from '../../state/runs/outside-progress.ts';
+import type { PodFacts } from '../../state/runs/attempts/execution-result.ts';
+import { isSameProgress, noProgress, type OutsideProgress } from '../../state/runs/attempts/outside-progress.ts';
 import { scriptFileName } from '../script-file.ts';
 import { isForbidden, type KubernetesClient, pause } from './client.ts';
 import { dryRunPrefix } from './dry-run.ts';

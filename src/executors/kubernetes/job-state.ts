@@ -1,5 +1,5 @@
 import type { KubernetesConfig } from '../../state/jobs/definition/kubernetes-config.ts';
-import type { WayOfEnding } from '../../state/runs/endings.ts';
+import type { WayOfEnding } from '../../state/runs/attempts/endings.ts';
 import { type Condition, endOf, type Obstacle, type Pod, wordsOf } from './pod-state.ts';
 
 /** The fields of a Kubernetes Job that Carillon reads. */

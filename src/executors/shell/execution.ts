@@ -10,9 +10,9 @@ import type {
   ExecutionResult,
   ProcessIdentity,
 } from '../../state/jobs/executors.ts';
-import type { WayOfEnding } from '../../state/runs/endings.ts';
-import { timeLimitOf } from '../../state/runs/endings.ts';
-import type { Measurements } from '../../state/runs/execution-result.ts';
+import type { WayOfEnding } from '../../state/runs/attempts/endings.ts';
+import { timeLimitOf } from '../../state/runs/attempts/endings.ts';
+import type { Measurements } from '../../state/runs/attempts/execution-result.ts';
 import { executionLimits } from '../limits.ts';
 import { EXECUTION_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
 import { endText, launchErrorText, type ShellJob, shellCodeOf, signalText } from './job.ts';

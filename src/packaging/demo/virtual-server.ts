@@ -33,10 +33,10 @@ import { kindOf } from '../../state/problems/causes.ts';
 import { problemsOfJob } from '../../state/problems/problem-reads.ts';
 import { planUnrepeated } from '../../state/reruns/plan.ts';
 import { rerunCauses } from '../../state/reruns/records.ts';
+import { plainEnding } from '../../state/runs/attempts/endings.ts';
 import type { FinishItem } from '../../state/runs/command-fields.ts';
-import { plainEnding } from '../../state/runs/endings.ts';
 import { reasonText } from '../../state/runs/explanations/reason-texts.ts';
-import { because } from '../../state/runs/reasons.ts';
+import { because } from '../../state/runs/reasons/reasons.ts';
 import { unrepeatedRuns } from '../../state/runs/unrepeated/unrepeated-reads.ts';
 import type { Store } from '../../store/port.ts';
 

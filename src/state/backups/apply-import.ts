@@ -18,11 +18,17 @@ import { defaultRecipientsIn, setDefaultRecipients } from '../notifications/defa
 import { plainLengthOf } from '../outputs/compressed-outputs.ts';
 import { restoreAcknowledgement } from '../problems/acknowledgements.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
-import { storeAbsence } from '../runs/absences.ts';
+import { storeAbsence } from '../runs/absences/absences.ts';
 import { dropSurplus } from '../runs/history/retention.ts';
-import { planEnded } from '../runs/plan-ends.ts';
-import { findPlan, type PlanLedger, type PlannedRecord, recordOfPlan, withoutStart } from '../runs/plan-ledger.ts';
-import { because } from '../runs/reasons.ts';
+import { planEnded } from '../runs/planned/plan-ends.ts';
+import {
+  findPlan,
+  type PlanLedger,
+  type PlannedRecord,
+  recordOfPlan,
+  withoutStart,
+} from '../runs/planned/plan-ledger.ts';
+import { because } from '../runs/reasons/reasons.ts';
 import type { Run } from '../runs/records.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { deriveFromPastRuns, findLatestRun } from '../runs/unrepeated/past-runs.ts';

@@ -4,7 +4,7 @@ import { deliveryKey } from '../inbound/deliveries.ts';
 import type { Delivery } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StoredTables } from '../machine/stored-tables.ts';
-import { because } from '../runs/reasons.ts';
+import { because } from '../runs/reasons/reasons.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { saveRows, saveSteps, saveWork } from '../runs/unrepeated/saved-work.ts';
 import type { BackedUpDelivery } from './records.ts';

@@ -1,8 +1,8 @@
 import type { JobRecord } from '../jobs/records.ts';
 import { eventsForAll } from '../notifications/notify-policy.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
-import { isNotDone } from '../runs/reason-rows.ts';
-import { because, type Reason, reasonCodes } from '../runs/reasons.ts';
+import { isNotDone } from '../runs/reasons/reason-rows.ts';
+import { because, type Reason, reasonCodes } from '../runs/reasons/reasons.ts';
 import type { Run } from '../runs/records.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';

@@ -2,10 +2,10 @@ import type { WallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { StoredTables } from '../machine/stored-tables.ts';
-import { afterFailure } from '../runs/job-health.ts';
-import { purposeOf } from '../runs/purposes.ts';
+import { purposeOf } from '../runs/launch/purposes.ts';
 import { startedRuns } from '../runs/records.ts';
-import { attemptsOf } from '../runs/run-ledger.ts';
+import { afterFailure } from '../runs/results/job-health.ts';
+import { attemptsOf } from '../runs/storage/run-ledger.ts';
 import type { ImportItem } from './command-fields.ts';
 
 type SavedHealth = NonNullable<Extract<ImportItem, { readonly type: 'job' }>['health']>;

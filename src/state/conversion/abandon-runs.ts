@@ -1,10 +1,10 @@
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
-import { dropUnplaced } from '../runs/apply-assign.ts';
-import { applyFinish } from '../runs/end-attempt.ts';
-import { noRetry } from '../runs/launch-rules.ts';
-import { because } from '../runs/reasons.ts';
+import { applyFinish } from '../runs/attempts/end-attempt.ts';
+import { noRetry } from '../runs/launch/launch-rules.ts';
+import { because } from '../runs/reasons/reasons.ts';
+import { dropUnplaced } from '../runs/waiting/apply-assign.ts';
 
 const lostOutput = new TextEncoder().encode(
   'execution lost: it was launched by an earlier release, shortly before an upgrade\n',

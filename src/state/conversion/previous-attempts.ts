@@ -1,7 +1,7 @@
 import { executionId } from '../../common/units.ts';
-import { firstResultOf } from '../runs/attempt-state.ts';
+import { firstResultOf } from '../runs/attempts/attempt-state.ts';
 import type { ExecutionRecord, Run, UnplacedWork } from '../runs/records.ts';
-import { countNode, lastAttempts } from '../runs/run-results.ts';
+import { countNode, lastAttempts } from '../runs/results/run-results.ts';
 
 /**
  * Returns a run whose counters are those of its last attempts. Where late results have made the counters wrong, the

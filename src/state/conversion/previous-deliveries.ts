@@ -3,7 +3,7 @@ import { stateOfWork, writeDelivery } from '../inbound/deliveries.ts';
 import type { Delivery } from '../inbound/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { TableReader } from '../machine/overlay.ts';
-import { forRequest } from '../runs/purposes.ts';
+import { forRequest } from '../runs/launch/purposes.ts';
 import { keyOfRun } from '../runs/records.ts';
 import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 

@@ -1,6 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import { goDurationMs } from '../../encoding/go-text.ts';
-import type { Ending } from '../runs/endings.ts';
+import type { Ending } from '../runs/attempts/endings.ts';
 import {
   errorGroupKey,
   errorText,

@@ -4,7 +4,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { childrenOf, parentsOf } from '../runs/chains/after.ts';
 import { inherited } from '../runs/chains/apply-after.ts';
 import { PreviousCycles } from '../runs/chains/previous/waiting-cycles.ts';
-import { forRequest, purposeOf } from '../runs/purposes.ts';
+import { forRequest, purposeOf } from '../runs/launch/purposes.ts';
 import type { ParentEnd, RunPurpose } from '../runs/records.ts';
 
 /* Releases before 0.8 store the results with which a child waits for its other parents in the record of the child. */

@@ -1,6 +1,6 @@
 import { instantOfMs, wallMsOfInstant } from '../../common/units.ts';
 import { formatInstant, readTime } from '../../encoding/json-time.ts';
-import { because, type Reason, type ReasonCode, reasonCodes } from '../runs/reasons.ts';
+import { because, type Reason, type ReasonCode, reasonCodes } from '../runs/reasons/reasons.ts';
 import type { RunNote } from '../runs/records.ts';
 import { missedReason } from '../schedules/catchup.ts';
 

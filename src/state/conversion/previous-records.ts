@@ -24,7 +24,7 @@ import {
   outcomeKinds,
 } from '../runs/history/history-records.ts';
 import { type MinuteStats, minuteStats } from '../runs/history/stats-records.ts';
-import { isNotDone } from '../runs/reason-rows.ts';
+import { isNotDone } from '../runs/reasons/reason-rows.ts';
 import {
   causes,
   type ExecutionRecord,
@@ -37,7 +37,7 @@ import {
   runRef,
   startedBy,
 } from '../runs/records.ts';
-import { executionCodec } from '../runs/run-codec.ts';
+import { executionCodec } from '../runs/storage/run-codec.ts';
 import { pastSchedule } from '../schedules/past-schedules.ts';
 import { reasonOfText } from './previous-reasons.ts';
 

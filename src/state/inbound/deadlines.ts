@@ -4,7 +4,7 @@ import { executionId, wallMs } from '../../common/units.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { outputLimits } from '../outputs/limits.ts';
 import type { FinishItem } from '../runs/command-fields.ts';
-import { timeKey } from '../runs/plan-ledger.ts';
+import { timeKey } from '../runs/planned/plan-ledger.ts';
 import type { ExecutionRecord } from '../runs/records.ts';
 import type { WaitingDueTime } from './records.ts';
 

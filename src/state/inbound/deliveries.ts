@@ -3,7 +3,7 @@ import { type JobName, type Stamp, stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { TableReader } from '../machine/overlay.ts';
-import { isBelated } from '../runs/purposes.ts';
+import { isBelated } from '../runs/launch/purposes.ts';
 import type { EndedRun, RunInput } from '../runs/records.ts';
 import { findRecord } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { Delivery, DeliveryTotals } from './records.ts';

@@ -14,7 +14,7 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
-import { ending } from '../runs/endings.ts';
+import { ending } from '../runs/attempts/endings.ts';
 import { runParent, runPurpose, workRef } from '../runs/records.ts';
 
 /** The node of a heartbeat's attempts, which run elsewhere. */

@@ -6,7 +6,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { childrenOf } from '../runs/chains/after.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
 import { type Fate, type NewRun, startedByParents, startedByWebhook } from '../runs/entrance/requests.ts';
-import { isExclusive } from '../runs/launch-rules.ts';
+import { isExclusive } from '../runs/launch/launch-rules.ts';
 import { deliveryOf, endHold, noteReleasedRun, oldestDeliveries, totalsOf } from './deliveries.ts';
 import { dropSupersededDeliveries } from './held-deliveries.ts';
 import type { Delivery } from './records.ts';

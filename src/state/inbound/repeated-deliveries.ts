@@ -2,7 +2,7 @@ import { assertNever } from '../../common/assert.ts';
 import type { Stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { TableReader } from '../machine/overlay.ts';
-import { isEarlierWork, purposeOf } from '../runs/purposes.ts';
+import { isEarlierWork, purposeOf } from '../runs/launch/purposes.ts';
 import { keyOfRun, type Run, startedRuns, type WorkRef } from '../runs/records.ts';
 import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';

@@ -1,8 +1,8 @@
 import type { StringMap } from '../../common/string-map.ts';
+import type { WayOfEnding } from '../runs/attempts/endings.ts';
+import type { ResultDetails } from '../runs/attempts/execution-result.ts';
+import type { EarlierStart, OutsideProgress } from '../runs/attempts/outside-progress.ts';
 import type { ParentRun } from '../runs/chains/after.ts';
-import type { WayOfEnding } from '../runs/endings.ts';
-import type { ResultDetails } from '../runs/execution-result.ts';
-import type { EarlierStart, OutsideProgress } from '../runs/outside-progress.ts';
 import type { Cause } from '../runs/records.ts';
 import type { Priority } from './records.ts';
 

@@ -1,7 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
+import { runDateError } from '../runs/placeholders/run-dates.ts';
+import { withoutRunFacts } from '../runs/placeholders/run-facts.ts';
 import type { RunInput } from '../runs/records.ts';
-import { runDateError } from '../runs/run-dates.ts';
-import { withoutRunFacts } from '../runs/run-facts.ts';
 import { isEnvironmentKey, readEnvironment } from './definition/environment-config.ts';
 import { hasPlaceholdersOff, isLiteralKey } from './executor-keys.ts';
 import { executorsWithEnvironment } from './executors.ts';

@@ -34,9 +34,9 @@ import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import type { FreedPool } from '../pools/pools.ts';
 import type { JobEvent } from '../problems/job-events.ts';
+import type { Measurements } from '../runs/attempts/execution-result.ts';
+import type { EarlierStart } from '../runs/attempts/outside-progress.ts';
 import { parentRun } from '../runs/chains/after.ts';
-import type { Measurements } from '../runs/execution-result.ts';
-import type { EarlierStart } from '../runs/outside-progress.ts';
 import {
   type Cause,
   causes,
@@ -48,7 +48,7 @@ import {
   stopReason,
   type UnplacedWork,
 } from '../runs/records.ts';
-import { isStoppedResult } from '../runs/run-results.ts';
+import { isStoppedResult } from '../runs/results/run-results.ts';
 import type { LateLaunches } from '../schedules/catchup.ts';
 import type { UntaggedRule } from '../settings/records.ts';
 

@@ -5,7 +5,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { TagTest } from '../nodes/job-places.ts';
 import { runLimits } from '../runs/limits.ts';
 import type { ExecutionRecord, RunNote, RunRef } from '../runs/records.ts';
-import type { EndState } from '../runs/run-results.ts';
+import type { EndState } from '../runs/results/run-results.ts';
 import type { UntaggedRule } from '../settings/records.ts';
 
 /** The times from `fromMs` (inclusive) to `toMs` (exclusive). Null stands for no limit. */

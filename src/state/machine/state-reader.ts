@@ -41,9 +41,9 @@ import {
   startedRuns,
   type UnplacedWork,
 } from '../runs/records.ts';
-import { attemptsOf, findAttempt, isEarlier, visitExecutions } from '../runs/run-ledger.ts';
-import { endStateOf, isRunResult } from '../runs/run-results.ts';
+import { endStateOf, isRunResult } from '../runs/results/run-results.ts';
 import type { StoredRun } from '../runs/runs.ts';
+import { attemptsOf, findAttempt, isEarlier, visitExecutions } from '../runs/storage/run-ledger.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { hasUnknownRules } from './command-levels.ts';
 import {

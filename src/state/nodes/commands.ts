@@ -6,7 +6,7 @@ import { release011Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { dropRows } from '../problems/spreading-failures.ts';
-import { releaseNode } from '../runs/removed-nodes.ts';
+import { releaseNode } from '../runs/absences/removed-nodes.ts';
 import { applySetCordon } from './apply-cordon.ts';
 import {
   applyAddToken,

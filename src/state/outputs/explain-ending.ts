@@ -1,4 +1,4 @@
-import type { Ending, WayOfEnding } from '../runs/endings.ts';
+import type { Ending, WayOfEnding } from '../runs/attempts/endings.ts';
 import { errorGroupKey, errorText, namelessGroupKey } from './error-groups.ts';
 import { explainFailure, isFailureLine, SEARCHED_BYTES } from './failure-line.ts';
 import { unreachableServer } from './unreachable-servers.ts';

@@ -5,9 +5,9 @@ import { type CommandResult, DONE, refused } from '../machine/command-results.ts
 import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
 import type { PlannedStep } from '../reruns/records.ts';
-import { resumeParts } from '../runs/absent-parts.ts';
+import { resumeParts } from '../runs/absences/absent-parts.ts';
 import { settleRun } from '../runs/entrance/enter-run.ts';
-import { forDueTime } from '../runs/purposes.ts';
+import { forDueTime } from '../runs/launch/purposes.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { forgetEndedPauses, keepLaterRun } from './earlier-runs.ts';
 import { NO_NOTE, type PausedJob, type SchedulePause } from './records.ts';

@@ -1,7 +1,7 @@
 import type { JobName } from '../../common/units.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { StateReads } from '../machine/state-reader.ts';
-import { forDueTime, isSameWork } from '../runs/purposes.ts';
+import { forDueTime, isSameWork } from '../runs/launch/purposes.ts';
 import type { WorkRef } from '../runs/records.ts';
 import type { PausedJob, SchedulePause } from './records.ts';
 import { pausedJobKey } from './schedule-pauses.ts';

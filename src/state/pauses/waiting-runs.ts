@@ -3,11 +3,11 @@ import { awaitEndOfHold, holdCycle, holdDelivery, isDeliveredCycle } from '../in
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { dropIfWaiting, waitingWorkOf } from '../runs/drop-work.ts';
-import { isFirstAttempt } from '../runs/launch-rules.ts';
-import { forDueTime, isPart } from '../runs/purposes.ts';
-import { because } from '../runs/reasons.ts';
+import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
+import { forDueTime, isPart } from '../runs/launch/purposes.ts';
+import { because } from '../runs/reasons/reasons.ts';
 import type { ParentEnd, Run, UnplacedWork } from '../runs/records.ts';
+import { dropIfWaiting, waitingWorkOf } from '../runs/waiting/drop-work.ts';
 import { activePauses, ignoresPauses } from './pause-rules.ts';
 import { recordPaused } from './paused-times.ts';
 import type { SchedulePause } from './records.ts';

@@ -1,8 +1,8 @@
 import { type WallMs, wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { reaches } from '../runs/job-health.ts';
-import { purposeOf } from '../runs/purposes.ts';
+import { purposeOf } from '../runs/launch/purposes.ts';
 import type { Run } from '../runs/records.ts';
+import { reaches } from '../runs/results/job-health.ts';
 import type { JobAlarm } from './records.ts';
 
 /** Only a success for the latest time ends an alarm. After a deadline, a rerun of the night before doesn't. */

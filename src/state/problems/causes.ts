@@ -2,10 +2,10 @@ import type { JobName } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { PlacedJob } from '../nodes/live-tags.ts';
 import { bindingTag, neededTags, nodeTag, parseTags } from '../nodes/targets.ts';
-import { endingRows } from '../runs/ending-rows.ts';
-import type { Ending } from '../runs/endings.ts';
-import type { Reason } from '../runs/reasons.ts';
-import { reasonCodes } from '../runs/reasons.ts';
+import { endingRows } from '../runs/attempts/ending-rows.ts';
+import type { Ending } from '../runs/attempts/endings.ts';
+import type { Reason } from '../runs/reasons/reasons.ts';
+import { reasonCodes } from '../runs/reasons/reasons.ts';
 import { type CauseCode, type CauseValues, causeRows, type ProblemKind } from './cause-rows.ts';
 import type { ProblemCause } from './records.ts';
 

@@ -6,7 +6,7 @@ import { withResult } from '../runs/node-rows/node-results.ts';
 import type { NodeRow } from '../runs/node-rows/records.ts';
 import { countingNodes, isCounting, isFailing, limits as spreadLimits } from '../runs/node-rows/spread.ts';
 import type { Run } from '../runs/records.ts';
-import { isFailedResult, lastAttempts } from '../runs/run-results.ts';
+import { isFailedResult, lastAttempts } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { endsAlarm, isOutdatedAlarm } from './alarm-ends.ts';
 import { kindOf, nodeOfCause } from './causes.ts';

@@ -2,9 +2,9 @@ import { stamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.
 import { isInstanceName } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
-import { isBlocked } from '../runs/reasons.ts';
+import { isBlocked } from '../runs/reasons/reasons.ts';
 import { noteOf, type Run } from '../runs/records.ts';
-import { isFailedResult } from '../runs/run-results.ts';
+import { isFailedResult } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { causeOf } from './causes.ts';
 import { problemLimits } from './limits.ts';

@@ -14,8 +14,8 @@ import {
   sortedStringMap,
   text,
 } from '../../encoding/shapes.ts';
-import { wayOfEnding } from '../runs/endings.ts';
-import { reasonShape } from '../runs/reasons.ts';
+import { wayOfEnding } from '../runs/attempts/endings.ts';
+import { reasonShape } from '../runs/reasons/reasons.ts';
 import { causeCodes } from './cause-rows.ts';
 
 /** A user has acknowledged a problem, or wants to be reminded of it later. */

@@ -4,16 +4,16 @@ import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
 import { cordonEffect } from '../nodes/live-tags.ts';
-import { firstResultOf } from '../runs/attempt-state.ts';
-import type { Ending } from '../runs/endings.ts';
-import { plainEnding } from '../runs/endings.ts';
-import { hostOf } from '../runs/hosts.ts';
+import { firstResultOf } from '../runs/attempts/attempt-state.ts';
+import type { Ending } from '../runs/attempts/endings.ts';
+import { plainEnding } from '../runs/attempts/endings.ts';
+import { hostOf } from '../runs/calls/hosts.ts';
 import type { RowLedger } from '../runs/node-rows/row-ledger.ts';
-import { reasonRows } from '../runs/reason-rows.ts';
-import type { Reason } from '../runs/reasons.ts';
+import { reasonRows } from '../runs/reasons/reason-rows.ts';
+import type { Reason } from '../runs/reasons/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
-import { type RunLedger, visitSeparateAttempts } from '../runs/run-ledger.ts';
-import { hasSucceeded, lastAttempts } from '../runs/run-results.ts';
+import { hasSucceeded, lastAttempts } from '../runs/results/run-results.ts';
+import { type RunLedger, visitSeparateAttempts } from '../runs/storage/run-ledger.ts';
 import {
   causeOf,
   causeOfFailure,

@@ -1,9 +1,9 @@
 import { previousEnding } from '../conversion/previous-endings.ts';
 import type { StateReads } from '../machine/state-reader.ts';
-import { firstResultOf } from '../runs/attempt-state.ts';
-import type { Ending } from '../runs/endings.ts';
+import { firstResultOf } from '../runs/attempts/attempt-state.ts';
+import type { Ending } from '../runs/attempts/endings.ts';
 import type { ExecutionRecord } from '../runs/records.ts';
-import { hasSucceeded } from '../runs/run-results.ts';
+import { hasSucceeded } from '../runs/results/run-results.ts';
 
 /** Returns how an attempt has failed. Null if it is running, or has succeeded. */
 export function readFailure(state: Pick<StateReads, 'outputPart'>, execution: ExecutionRecord): Ending | null {

@@ -4,7 +4,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { maxNodesOf, neededTags, UNLIMITED } from '../nodes/targets.ts';
 import type { RunRequest } from '../runs/command-fields.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
-import { forRequest, partOf, purposeOf, repairing, repeating, wholeOf } from '../runs/purposes.ts';
+import { forRequest, partOf, purposeOf, repairing, repeating, wholeOf } from '../runs/launch/purposes.ts';
 import type { RunInput } from '../runs/records.ts';
 import { isRequestedRun, isTrialRun } from '../runs/runs.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';

@@ -3,8 +3,8 @@ import { withFields } from '../../common/with-fields.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { lineOf } from '../runs/chains/after.ts';
-import { isExclusive } from '../runs/launch-rules.ts';
-import { planKeyOf } from '../runs/purposes.ts';
+import { isExclusive } from '../runs/launch/launch-rules.ts';
+import { planKeyOf } from '../runs/launch/purposes.ts';
 import type { PlannedStep } from './records.ts';
 
 type FindJob = (name: JobName) => JobRecord | undefined;

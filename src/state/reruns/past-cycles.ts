@@ -4,7 +4,7 @@ import type { StateReads } from '../machine/state-reader.ts';
 import { findRunAfterPause } from '../pauses/run-after-pause.ts';
 import { childrenOf, parentsOf } from '../runs/chains/after.ts';
 import { inherited } from '../runs/chains/apply-after.ts';
-import { purposeOf, repeating } from '../runs/purposes.ts';
+import { purposeOf, repeating } from '../runs/launch/purposes.ts';
 import type { ParentEnd, RunPurpose } from '../runs/records.ts';
 
 type Reads = Pick<StateReads, 'get' | 'list' | 'runs' | 'job'>;

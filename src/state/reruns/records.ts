@@ -14,7 +14,7 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
-import { reasonShape } from '../runs/reasons.ts';
+import { reasonShape } from '../runs/reasons/reasons.ts';
 import { parentEnd, runInput, runPurpose } from '../runs/records.ts';
 
 /** Outcomes of runs that a rerun can repeat. */

@@ -1,7 +1,7 @@
 import { type JobName, type Stamp, type WallNs, wallMs, wallMsOf } from '../../common/units.ts';
 import { everyJob } from '../jobs/job-selector.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
-import { because, type Reason } from '../runs/reasons.ts';
+import { because, type Reason } from '../runs/reasons/reasons.ts';
 import type { RerunRef, Run, RunInput } from '../runs/records.ts';
 import { LargeRerunLedger } from './large-reruns.ts';
 import type { PlannedStep, Rerun, RerunRequest, RerunStep } from './records.ts';

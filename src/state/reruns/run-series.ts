@@ -1,7 +1,7 @@
 import type { JobRecord } from '../jobs/records.ts';
-import { isPart } from '../runs/purposes.ts';
+import { isPart } from '../runs/launch/purposes.ts';
 import type { ExecutionRecord, Run, RunRef } from '../runs/records.ts';
-import type { RunLedger } from '../runs/run-ledger.ts';
+import type { RunLedger } from '../runs/storage/run-ledger.ts';
 
 const hasSeries = ({ rollout }: JobRecord, { input }: Pick<Run, 'input'>): boolean =>
   rollout !== null && input?.node === undefined;

@@ -1,7 +1,7 @@
 import type { WallNs } from '../../common/units.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { type StartRequest, startedByParents } from '../runs/entrance/requests.ts';
-import { forDueTime, forRequest, repeating } from '../runs/purposes.ts';
+import { forDueTime, forRequest, repeating } from '../runs/launch/purposes.ts';
 import type { RerunRef } from '../runs/records.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { inputOfStep } from './reruns.ts';

@@ -5,7 +5,7 @@ import type { StateReads } from '../machine/state-reader.ts';
 import { awaitsAll, parentsOf, startsChild } from '../runs/chains/after.ts';
 import type { Cycle } from '../runs/chains/records.ts';
 import { readCycles } from '../runs/chains/stored-cycles.ts';
-import { isSameWork } from '../runs/purposes.ts';
+import { isSameWork } from '../runs/launch/purposes.ts';
 import type { WorkRef } from '../runs/records.ts';
 import { followsSuccess } from './followers.ts';
 

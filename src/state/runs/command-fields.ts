@@ -14,8 +14,8 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { job, next, wallMs, wallNs } from '../machine/command-fields.ts';
-import { resultDetails } from './execution-result.ts';
-import { outsideProgress } from './outside-progress.ts';
+import { resultDetails } from './attempts/execution-result.ts';
+import { outsideProgress } from './attempts/outside-progress.ts';
 import { runInput, runSeries, target, workRef } from './records.ts';
 
 /** If there are no targets: a suitable node that is online, but cordoned. */

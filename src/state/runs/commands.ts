@@ -6,13 +6,12 @@ import { job } from '../machine/command-fields.ts';
 import { oldestLevel, release011Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
-import { applyAssign, applyReassign } from './apply-assign.ts';
-import { applyLaunch, applyMissed } from './apply-launch.ts';
-import { applyPlanRun, applySetPlannedRun, applyStartPlannedRuns } from './apply-planned-run.ts';
-import { applyProgress } from './apply-progress.ts';
-import { applyRun } from './apply-run.ts';
-import { applyStop, applyStopRun } from './apply-stop.ts';
-import { applyCancelPlannedRun, applyCancelPlannedRuns } from './cancel-plan.ts';
+import { applyStop, applyStopRun } from './actions/apply-stop.ts';
+import { applyProgress } from './attempts/apply-progress.ts';
+import { applyFinish } from './attempts/end-attempt.ts';
+import { levelOfDetails } from './attempts/execution-result.ts';
+import { applyNoteRunning } from './attempts/late-result.ts';
+import { hostHold, isRefusing } from './calls/refusing-hosts.ts';
 import { applyMarkDone, markDoneFields } from './chains/mark-done.ts';
 import {
   assignFields,
@@ -28,13 +27,14 @@ import {
   stopFields,
   stopRunFields,
 } from './command-fields.ts';
-import { applyFinish } from './end-attempt.ts';
-import { levelOfDetails } from './execution-result.ts';
 import { applyPrune } from './history/retention.ts';
-import { applyNoteRunning } from './late-result.ts';
+import { applyLaunch, applyMissed } from './launch/apply-launch.ts';
+import { applyRun } from './launch/apply-run.ts';
+import { applyPlanRun, applySetPlannedRun, applyStartPlannedRuns } from './planned/apply-planned-run.ts';
+import { applyCancelPlannedRun, applyCancelPlannedRuns } from './planned/cancel-plan.ts';
 import { plannedRun, plannedRunRef, rollback } from './records.ts';
-import { hostHold, isRefusing } from './refusing-hosts.ts';
 import { applyDismiss } from './unrepeated/apply-dismiss.ts';
+import { applyAssign, applyReassign } from './waiting/apply-assign.ts';
 
 const planLevel = ({ nowMs }: { readonly nowMs?: WallMs | undefined }): number =>
   nowMs === undefined ? oldestLevel : release011Level;

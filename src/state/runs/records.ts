@@ -32,10 +32,10 @@ import {
   withFiller,
 } from '../../encoding/shapes.ts';
 import { pastSchedule } from '../schedules/past-schedules.ts';
-import type { AttemptState } from './attempt-state.ts';
-import { resultDetails } from './execution-result.ts';
-import { outsideProgress } from './outside-progress.ts';
-import { type Reason, reasonShape } from './reasons.ts';
+import type { AttemptState } from './attempts/attempt-state.ts';
+import { resultDetails } from './attempts/execution-result.ts';
+import { outsideProgress } from './attempts/outside-progress.ts';
+import { type Reason, reasonShape } from './reasons/reasons.ts';
 
 export const runRef = record({ job: text<JobName>(), runStamp: long<Stamp>() });
 export type RunRef = Static<typeof runRef>;

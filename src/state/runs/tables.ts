@@ -16,6 +16,7 @@ import {
   unhashed,
   withChecksum,
 } from '../machine/table-row.ts';
+import { hostHold } from './calls/refusing-hosts.ts';
 import { waitingCycle } from './chains/records.ts';
 import { chainStep } from './chains/step-records.ts';
 import { dayLines } from './days/records.ts';
@@ -23,8 +24,7 @@ import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { minuteStats } from './history/stats-records.ts';
 import { nodeRow, nodeTotals } from './node-rows/records.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
-import { hostHold } from './refusing-hosts.ts';
-import { decodeRun, encodeRun, executionCodec } from './run-codec.ts';
+import { decodeRun, encodeRun, executionCodec } from './storage/run-codec.ts';
 import { unrepeatedRun } from './unrepeated/records.ts';
 import { backedUpWork } from './unrepeated/saved-records.ts';
 

@@ -9,7 +9,7 @@ import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { addRun } from '../runs/history/outcome-ranges.ts';
 import { runLimits } from '../runs/limits.ts';
 import { noteOf, type Run, type RunNote } from '../runs/records.ts';
-import { visitExecutions } from '../runs/run-ledger.ts';
+import { visitExecutions } from '../runs/storage/run-ledger.ts';
 import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import type { RewindClock } from './command-fields.ts';
 import { scheduleLimits } from './limits.ts';

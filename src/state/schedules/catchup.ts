@@ -1,7 +1,7 @@
 import { goDurationMs } from '../../encoding/go-text.ts';
 import { crontabKey } from '../crontabs/crontab-key.ts';
 import type { CatchupPolicy, JobRecord } from '../jobs/records.ts';
-import { because, type Reason } from '../runs/reasons.ts';
+import { because, type Reason } from '../runs/reasons/reasons.ts';
 import type { CatchupWindow, DefaultTimezone } from '../settings/records.ts';
 import { defaultWindow, scheduleLimits } from './limits.ts';
 

@@ -4,8 +4,8 @@ import type { JobRules } from '../jobs/definition/job-rules.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
 import type { Refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { applyPlanRun } from '../runs/apply-planned-run.ts';
-import { applyCancelPlannedRun } from '../runs/cancel-plan.ts';
+import { applyPlanRun } from '../runs/planned/apply-planned-run.ts';
+import { applyCancelPlannedRun } from '../runs/planned/cancel-plan.ts';
 import type { PlannedRun } from '../runs/records.ts';
 import type { MoveEffects } from './records.ts';
 

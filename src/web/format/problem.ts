@@ -1,5 +1,5 @@
 import type { Problems } from '../../../dist/api-types.d.ts';
-import { lostWithKeeper } from '../../state/runs/endings.ts';
+import { lostWithKeeper } from '../../state/runs/attempts/endings.ts';
 import { shownFailure } from '../../state/runs/explanations/shown-failure.ts';
 import { duration } from './duration.ts';
 import { capital, locale } from './formats.ts';

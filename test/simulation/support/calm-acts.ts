@@ -5,7 +5,7 @@ import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
 import { exitCodes } from '../../../src/runtime/exit-codes.ts';
 import { tableKey } from '../../../src/state/machine/keys.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Simulation } from '../host/simulation.ts';

@@ -26,7 +26,7 @@ export function branchLinesIn(source: string): readonly number[] {
   return [...new Set(calls.map(({ index }) => code.slice(0, index).split('\n').length))];
 }
 
-/** Returns the code of each compatibility branch by its place, such as `src/state/runs/retries.ts:12`. */
+/** Returns the code of each compatibility branch by its place, such as `src/state/runs/retries/retries.ts:12`. */
 export function findBranches(): ReadonlyMap<string, string> {
   const branches = new Map<string, string>();
   for (const folder of ['src', 'actors'])

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { convertNext } from '../../../src/state/conversion/convert-state.ts';
 import { needsConversion } from '../../../src/state/machine/keys.ts';
-import type { Reason } from '../../../src/state/runs/reasons.ts';
+import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import type { MemoryStore } from '../../support/fakes/memory-store.ts';
 import { type Applied, type Entries, Replica } from './replica.ts';
 

@@ -1,6 +1,6 @@
 import type { ExecutionId, JobName } from '../../../src/common/units.ts';
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import { exclusiveJobs } from './jobs.ts';
 import type { OneNode } from './one-node.ts';
 import type { Begun } from './simulated-executor.ts';

@@ -4,7 +4,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { release011Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
-import type { ReasonCode } from '../../../src/state/runs/reasons.ts';
+import type { ReasonCode } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../../../src/state/runs/records.ts';
 import type { JobHistory } from './mirror.ts';
 import { isSuccessStopped } from './result-invariants.ts';

@@ -3,7 +3,7 @@ import { limits } from '../../../actors/executor/core/tracked-executions.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { executionId } from '../../../src/common/units.ts';
 import { revokedError } from '../../../src/state/outputs/outputs.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { Simulation } from '../host/simulation.ts';

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { JobHistory } from './mirror.ts';
 import type { OneNode } from './one-node.ts';
 import { lostLease } from './starts.ts';

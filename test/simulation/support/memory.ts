@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { type Stamp, stamp } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { DueTimes } from './due-times.ts';
 import type { JobHistory } from './mirror.ts';
 import type { SimulatedMachine } from './simulated-executor.ts';

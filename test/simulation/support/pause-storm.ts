@@ -1,7 +1,7 @@
 import { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { jobName } from '../../../src/common/units.ts';
-import { isPause } from '../../../src/state/runs/reasons.ts';
+import { isPause } from '../../../src/state/runs/reasons/reasons.ts';
 import { textOf } from '../../support/api/api-harness.ts';
 import { watchCommitted } from './committed-log.ts';
 import { Fleet } from './fleet.ts';

@@ -16,7 +16,7 @@ import { causeOf } from '../../../src/state/problems/causes.ts';
 import { limits } from '../../../src/state/problems/problem-ledger.ts';
 import { isAffected, jobsOf, openProblems, partKey, problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, AffectedRun } from '../../../src/state/problems/records.ts';
-import { isBlocked } from '../../../src/state/runs/reasons.ts';
+import { isBlocked } from '../../../src/state/runs/reasons/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { type Entries, Replica } from './replica.ts';
 

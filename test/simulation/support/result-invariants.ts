@@ -2,10 +2,10 @@ import { expect } from 'vitest';
 import type { WallMs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import { findRange, isDueOutcome } from '../../../src/state/runs/history/outcome-ranges.ts';
 import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
-import { leavesOutNodes } from '../../../src/state/runs/reasons.ts';
+import { leavesOutNodes } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Tally } from './tally.ts';
 

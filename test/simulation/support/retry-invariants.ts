@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { lasting, patientPausesMs } from './jobs.ts';
 import type { SimulatedMachine } from './simulated-executor.ts';

@@ -2,7 +2,7 @@ import { type ExecutionId, type JobName, jobName } from '../../../src/common/uni
 import type { ExecutionRequest } from '../../../src/state/jobs/executors.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { Cause } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { lasting } from './jobs.ts';

@@ -2,7 +2,7 @@ import type { Prng } from '../../../bench/support/prng.ts';
 import { assert } from '../../../src/common/assert.ts';
 import { executionId } from '../../../src/common/units.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { Simulation } from '../host/simulation.ts';
 import { ourFault } from './disk-faults.ts';

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import type { RunList } from '../../../src/state/machine/reads.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
-import { firstResultOf } from '../../../src/state/runs/attempt-state.ts';
-import { hadNoResult } from '../../../src/state/runs/ending-rows.ts';
+import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
+import { hadNoResult } from '../../../src/state/runs/attempts/ending-rows.ts';
 import type { ExecutionRecord, RunRef } from '../../../src/state/runs/records.ts';
 
 /** Executions that start more than this after their due time are listed as late. */

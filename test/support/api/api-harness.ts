@@ -43,7 +43,7 @@ import { definitionChecksum, restoredFields } from '../../../src/state/jobs/job-
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
-import type { BusyExecution, RefusingNode } from '../../../src/state/runs/node-messages.ts';
+import type { BusyExecution, RefusingNode } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
 import { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';

@@ -3,7 +3,7 @@ import { type EventFilter, topicBits } from '../../../actors/api/server/events/e
 import { type ExecutionId, jobName, logIndex, nodeName, wallMs } from '../../../src/common/units.ts';
 import { type EventId, encodeChanges, parseId } from '../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { because } from '../../../src/state/runs/reasons.ts';
+import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { FakeSocket, type Message } from './fake-socket.ts';
 
 export const NOW = Date.UTC(2026, 10, 21, 12);

@@ -11,7 +11,7 @@ import {
 } from '../../../src/common/units.ts';
 import { nextDueMs } from '../../../src/schedule/schedule.ts';
 import { ParentRuns } from '../../../src/state/runs/chains/parent-runs.ts';
-import { dateOfRun, fillRunDates } from '../../../src/state/runs/fill-run-dates.ts';
+import { dateOfRun, fillRunDates } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { compiled } from '../state/schedules.ts';

@@ -20,14 +20,14 @@ import type { Command as JobCommand } from '../../../src/state/machine/commands.
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import type { RerunStep } from '../../../src/state/reruns/records.ts';
 import { stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
-import { firstResultOf, plainStates } from '../../../src/state/runs/attempt-state.ts';
+import { firstResultOf, plainStates } from '../../../src/state/runs/attempts/attempt-state.ts';
 import { awaitedParents } from '../../../src/state/runs/chains/after.ts';
 import type { LaunchItem } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { readOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
-import { noRetry, retryPauses } from '../../../src/state/runs/launch-rules.ts';
+import { noRetry, retryPauses } from '../../../src/state/runs/launch/launch-rules.ts';
 import type { ExecutionRecord, Target, UnplacedWork } from '../../../src/state/runs/records.ts';
-import { retryPauseMs } from '../../../src/state/runs/retry-pauses.ts';
+import { retryPauseMs } from '../../../src/state/runs/retries/retry-pauses.ts';
 import { backupBytes, restoreBytes } from '../state/backups.ts';
 import { StateHarness, T0 } from '../state/state-harness.ts';
 import { readTimeline } from '../state/timeline.ts';

@@ -4,7 +4,7 @@ import {
 } from '../../../src/executors/kubernetes/executor.ts';
 import { kubernetesJobName } from '../../../src/executors/kubernetes/job-manifest.ts';
 import type { ExecutionRequest, ExecutionResult, Executor } from '../../../src/state/jobs/executors.ts';
-import { noProgress, type OutsideProgress } from '../../../src/state/runs/outside-progress.ts';
+import { noProgress, type OutsideProgress } from '../../../src/state/runs/attempts/outside-progress.ts';
 import type { KubernetesCluster } from './kubernetes.ts';
 
 export interface KubernetesRun {

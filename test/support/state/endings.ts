@@ -1,8 +1,8 @@
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
+import { plainEnding, type WayOfEnding } from '../../../src/state/runs/attempts/endings.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
-import { plainEnding, type WayOfEnding } from '../../../src/state/runs/endings.ts';
 
 const NEWLINE = 0x0a;
 

@@ -5,7 +5,7 @@ import { IntlZones } from '../../../src/schedule/time-zones.ts';
 import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import { planChosenRuns, planUnrepeated, type RerunPlan } from '../../../src/state/reruns/plan.ts';
-import type { AttemptResult } from '../../../src/state/runs/attempt-state.ts';
+import type { AttemptResult } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { AssignItem } from '../../../src/state/runs/command-fields.ts';
 import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';

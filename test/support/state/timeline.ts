@@ -2,7 +2,7 @@ import { executionId, wallNsOf } from '../../../src/common/units.ts';
 import { isLateExecution, type RunList } from '../../../src/state/machine/reads.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { type ExecutionRecord, noteOf, type RunRef } from '../../../src/state/runs/records.ts';
-import { endStateOf } from '../../../src/state/runs/run-results.ts';
+import { endStateOf } from '../../../src/state/runs/results/run-results.ts';
 
 export const runLists: readonly RunList[] = ['all', 'open', 'succeeded', 'failed', 'lost', 'late', 'missed', 'skipped'];
 

@@ -14,7 +14,7 @@ import {
 } from '../../../../src/encoding/json-schema.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { type ExecutionRecord, type Run, startedRuns } from '../../../../src/state/runs/records.ts';
-import { hasSucceeded, isRunResult, lastAttempts } from '../../../../src/state/runs/run-results.ts';
+import { hasSucceeded, isRunResult, lastAttempts } from '../../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../../src/state/runs/runs.ts';
 import { recentExecutions } from '../../runs/execution-json.ts';
 import { recentExecutionSchema } from '../../runs/execution-schemas.ts';

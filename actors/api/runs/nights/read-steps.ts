@@ -4,7 +4,7 @@ import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../../src/state/runs/chains/after.ts';
 import { findStep, resultsOfStep } from '../../../../src/state/runs/chains/step-inputs.ts';
-import { purposeOf } from '../../../../src/state/runs/purposes.ts';
+import { purposeOf } from '../../../../src/state/runs/launch/purposes.ts';
 import {
   absentRuns,
   keyOfRun,

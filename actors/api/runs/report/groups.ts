@@ -2,7 +2,7 @@ import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { JobName } from '../../../../src/common/units.ts';
 import type { JobGroup } from '../../../../src/notifications/reported-problems.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
-import { readJobsOfReruns } from '../../../../src/state/runs/active-runs.ts';
+import { readJobsOfReruns } from '../../../../src/state/runs/storage/active-runs.ts';
 
 /** The current states of jobs in groups. */
 export interface JobStates {

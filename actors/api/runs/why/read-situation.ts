@@ -38,10 +38,10 @@ import {
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { firstTimeSince, replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
-import { isBlocked } from '../../../../src/state/runs/reasons.ts';
+import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
-import { isEarlier } from '../../../../src/state/runs/run-ledger.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
+import { isEarlier } from '../../../../src/state/runs/storage/run-ledger.ts';
 import { findUnrepeatedFor, latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';

@@ -18,7 +18,7 @@ import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-r
 import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
-import { isFailedResult } from '../../../../src/state/runs/run-results.ts';
+import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
 import { LocalTimes, readLocalTime } from '../../../../src/state/schedules/local-time.ts';
 import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';

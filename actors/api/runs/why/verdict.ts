@@ -3,17 +3,22 @@ import { capital } from '../../../../src/notifications/problem-titles.ts';
 import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { noNode, onNodeOf } from '../../../../src/state/inbound/records.ts';
-import { hadNoResult } from '../../../../src/state/runs/ending-rows.ts';
-import { shutdownLines } from '../../../../src/state/runs/endings.ts';
+import { hadNoResult } from '../../../../src/state/runs/attempts/ending-rows.ts';
+import { shutdownLines } from '../../../../src/state/runs/attempts/endings.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
 import { describeNextAttempt, nextAttemptOf } from '../../../../src/state/runs/explanations/next-attempt.ts';
 import { describeSkip, reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { describeMark, describeRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { NO_RESPONSE_ADVICE } from '../../../../src/state/runs/explanations/shown-failure.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
-import { explainsResult, isBlocked } from '../../../../src/state/runs/reasons.ts';
+import { explainsResult, isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord, RunResult } from '../../../../src/state/runs/records.ts';
-import { hasSucceeded, isRunningAgain, isRunResult, knownResultOf } from '../../../../src/state/runs/run-results.ts';
+import {
+  hasSucceeded,
+  isRunningAgain,
+  isRunResult,
+  knownResultOf,
+} from '../../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../../src/state/runs/runs.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration, LocalTimes } from '../../../../src/state/schedules/local-time.ts';

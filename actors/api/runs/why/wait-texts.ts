@@ -1,5 +1,5 @@
 import type { NodeName } from '../../../../src/common/units.ts';
-import { hostOf } from '../../../../src/state/runs/hosts.ts';
+import { hostOf } from '../../../../src/state/runs/calls/hosts.ts';
 import type { LateStartCause } from '../../../../src/state/runs/records.ts';
 import { describeHold } from '../wait-reasons.ts';
 import type { FactKind, Situation } from './situation.ts';

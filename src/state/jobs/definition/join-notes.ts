@@ -3,7 +3,7 @@ import { shortGoDuration } from '../../../encoding/go-text.ts';
 import { maxNodesOf, UNLIMITED } from '../../nodes/targets.ts';
 import { awaitsAll, offsetOf, parentsOf } from '../../runs/chains/after.ts';
 import { leaderAmong, rhythmsIn } from '../../runs/chains/leaders.ts';
-import { localTimeOfRun, previousDueMs } from '../../runs/fill-run-dates.ts';
+import { localTimeOfRun, previousDueMs } from '../../runs/placeholders/fill-run-dates.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import type { SubmittedJob } from '../records.ts';
 import type { JobRules } from './job-rules.ts';

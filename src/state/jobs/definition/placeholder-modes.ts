@@ -1,6 +1,6 @@
 import type { StringMap } from '../../../common/string-map.ts';
-import { dateFormatError } from '../../runs/run-dates.ts';
-import { hasRunFacts } from '../../runs/run-facts.ts';
+import { dateFormatError } from '../../runs/placeholders/run-dates.ts';
+import { hasRunFacts } from '../../runs/placeholders/run-facts.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { hasPlaceholdersOff, placeholderModeKey } from '../executor-keys.ts';
 import { findPlaceholders, hasPlaceholders, type Placeholder } from '../params.ts';

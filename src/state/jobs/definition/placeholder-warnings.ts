@@ -1,5 +1,5 @@
-import { dateFormatError, findDateMacro } from '../../runs/run-dates.ts';
-import { runPlaceholderError } from '../../runs/run-placeholders.ts';
+import { dateFormatError, findDateMacro } from '../../runs/placeholders/run-dates.ts';
+import { runPlaceholderError } from '../../runs/placeholders/run-placeholders.ts';
 import { findUsedVariables, missingVariableReason } from '../../variables/variables.ts';
 import { hasPlaceholdersOff, placeholderModeKey } from '../executor-keys.ts';
 import { executorsWithEnvironment } from '../executors.ts';

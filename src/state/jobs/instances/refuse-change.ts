@@ -2,7 +2,7 @@ import { jobName } from '../../../common/units.ts';
 import { type Refused, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf, parentsOf } from '../../runs/chains/after.ts';
-import { upcomingPlans } from '../../runs/planned-runs.ts';
+import { upcomingPlans } from '../../runs/planned/planned-runs.ts';
 import type { JobDefinition, JobRecord } from '../records.ts';
 import { firstOfChain, withInstances } from './instance-reads.ts';
 import { isInstanceName } from './names.ts';

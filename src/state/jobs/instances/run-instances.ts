@@ -5,11 +5,11 @@ import { type CommandResult, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { beginRerun } from '../../reruns/apply-rerun.ts';
 import type { PlannedStep } from '../../reruns/records.ts';
-import { checkRequestedRun, refusalOf } from '../../runs/check-run.ts';
-import { forRequest } from '../../runs/purposes.ts';
-import { because } from '../../runs/reasons.ts';
+import { checkRequestedRun, refusalOf } from '../../runs/launch/check-run.ts';
+import { forRequest } from '../../runs/launch/purposes.ts';
+import { findRunOfKey, reusedKeyMessage, storeRunKey } from '../../runs/launch/run-keys.ts';
+import { because } from '../../runs/reasons/reasons.ts';
 import { runInput } from '../../runs/records.ts';
-import { findRunOfKey, reusedKeyMessage, storeRunKey } from '../../runs/run-keys.ts';
 import { instanceName } from './names.ts';
 
 export const runInstancesFields = record({

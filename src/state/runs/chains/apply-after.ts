@@ -4,7 +4,7 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { findPeriodReason } from '../launch-rules.ts';
+import { findPeriodReason } from '../launch/launch-rules.ts';
 import {
   eachPurposeOf,
   forDelivery,
@@ -15,8 +15,8 @@ import {
   sourceOf,
   wholeOf,
   withoutRepair,
-} from '../purposes.ts';
-import { because } from '../reasons.ts';
+} from '../launch/purposes.ts';
+import { because } from '../reasons/reasons.ts';
 import type { EndedRun, RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
 import { eachCounts, isCountingDelivery } from '../unrepeated/latest-only.ts';

@@ -1,8 +1,8 @@
 import { type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { requestOfChild } from '../close-run.ts';
 import { enterRun } from '../entrance/enter-run.ts';
+import { requestOfChild } from '../results/close-run.ts';
 import { decideChangedCycles } from './apply-after.ts';
 
 /** Called after each command. Starts the jobs that only waited for a parent that they have lost. */

@@ -1,6 +1,6 @@
 import { type JobName, jobName, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
-import { currentGapMs, isBelated, isSameWork } from '../purposes.ts';
+import { currentGapMs, isBelated, isSameWork } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { defaultWithin, isPoll, offsetOf, parentsOf } from './after.ts';
 import { leaderAmong, rhythmsIn } from './leaders.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../../../common/assert.ts';
-import { belated, isBelated, isSameWork, sourceOf } from '../purposes.ts';
+import { belated, isBelated, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import type { Cycle, ParentResult } from './records.ts';
 

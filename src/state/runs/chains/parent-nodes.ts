@@ -3,11 +3,11 @@ import { noNode } from '../../inbound/records.ts';
 import { currentName } from '../../jobs/former-names.ts';
 import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import { isBelated, isPart, isSameWork, purposeOf } from '../purposes.ts';
-import { because, type Reason } from '../reasons.ts';
+import { isBelated, isPart, isSameWork, purposeOf } from '../launch/purposes.ts';
+import { because, type Reason } from '../reasons/reasons.ts';
 import { keyOfRun, type Run, startedRuns, type WorkRef } from '../records.ts';
-import { attemptsOf } from '../run-ledger.ts';
-import { hasSucceeded, isRunResult, lastAttempts } from '../run-results.ts';
+import { hasSucceeded, isRunResult, lastAttempts } from '../results/run-results.ts';
+import { attemptsOf } from '../storage/run-ledger.ts';
 import { awaitsAll, parentsOf } from './after.ts';
 
 /* `placement: parent`: a child runs where its parent has left its files. Retention keeps the runs that a child needs. */

@@ -2,8 +2,8 @@ import { executionId, idOfStamp, type JobName, type NodeName } from '../../../co
 import type { JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { type ExecutionRecord, keyOfRun, type Run, type RunParent, type RunRef } from '../records.ts';
-import { attemptsOf } from '../run-ledger.ts';
-import { hasSucceeded, lastAttempts } from '../run-results.ts';
+import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
+import { attemptsOf } from '../storage/run-ledger.ts';
 import { extractLastLines, type ParentRun } from './after.ts';
 import { followsParentNodes, otherRunsOfWork } from './parent-nodes.ts';
 import { stepKey } from './step-records.ts';

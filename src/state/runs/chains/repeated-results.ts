@@ -1,4 +1,4 @@
-import { isSameWork } from '../purposes.ts';
+import { isSameWork } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import type { Cycle, ParentResult } from './records.ts';
 import type { ChainStep } from './step-records.ts';

@@ -2,7 +2,7 @@ import { type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { awaitsAll, lineOf } from '../chains/after.ts';
-import { currentGapMs, forDueTime } from '../purposes.ts';
+import { currentGapMs, forDueTime } from '../launch/purposes.ts';
 import { type Period, timesIn } from '../report/due-times.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import {

@@ -5,7 +5,7 @@ import { selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
 import { awaitsAll, lineOf } from '../chains/after.ts';
-import { currentGapMs } from '../purposes.ts';
+import { currentGapMs } from '../launch/purposes.ts';
 import { firstAfter, type Period } from '../report/due-times.ts';
 import {
   createdMsOf,

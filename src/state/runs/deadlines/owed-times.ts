@@ -7,12 +7,12 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import { parentsOf } from '../chains/after.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import { type DueRange, keyOfRunsSince, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
-import { findPeriodReason } from '../launch-rules.ts';
-import { purposeOf, sourceOf } from '../purposes.ts';
-import { isExcuse } from '../reason-rows.ts';
+import { findPeriodReason } from '../launch/launch-rules.ts';
+import { purposeOf, sourceOf } from '../launch/purposes.ts';
+import { isExcuse } from '../reasons/reason-rows.ts';
 import { keyOfRun, type Run, type RunNote, startedRuns } from '../records.ts';
 import type { Period } from '../report/due-times.ts';
-import { isFailedResult } from '../run-results.ts';
+import { isFailedResult } from '../results/run-results.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 

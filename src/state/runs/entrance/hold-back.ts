@@ -4,7 +4,7 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { recordPaused } from '../../pauses/paused-times.ts';
-import { because } from '../reasons.ts';
+import { because } from '../reasons/reasons.ts';
 import type { Fate, StartRequest } from './requests.ts';
 import { canBeHeld, type Obstacle } from './rules.ts';
 

@@ -1,7 +1,7 @@
 import type { NodeName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { nodesUnderWay } from '../absent-parts.ts';
+import { nodesUnderWay } from '../absences/absent-parts.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { findParentParts } from '../chains/parent-parts.ts';
 import { needsEachNode } from '../unrepeated/each-node.ts';

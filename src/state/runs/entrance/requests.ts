@@ -2,8 +2,8 @@ import type { JobName, NodeName, Stamp, WallMs, WallNs } from '../../../common/u
 import type { Rerun } from '../../reruns/records.ts';
 import type { LaunchItem, RunRequest } from '../command-fields.ts';
 import type { DueTimes } from '../history/outcome-ranges.ts';
-import type { PlannedRecord } from '../plan-ledger.ts';
-import type { Reason } from '../reasons.ts';
+import type { PlannedRecord } from '../planned/plan-ledger.ts';
+import type { Reason } from '../reasons/reasons.ts';
 import type {
   Cause,
   LateStartCause,

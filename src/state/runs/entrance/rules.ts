@@ -8,15 +8,15 @@ import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../jo
 import type { Ledger } from '../../machine/ledger.ts';
 import { activePauses } from '../../pauses/pause-rules.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
-import { findIdleRuns } from '../absent-parts.ts';
-import { overloadOf, queueFull } from '../capacity.ts';
+import { findIdleRuns } from '../absences/absent-parts.ts';
 import { findParentNodes, followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts';
-import { checkRequestedRun, checkRun } from '../check-run.ts';
-import { findPeriodReason, hasTooManyRuns, isExclusive, missingNodeReason } from '../launch-rules.ts';
-import { isBelated, isPart, isRepair } from '../purposes.ts';
-import { because, type Reason } from '../reasons.ts';
+import { checkRequestedRun, checkRun } from '../launch/check-run.ts';
+import { findPeriodReason, hasTooManyRuns, isExclusive, missingNodeReason } from '../launch/launch-rules.ts';
+import { isBelated, isPart, isRepair } from '../launch/purposes.ts';
+import { because, type Reason } from '../reasons/reasons.ts';
 import { findOutdatedReason } from '../unrepeated/latest-only.ts';
 import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
+import { overloadOf, queueFull } from '../waiting/capacity.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Hold, NewRun, OriginType, StartRequest } from './requests.ts';
 

@@ -2,8 +2,8 @@ import { instantOfMs } from '../../../common/units.ts';
 import { formatInstant } from '../../../encoding/json-time.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
 import type { LocalTimes } from '../../schedules/local-time.ts';
-import { type ReasonSubject, reasonRows, type Sentence } from '../reason-rows.ts';
-import { isPause, type Reason } from '../reasons.ts';
+import { type ReasonSubject, reasonRows, type Sentence } from '../reasons/reason-rows.ts';
+import { isPause, type Reason } from '../reasons/reasons.ts';
 
 interface SkipText {
   /** Continues the sentence `Skipped: …` or `Missed: …`. */

@@ -1,6 +1,6 @@
 import { nameRun } from '../../../common/starters.ts';
 import { type Stamp, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
-import { isBelated } from '../purposes.ts';
+import { isBelated } from '../launch/purposes.ts';
 import type { RunResult } from '../records.ts';
 import { isRepetition, type StoredRun, starterOf } from '../runs.ts';
 

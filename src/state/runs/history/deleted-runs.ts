@@ -9,11 +9,11 @@ import {
 } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { correctedState } from '../attempt-state.ts';
+import { correctedState } from '../attempts/attempt-state.ts';
 import type { FinishItem } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
-import { planEnded } from '../plan-ends.ts';
-import { because } from '../reasons.ts';
+import { planEnded } from '../planned/plan-ends.ts';
+import { because } from '../reasons/reasons.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import {
   countLateSuccess,
@@ -23,7 +23,7 @@ import {
   statusOfResult,
   withResult,
   withStop,
-} from '../run-results.ts';
+} from '../results/run-results.ts';
 import { noteSuccessOfDeleted } from '../unrepeated/deleted-work.ts';
 
 /** Ends a run whose job was deleted before the run had ended on all its nodes. */

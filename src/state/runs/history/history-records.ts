@@ -13,7 +13,7 @@ import {
   text,
 } from '../../../encoding/shapes.ts';
 import { pastSchedule } from '../../schedules/past-schedules.ts';
-import { reasonShape } from '../reasons.ts';
+import { reasonShape } from '../reasons/reasons.ts';
 import { dueOutcomes, lateStartCauses } from '../records.ts';
 
 /**

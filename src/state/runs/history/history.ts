@@ -3,7 +3,7 @@ import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
 import type { DayLedger } from '../days/day-ledger.ts';
 import { runLimits } from '../limits.ts';
-import type { Reason } from '../reasons.ts';
+import type { Reason } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
 import { isRepetition } from '../runs.ts';
 import type { HistoryRecord, OutcomeRange } from './history-records.ts';

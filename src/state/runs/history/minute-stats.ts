@@ -1,7 +1,7 @@
 import { type JobName, type WallMs, wallMsOf } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { latenessNs } from '../../machine/reads.ts';
-import { firstResultOf } from '../attempt-state.ts';
+import { firstResultOf } from '../attempts/attempt-state.ts';
 import { runLimits } from '../limits.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { emptyHistogram, type MinuteStats, type Spread, spreadBoundsMs } from './stats-records.ts';

@@ -1,12 +1,12 @@
 import { type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { PastSchedule } from '../../schedules/past-schedules.ts';
 import type { TimeRange } from '../../schedules/time-range.ts';
-import { isBelated, isPart } from '../purposes.ts';
-import { isBlocked, isSameReason } from '../reasons.ts';
+import { isBelated, isPart } from '../launch/purposes.ts';
+import { isBlocked, isSameReason } from '../reasons/reasons.ts';
 import type { DueOutcome, Run } from '../records.ts';
-import type { ScheduledResult } from '../run-codec.ts';
-import { hadNothingToDo, isFailedResult } from '../run-results.ts';
+import { hadNothingToDo, isFailedResult } from '../results/run-results.ts';
 import { isRepetition, isRequestedRun, isTrialRun } from '../runs.ts';
+import type { ScheduledResult } from '../storage/run-codec.ts';
 import type { OutcomeKind, OutcomeRange } from './history-records.ts';
 
 export const isDueOutcome = (kind: OutcomeKind): kind is DueOutcome =>

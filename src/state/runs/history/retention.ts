@@ -16,13 +16,13 @@ import { awaitsAll, childrenOf, startsChild } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { readCycles } from '../chains/stored-cycles.ts';
 import type { Prune } from '../command-fields.ts';
+import { isBelated, purposeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { rowKey } from '../node-rows/records.ts';
-import { isBelated, purposeOf } from '../purposes.ts';
 import type { ExecutionRecord, ParentEnd, Run } from '../records.ts';
 import { keyOfRun, startedRuns } from '../records.ts';
-import { visitExecutions } from '../run-ledger.ts';
-import { isFailedResult } from '../run-results.ts';
+import { isFailedResult } from '../results/run-results.ts';
+import { visitExecutions } from '../storage/run-ledger.ts';
 import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
 export const retentionLimits = {

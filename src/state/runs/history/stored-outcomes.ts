@@ -3,7 +3,7 @@ import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import { runLimits } from '../limits.ts';
-import type { Reason } from '../reasons.ts';
+import type { Reason } from '../reasons/reasons.ts';
 import {
   absentRuns,
   type DueOutcome,
@@ -12,9 +12,9 @@ import {
   type Run,
   startedRuns,
 } from '../records.ts';
-import { decodeRun, peekScheduledResult } from '../run-codec.ts';
-import { hasSucceeded, isRunResult } from '../run-results.ts';
+import { hasSucceeded, isRunResult } from '../results/run-results.ts';
 import { isRequestedRun } from '../runs.ts';
+import { decodeRun, peekScheduledResult } from '../storage/run-codec.ts';
 import type { OutcomeRange } from './history-records.ts';
 import { addRun, addScheduledResult, findRange, includesTime, isDueOutcome } from './outcome-ranges.ts';
 

@@ -5,7 +5,7 @@ import type { Overlay } from '../../machine/overlay.ts';
 import { type EntryQuery, isLateExecution, type RunEntry, type RunList } from '../../machine/reads.ts';
 import { textList } from '../../machine/table-row.ts';
 import { type ExecutionRecord, noteOf, type Run, type RunRef } from '../records.ts';
-import { endStateOf } from '../run-results.ts';
+import { endStateOf } from '../results/run-results.ts';
 
 /*
  * The timeline lists all stored runs by time. It answers which runs are unfinished, which executions ended last, and what

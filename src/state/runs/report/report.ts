@@ -9,9 +9,9 @@ import { includesTime } from '../history/outcome-ranges.ts';
 import type { OutcomeReads } from '../history/stored-outcomes.ts';
 import { runLimits } from '../limits.ts';
 import { firstNodeFailureMs } from '../node-rows/row-reads.ts';
-import type { Reason } from '../reasons.ts';
-import { isBlocked } from '../reasons.ts';
-import { isFailedResult } from '../run-results.ts';
+import type { Reason } from '../reasons/reasons.ts';
+import { isBlocked } from '../reasons/reasons.ts';
+import { isFailedResult } from '../results/run-results.ts';
 import { limits as listLimits, unrepeatedParts } from '../unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import {

@@ -5,7 +5,7 @@ import { endMissesOf } from '../../problems/apply-findings.ts';
 import { awaitsAll } from '../chains/after.ts';
 import { dropBlockedCycle } from '../chains/apply-after.ts';
 import type { Dismiss } from '../command-fields.ts';
-import { because } from '../reasons.ts';
+import { because } from '../reasons/reasons.ts';
 import type { WorkRef } from '../records.ts';
 import { settle } from './settle-work.ts';
 import { dropCounted } from './unrepeated-ledger.ts';

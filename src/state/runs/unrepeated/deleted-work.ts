@@ -6,9 +6,9 @@ import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '.
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
-import { timeKey } from '../plan-ledger.ts';
-import { isSameWork, purposeOf } from '../purposes.ts';
-import { because } from '../reasons.ts';
+import { isSameWork, purposeOf } from '../launch/purposes.ts';
+import { timeKey } from '../planned/plan-ledger.ts';
+import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
 import type { UnrepeatedRun } from './records.ts';
 import type { BackedUpWork } from './saved-records.ts';

@@ -1,7 +1,7 @@
 import { type WallMs, wallMs } from '../../../common/units.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { DueTimes } from '../history/outcome-ranges.ts';
-import { forDueTime } from '../purposes.ts';
+import { forDueTime } from '../launch/purposes.ts';
 import type { UnrepeatedRun } from './records.ts';
 import { countUnlisted, limits } from './unrepeated-ledger.ts';
 

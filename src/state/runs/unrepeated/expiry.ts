@@ -1,7 +1,7 @@
 import type { WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { sourceOf } from '../purposes.ts';
+import { sourceOf } from '../launch/purposes.ts';
 import type { Work } from '../records.ts';
 import type { UnrepeatedRun } from './records.ts';
 

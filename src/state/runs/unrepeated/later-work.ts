@@ -4,10 +4,10 @@ import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { scheduleLimits } from '../../schedules/limits.ts';
 import { keyOfRunsSince } from '../history/stored-outcomes.ts';
-import { isEarlierWork, purposeOf } from '../purposes.ts';
+import { isEarlierWork, purposeOf } from '../launch/purposes.ts';
 import { type ExecutionRecord, type Run, startedRuns, type Work } from '../records.ts';
-import { attemptsOf } from '../run-ledger.ts';
-import { hasSucceeded } from '../run-results.ts';
+import { hasSucceeded } from '../results/run-results.ts';
+import { attemptsOf } from '../storage/run-ledger.ts';
 import { needsEachNode } from './each-node.ts';
 
 /** What the runs for later work have done. If the job doesn't need each node, any node counts for all. */

@@ -1,6 +1,6 @@
 import type { JobRecord } from '../../jobs/records.ts';
-import { sourceOf } from '../purposes.ts';
-import { because, type Reason } from '../reasons.ts';
+import { sourceOf } from '../launch/purposes.ts';
+import { because, type Reason } from '../reasons/reasons.ts';
 import type { RunInput, Work, WorkRef } from '../records.ts';
 
 /** Whether a later run of the job makes earlier ones unnecessary. Carillon can't repeat the runs of a heartbeat. */

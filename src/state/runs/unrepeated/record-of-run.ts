@@ -1,7 +1,7 @@
 import type { WallMs } from '../../../common/units.ts';
-import { wholeOf, withoutRepair } from '../purposes.ts';
+import { wholeOf, withoutRepair } from '../launch/purposes.ts';
 import type { Run, RunPurpose } from '../records.ts';
-import { isFailedResult } from '../run-results.ts';
+import { isFailedResult } from '../results/run-results.ts';
 import type { UnrepeatedRun } from './records.ts';
 
 /** Returns the record with which the work of a run is listed as not done. */

@@ -12,7 +12,7 @@ import {
   sortedStringMap,
   text,
 } from '../../../encoding/shapes.ts';
-import { reasonShape } from '../reasons.ts';
+import { reasonShape } from '../reasons/reasons.ts';
 import { runInput, runParent, runPurpose, workRef } from '../records.ts';
 
 /** `blocked`: a child didn't start because of its parents. */

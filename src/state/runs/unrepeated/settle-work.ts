@@ -2,11 +2,11 @@ import { type JobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../.
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
-import { planSettled } from '../plan-ends.ts';
-import { isEarlierWork, isPart, isSameWork, sourceOf } from '../purposes.ts';
-import { because, type Reason } from '../reasons.ts';
+import { isEarlierWork, isPart, isSameWork, sourceOf } from '../launch/purposes.ts';
+import { planSettled } from '../planned/plan-ends.ts';
+import { because, type Reason } from '../reasons/reasons.ts';
 import type { EndedRun, RunInput, RunPurpose, WorkRef } from '../records.ts';
-import { hasSucceeded } from '../run-results.ts';
+import { hasSucceeded } from '../results/run-results.ts';
 import { needsEachNode, owingNodes } from './each-node.ts';
 import { isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
 import type { UnrepeatedRun } from './records.ts';

@@ -7,7 +7,7 @@ import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
-import { forDueTime, isSameWork, sourceOf } from '../purposes.ts';
+import { forDueTime, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { WorkRef } from '../records.ts';
 import { type Expiring, expiryOf, mayExpire, NEVER_MS } from './expiry.ts';
 import type { UnrepeatedRun, UnrepeatedSummary } from './records.ts';

@@ -4,8 +4,8 @@ import type { DispatcherCommand, OutputEvent } from '../../../../actors/dispatch
 import { type ExecutionId, nodeName } from '../../../../src/common/units.ts';
 import { localRef, type Ref } from '../../../../src/runtime/types.ts';
 import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
-import { executionStart } from '../../../../src/state/runs/execution-start.ts';
-import type { OutputPart } from '../../../../src/state/runs/node-messages.ts';
+import { executionStart } from '../../../../src/state/runs/attempts/execution-start.ts';
+import type { OutputPart } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 

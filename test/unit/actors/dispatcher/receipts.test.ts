@@ -6,7 +6,7 @@ import { tableKey } from '../../../../src/state/machine/keys.ts';
 import { tables } from '../../../../src/state/machine/tables.ts';
 import { identitySecretName } from '../../../../src/state/nodes/records.ts';
 import { outboundTag } from '../../../../src/state/nodes/targets.ts';
-import type { Receipt } from '../../../../src/state/runs/node-messages.ts';
+import type { Receipt } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { registering } from '../../../support/state/outbound.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../../../src/state/jobs/job-fields.ts';
-import { retryPauses } from '../../../../src/state/runs/launch-rules.ts';
-import { retryPauseMs } from '../../../../src/state/runs/retry-pauses.ts';
+import { retryPauses } from '../../../../src/state/runs/launch/launch-rules.ts';
+import { retryPauseMs } from '../../../../src/state/runs/retries/retry-pauses.ts';
 
 const longest = { below: () => 0 };
 const shortest = { below: (boundExclusive: number) => boundExclusive - 1 };

@@ -19,7 +19,7 @@ import {
 } from '../../../../src/common/units.ts';
 import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
 import { outboundTag } from '../../../../src/state/nodes/targets.ts';
-import type { AttachRefusal } from '../../../../src/state/runs/node-messages.ts';
+import type { AttachRefusal } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { createDispatcherCore, initialState } from '../../../support/state/dispatcher-core.ts';
 
 const WALL_MS = 1_705_314_030_000;

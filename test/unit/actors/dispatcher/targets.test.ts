@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { epoch, nodeName, wallMs, wallNs } from '../../../../src/common/units.ts';
 import { chooseTargets, parseTags, type Worker } from '../../../../src/state/nodes/targets.ts';
-import { retryAt } from '../../../../src/state/runs/retry-pauses.ts';
+import { retryAt } from '../../../../src/state/runs/retries/retry-pauses.ts';
 
 const first = { below: () => 0 };
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { judgeReport } from '../../../../actors/dispatcher/core/open-executions.ts';
 import type { OpenExecution } from '../../../../actors/dispatcher/core/types.ts';
 import { epoch, executionId, nodeName, stamp, wallNs } from '../../../../src/common/units.ts';
-import type { WorkerReport } from '../../../../src/state/runs/node-messages.ts';
+import type { WorkerReport } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 
 const node = nodeName('n0');

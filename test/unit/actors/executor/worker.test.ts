@@ -28,7 +28,7 @@ import type { ExecutionStart } from '../../../../src/state/machine/changes.ts';
 import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import { unpackMarks } from '../../../../src/state/outputs/outputs.ts';
-import type { WorkerEvent } from '../../../../src/state/runs/node-messages.ts';
+import type { WorkerEvent } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { executionStart } from '../../../support/state/execution-start.ts';
 
 const node = nodeName('n0');

@@ -6,8 +6,8 @@ import type { NotifyPolicy } from '../../../../src/state/notifications/notify-po
 import { explainEnding } from '../../../../src/state/outputs/explain-ending.ts';
 import { encodeText } from '../../../../src/state/outputs/outputs.ts';
 import { jobsOf, openProblems } from '../../../../src/state/problems/problem-reads.ts';
+import type { WayOfEnding } from '../../../../src/state/runs/attempts/endings.ts';
 import type { FinishItem } from '../../../../src/state/runs/command-fields.ts';
-import type { WayOfEnding } from '../../../../src/state/runs/endings.ts';
 import { newsOf } from '../../../support/mail-news.ts';
 import { NotifiedWorld } from '../../../support/state/notified-world.ts';
 import { finishItem, type StateHarness } from '../../../support/state/state-harness.ts';

@@ -4,7 +4,7 @@ import { jobName, monoMs, wallMs } from '../../../../src/common/units.ts';
 import { Ledger } from '../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../src/state/machine/state-writes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
-import { findPlan, recordOfPlan } from '../../../../src/state/runs/plan-ledger.ts';
+import { findPlan, recordOfPlan } from '../../../../src/state/runs/planned/plan-ledger.ts';
 import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
 
 it('5,000 runs that are due at once all start once, although fewer may wait', { timeout: 180_000 }, () => {

@@ -11,7 +11,7 @@ import { encodePlainFrame } from '../../../../src/encoding/frames.ts';
 import type { AskOutcome, Ref } from '../../../../src/runtime/types.ts';
 import type { KeyPair } from '../../../../src/security/certificates.ts';
 import { type NodeKind, readJoinToken } from '../../../../src/security/join-token.ts';
-import type { WorkerEvent } from '../../../../src/state/runs/node-messages.ts';
+import type { WorkerEvent } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { joinToken, newAuthority } from '../../../support/cluster/certificates.ts';
 import { LinkedNode, linkNodes } from '../../../support/cluster/linked-node.ts';
 import { nodeMessages } from '../../../support/cluster/node-messages.ts';

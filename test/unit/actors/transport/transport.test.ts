@@ -4,7 +4,7 @@ import type { ExecutorCommand, ExecutorEvent } from '../../../../actors/executor
 import type { TransportCommand } from '../../../../actors/transport/protocol.ts';
 import { type ExecutionId, executionId, nodeName, stamp, term, wallNs } from '../../../../src/common/units.ts';
 import { type AskOutcome, localRef, type Ref } from '../../../../src/runtime/types.ts';
-import type { BusyExecution } from '../../../../src/state/runs/node-messages.ts';
+import type { BusyExecution } from '../../../../src/state/runs/attempts/node-messages.ts';
 import { LinkedNode, linkNodes, memberOf } from '../../../support/cluster/linked-node.ts';
 import { Passage } from '../../../support/cluster/passage.ts';
 

@@ -15,7 +15,7 @@ import {
 } from '../../../../src/notifications/notifications.ts';
 import { createChatMessage } from '../../../../src/notifications/outgoing-messages.ts';
 import { noNode } from '../../../../src/state/inbound/records.ts';
-import { because } from '../../../../src/state/runs/reasons.ts';
+import { because } from '../../../../src/state/runs/reasons/reasons.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { RecordingSenders } from '../../../support/fakes/sending.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';

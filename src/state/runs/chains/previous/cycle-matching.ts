@@ -1,6 +1,6 @@
 import { assert } from '../../../../common/assert.ts';
 import type { WallMs } from '../../../../common/units.ts';
-import { belated, isBelated } from '../../purposes.ts';
+import { belated, isBelated } from '../../launch/purposes.ts';
 import type { RunPurpose } from '../../records.ts';
 import { hasDueTime, haveSameAncestry } from '../pairs.ts';
 import type { ParentResult } from '../records.ts';

@@ -2,7 +2,7 @@ import type { JobName, WallMs } from '../../../../common/units.ts';
 import { jobName, wallMs } from '../../../../common/units.ts';
 import type { JobRecord, Progress } from '../../../jobs/records.ts';
 import type { Ledger } from '../../../machine/ledger.ts';
-import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork, purposeOf } from '../../purposes.ts';
+import { currentGapMs, forDueTime, isBelated, isRepair, isSameWork, purposeOf } from '../../launch/purposes.ts';
 import type { RunPurpose } from '../../records.ts';
 import { isPoll, parentsOf } from '../after.ts';
 import { hasDueTime, haveSameAncestry, predatesCycle } from '../pairs.ts';

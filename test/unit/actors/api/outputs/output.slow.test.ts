@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../../../actors/api/runs/executions.ts';
 import { wallMs, wallNs } from '../../../../../src/common/units.ts';
-import type { Measurements } from '../../../../../src/state/runs/execution-result.ts';
+import type { Measurements } from '../../../../../src/state/runs/attempts/execution-result.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
 
 let api: ApiHarness;

@@ -3,7 +3,7 @@ import { eventSchema } from '../../../../../actors/api/server/events/event-schem
 import { changeEvent, messageOf } from '../../../../../actors/api/server/events/event-texts.ts';
 import { jobName, logIndex, wallMs } from '../../../../../src/common/units.ts';
 import { decodeChanges, encodeChanges } from '../../../../../src/state/machine/change-messages.ts';
-import { resolvePlaceholders } from '../../../../../src/state/runs/run-placeholders.ts';
+import { resolvePlaceholders } from '../../../../../src/state/runs/placeholders/run-placeholders.ts';
 import { errorsOf, openApi } from '../../../../support/api/openapi.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';

@@ -4,7 +4,7 @@ import { epoch, instantOfMs, jobName, type WallMs, wallMs, wallNsOf } from '../.
 import { alarmNotification } from '../../../../../src/notifications/notifications.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { SchedulePause } from '../../../../../src/state/pauses/records.ts';
-import { noProgress, type OutsideProgress } from '../../../../../src/state/runs/outside-progress.ts';
+import { noProgress, type OutsideProgress } from '../../../../../src/state/runs/attempts/outside-progress.ts';
 import { alarmReads, raiseAlarms } from '../../../../support/state/alarm-reads.ts';
 import { finishItem, NODE, StateHarness } from '../../../../support/state/state-harness.ts';
 

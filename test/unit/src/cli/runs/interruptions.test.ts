@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createWorkEnd } from '../../../../../actors/executor/core/tracked-executions.ts';
 import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import type { WayOfEnding } from '../../../../../src/state/runs/endings.ts';
+import type { WayOfEnding } from '../../../../../src/state/runs/attempts/endings.ts';
 import { ApiHarness } from '../../../../support/api/api-harness.ts';
 import { commandLineOf } from '../../../../support/cli/command-line.ts';
 import { finishItem } from '../../../../support/state/state-harness.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { epoch, jobName, nodeName, wallMs, wallNsOf, ZERO_INSTANT } from '../../../../../src/common/units.ts';
-import { hostOf } from '../../../../../src/state/runs/hosts.ts';
+import { hostOf } from '../../../../../src/state/runs/calls/hosts.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 
 const namesOf = (count: number): readonly string[] =>

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { reasonOfText, storedTextOf } from '../../../../../src/state/conversion/previous-reasons.ts';
 import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
-import { because, type ReasonCode, reasonCodes } from '../../../../../src/state/runs/reasons.ts';
+import { because, type ReasonCode, reasonCodes } from '../../../../../src/state/runs/reasons/reasons.ts';
 import { T0 } from '../../../../support/state/state-harness.ts';
 
 /** Examples for the codes that have values. */

@@ -5,7 +5,10 @@ import { placeholderWarnings } from '../../../../../src/state/jobs/definition/pl
 import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
 import { type ExecutionStart, startFields } from '../../../../../src/state/machine/changes.ts';
 import { release011Level } from '../../../../../src/state/machine/command-levels.ts';
-import { placeholderLookupOf, resolvePlaceholders } from '../../../../../src/state/runs/run-placeholders.ts';
+import {
+  placeholderLookupOf,
+  resolvePlaceholders,
+} from '../../../../../src/state/runs/placeholders/run-placeholders.ts';
 import { findReferencedSecrets } from '../../../../../src/state/secrets/stored-secrets.ts';
 import { StateHarness, submitted } from '../../../../support/state/state-harness.ts';
 

@@ -12,7 +12,7 @@ import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
 import type { NotifyPolicy } from '../../../../../src/state/notifications/notify-policy.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
-import { executionCodec } from '../../../../../src/state/runs/run-codec.ts';
+import { executionCodec } from '../../../../../src/state/runs/storage/run-codec.ts';
 import { hex, readReleased } from '../../../../support/state/released-records.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 

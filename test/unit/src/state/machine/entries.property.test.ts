@@ -5,7 +5,7 @@ import { DecodeError } from '../../../../../src/encoding/msgpack.ts';
 import type { Origin } from '../../../../../src/state/machine/command-results.ts';
 import { type Command, commands } from '../../../../../src/state/machine/commands.ts';
 import { decodeEntry, encodeEntry, joinEntries, splitEntry } from '../../../../../src/state/machine/log-entries.ts';
-import { type AttemptState, plainStates } from '../../../../../src/state/runs/attempt-state.ts';
+import { type AttemptState, plainStates } from '../../../../../src/state/runs/attempts/attempt-state.ts';
 import { submitted } from '../../../../support/state/state-harness.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 20 });

@@ -4,7 +4,7 @@ import type { ImportItem } from '../../../../../src/state/backups/command-fields
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { decodeEntry, encodeEntry } from '../../../../../src/state/machine/log-entries.ts';
 import { type Table, tables } from '../../../../../src/state/machine/tables.ts';
-import { plainStates } from '../../../../../src/state/runs/attempt-state.ts';
+import { plainStates } from '../../../../../src/state/runs/attempts/attempt-state.ts';
 import { hex, readReleased } from '../../../../support/state/released-records.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 import { readTimeline } from '../../../../support/state/timeline.ts';

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { epoch, jobName, logIndex, wallMs, wallNs, wallNsOf } from '../../../../../src/common/units.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import { hasTooManyRuns } from '../../../../../src/state/runs/launch-rules.ts';
+import { hasTooManyRuns } from '../../../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import { because } from '../../../../../src/state/runs/reasons.ts';
+import { because } from '../../../../../src/state/runs/reasons/reasons.ts';
 import { NODE, StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const HOUR_MS = 3_600_000;

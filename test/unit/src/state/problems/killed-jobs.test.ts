@@ -4,7 +4,7 @@ import { titleOfCause } from '../../../../../src/notifications/problem-titles.ts
 import { explainEnding } from '../../../../../src/state/outputs/explain-ending.ts';
 import { encodeText } from '../../../../../src/state/outputs/outputs.ts';
 import { causeOfFailure } from '../../../../../src/state/problems/causes.ts';
-import type { WayOfEnding } from '../../../../../src/state/runs/endings.ts';
+import type { WayOfEnding } from '../../../../../src/state/runs/attempts/endings.ts';
 
 const job = jobName('report');
 const titleOf = (way: WayOfEnding, error: string, lastLine: string): string =>

@@ -9,9 +9,9 @@ import { causeOfMissingNode } from '../../../../../src/state/problems/causes.ts'
 import { limits } from '../../../../../src/state/problems/problem-ledger.ts';
 import { jobsOf, openProblems, problemsOfJob } from '../../../../../src/state/problems/problem-reads.ts';
 import { troubleOfMiss } from '../../../../../src/state/problems/run-troubles.ts';
-import { runOfAbsence, skippedAt } from '../../../../../src/state/runs/absences.ts';
-import { noRetry } from '../../../../../src/state/runs/launch-rules.ts';
-import { because } from '../../../../../src/state/runs/reasons.ts';
+import { runOfAbsence, skippedAt } from '../../../../../src/state/runs/absences/absences.ts';
+import { noRetry } from '../../../../../src/state/runs/launch/launch-rules.ts';
+import { because } from '../../../../../src/state/runs/reasons/reasons.ts';
 import { noteOf } from '../../../../../src/state/runs/records.ts';
 import { converted } from '../../../../simulation/support/decisions.ts';
 import { readRecordings } from '../../../../simulation/support/previous-release.ts';

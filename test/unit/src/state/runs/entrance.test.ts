@@ -9,10 +9,16 @@ import { enterRun } from '../../../../../src/state/runs/entrance/enter-run.ts';
 import type { Fate, NewRun, OriginType, StartRequest } from '../../../../../src/state/runs/entrance/requests.ts';
 import type { roomRules, startRules } from '../../../../../src/state/runs/entrance/rules.ts';
 import { findUnusedKeys } from '../../../../../src/state/runs/entrance/unused-keys.ts';
+import {
+  forDelivery,
+  forDueTime,
+  partOf,
+  repairing,
+  repeating,
+} from '../../../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import { recordOfPlan } from '../../../../../src/state/runs/plan-ledger.ts';
-import { forDelivery, forDueTime, partOf, repairing, repeating } from '../../../../../src/state/runs/purposes.ts';
-import { because } from '../../../../../src/state/runs/reasons.ts';
+import { recordOfPlan } from '../../../../../src/state/runs/planned/plan-ledger.ts';
+import { because } from '../../../../../src/state/runs/reasons/reasons.ts';
 import type { Target } from '../../../../../src/state/runs/records.ts';
 import { countUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { NODE, StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';

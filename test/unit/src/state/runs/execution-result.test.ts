@@ -5,8 +5,8 @@ import { decodeFrames, encodeFrame } from '../../../../../actors/executor/journa
 import { messageCodec } from '../../../../../actors/transport/message-registry.ts';
 import { monoMs, wallNs } from '../../../../../src/common/units.ts';
 import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
-import { type ResultDetails, readableBy } from '../../../../../src/state/runs/execution-result.ts';
-import type { FinishedWork } from '../../../../../src/state/runs/node-messages.ts';
+import { type ResultDetails, readableBy } from '../../../../../src/state/runs/attempts/execution-result.ts';
+import type { FinishedWork } from '../../../../../src/state/runs/attempts/node-messages.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const details: ResultDetails = {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fillHost, hostOf } from '../../../../../src/state/runs/hosts.ts';
+import { fillHost, hostOf } from '../../../../../src/state/runs/calls/hosts.ts';
 
 const hostIn = (url: string) => hostOf({ executor: 'http', executorConfig: { url } });
 

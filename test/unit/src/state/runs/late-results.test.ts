@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { executionId, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { resultToken } from '../../../../../src/security/result-tokens.ts';
+import { plainEnding } from '../../../../../src/state/runs/attempts/endings.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
-import { plainEnding } from '../../../../../src/state/runs/endings.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { runId } from '../../../../../src/state/runs/runs.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { epoch, jobName, wallMs, wallNs } from '../../../../../src/common/units.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import { because } from '../../../../../src/state/runs/reasons.ts';
+import { because } from '../../../../../src/state/runs/reasons/reasons.ts';
 import { NODE, StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 function one(harness: StateHarness, name = 'job1') {

@@ -4,13 +4,13 @@ import { jobName, logIndex, stamp, type WallMs, wallMs } from '../../../../../sr
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { StateReader } from '../../../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import { runOfAbsence, skippedAt } from '../../../../../src/state/runs/absences.ts';
+import { runOfAbsence, skippedAt } from '../../../../../src/state/runs/absences/absences.ts';
 import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
 import type { OutcomeRange } from '../../../../../src/state/runs/history/history-records.ts';
 import { addOutcome } from '../../../../../src/state/runs/history/outcome-ranges.ts';
 import { StoredOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import { because, type Reason } from '../../../../../src/state/runs/reasons.ts';
+import { because, type Reason } from '../../../../../src/state/runs/reasons/reasons.ts';
 import { newRun, type RunResult } from '../../../../../src/state/runs/records.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';

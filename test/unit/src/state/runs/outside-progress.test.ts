@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { wallNsOf } from '../../../../../src/common/units.ts';
-import { noProgress, type OutsideProgress } from '../../../../../src/state/runs/outside-progress.ts';
+import { noProgress, type OutsideProgress } from '../../../../../src/state/runs/attempts/outside-progress.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 function begin() {

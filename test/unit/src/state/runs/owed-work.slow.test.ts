@@ -4,7 +4,7 @@ import { release011Level } from '../../../../../src/state/machine/command-levels
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
 import { openProblems } from '../../../../../src/state/problems/problem-reads.ts';
-import type { AttemptResult } from '../../../../../src/state/runs/attempt-state.ts';
+import type { AttemptResult } from '../../../../../src/state/runs/attempts/attempt-state.ts';
 import { findMissedDueTime } from '../../../../../src/state/runs/deadlines/done-by.ts';
 import { countUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';

@@ -4,8 +4,8 @@ import type { CommandResult } from '../../../../../src/state/machine/command-res
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
-import { findPlan, hasJob, recordOfPlan } from '../../../../../src/state/runs/plan-ledger.ts';
-import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned-runs.ts';
+import { findPlan, hasJob, recordOfPlan } from '../../../../../src/state/runs/planned/plan-ledger.ts';
+import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned/planned-runs.ts';
 import type { PlannedRun } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 

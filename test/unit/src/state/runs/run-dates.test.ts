@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { type WallMs, wallMs } from '../../../../../src/common/units.ts';
 import type { JobRecord } from '../../../../../src/state/jobs/records.ts';
-import { fillRunDates } from '../../../../../src/state/runs/fill-run-dates.ts';
-import { runDateError } from '../../../../../src/state/runs/run-dates.ts';
+import { fillRunDates } from '../../../../../src/state/runs/placeholders/fill-run-dates.ts';
+import { runDateError } from '../../../../../src/state/runs/placeholders/run-dates.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 

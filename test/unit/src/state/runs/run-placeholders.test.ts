@@ -3,8 +3,11 @@ import type { StringMap } from '../../../../../src/common/string-map.ts';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
 import type { ExecutionStart } from '../../../../../src/state/machine/changes.ts';
-import { fillRunDates } from '../../../../../src/state/runs/fill-run-dates.ts';
-import { placeholderLookupOf, resolvePlaceholders } from '../../../../../src/state/runs/run-placeholders.ts';
+import { fillRunDates } from '../../../../../src/state/runs/placeholders/fill-run-dates.ts';
+import {
+  placeholderLookupOf,
+  resolvePlaceholders,
+} from '../../../../../src/state/runs/placeholders/run-placeholders.ts';
 import { testRules } from '../../../../support/api/api-harness.ts';
 import { executionStart } from '../../../../support/state/execution-start.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { nodeName, stamp } from '../../../../../src/common/units.ts';
 import { guessRepetitions } from '../../../../../src/state/conversion/previous-attempts.ts';
-import { correctedState, plainStates } from '../../../../../src/state/runs/attempt-state.ts';
-import { because, type Reason } from '../../../../../src/state/runs/reasons.ts';
+import { correctedState, plainStates } from '../../../../../src/state/runs/attempts/attempt-state.ts';
+import { because, type Reason } from '../../../../../src/state/runs/reasons/reasons.ts';
 import { type ExecutionRecord, type ExecutionState, newRun, type Run } from '../../../../../src/state/runs/records.ts';
-import { countNode, lastAttempts, withResult } from '../../../../../src/state/runs/run-results.ts';
+import { countNode, lastAttempts, withResult } from '../../../../../src/state/runs/results/run-results.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const state = new StateHarness();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { explainSkip } from '../../../../../src/state/runs/explanations/reason-texts.ts';
-import { because } from '../../../../../src/state/runs/reasons.ts';
+import { because } from '../../../../../src/state/runs/reasons/reasons.ts';
 
 it('a cordoned node is a reason that concerns the nodes, for scheduled and for manual runs', () => {
   const reason = because('node_cordoned', 'n1');

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { executionId, wallNsOf } from '../../../../../src/common/units.ts';
 import { resultToken } from '../../../../../src/security/result-tokens.ts';
-import type { AttemptState, ReportedResult } from '../../../../../src/state/runs/attempt-state.ts';
+import type { AttemptState, ReportedResult } from '../../../../../src/state/runs/attempts/attempt-state.ts';
+import { type ReportKind, transitions } from '../../../../../src/state/runs/attempts/end-attempt.ts';
 import type { FinishItem } from '../../../../../src/state/runs/command-fields.ts';
-import { type ReportKind, transitions } from '../../../../../src/state/runs/end-attempt.ts';
 import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
 import { runId } from '../../../../../src/state/runs/runs.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';

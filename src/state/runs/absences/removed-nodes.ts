@@ -1,0 +1,27 @@
+import { type LogIndex, type NodeName, type WallNs, wallMsOf } from '../../../common/units.ts';
+import { removeInstancesOn } from '../../jobs/instances/instances.ts';
+import type { Change } from '../../machine/changes.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { applyNodeFinding, endMissesOf } from '../../problems/apply-findings.ts';
+import { dropRows } from '../../problems/spreading-failures.ts';
+import { settleRun } from '../entrance/enter-run.ts';
+import { because } from '../reasons/reasons.ts';
+import type { UnplacedWork } from '../records.ts';
+import { settlePartsOfNode } from '../unrepeated/settle-work.ts';
+import { withdrawPart } from './absent-parts.ts';
+
+/** Called when a user has removed a node. Nothing waits for its parts any longer, and they are no longer owed. */
+export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: Change[], index: LogIndex): void {
+  removeInstancesOn(ledger, node, { nowMs: wallMsOf(nowNs), index, out });
+  const parts: UnplacedWork[] = [];
+  ledger.overlay.table('work').visit('', (_, work) => {
+    if (work.node === node && work.isPart === true) parts.push(work);
+    return true;
+  });
+  for (const part of parts) withdrawPart(ledger, part, because('node_removed', node), nowNs, out);
+  for (const part of parts) settleRun(ledger, part, nowNs, out);
+  for (const job of ledger.nodeRows.jobsOn(node)) dropRows(ledger, job, [node], wallMsOf(nowNs));
+  applyNodeFinding(ledger, { node, tags: null, end: 'removed' }, wallMsOf(nowNs));
+  for (const job of settlePartsOfNode(ledger, node))
+    if (ledger.job(job)?.unrepeated === null) endMissesOf(ledger, job, wallMsOf(nowNs));
+}

@@ -1,0 +1,88 @@
+import { executionId, wallMsOf } from '../../../common/units.ts';
+import { interpreterFor } from '../../jobs/definition/script-config.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { ExecutionStart } from '../../machine/changes.ts';
+import { isExclusive, isLimited, retryPauses } from '../launch/launch-rules.ts';
+import type { ExecutionRecord, RunInput } from '../records.ts';
+import { deadlineOf, withTimeLeft } from './run-timeout.ts';
+
+/* What a node gets in order to start an execution. */
+
+type StartedJob = Parameters<typeof isExclusive>[0] &
+  Parameters<typeof isLimited>[0] &
+  Pick<
+    JobRecord,
+    | 'executor'
+    | 'executorConfig'
+    | 'envSecrets'
+    | 'processors'
+    | 'retries'
+    | 'retry'
+    | 'runTimeout'
+    | 'priority'
+    | 'dependentJobs'
+  >;
+
+/**
+ * Settings for an execution whose job was deleted. If it has already begun, it continues. Otherwise it fails, because
+ * there is no executor.
+ */
+export const deletedJob: StartedJob = {
+  concurrency: '',
+  maxExecutions: null,
+  executor: '',
+  executorConfig: null,
+  envSecrets: null,
+  processors: null,
+  retries: 0,
+  retry: null,
+  runTimeout: null,
+  priority: null,
+  dependentJobs: null,
+};
+
+/** `pool`: the pool of the job, if it has one. */
+export function executionStart(
+  job: StartedJob,
+  record: ExecutionRecord,
+  pool: Parameters<typeof isLimited>[1],
+  attempts: Parameters<typeof deadlineOf>[0],
+): ExecutionStart {
+  const start: ExecutionStart = {
+    id: executionId(record.stamp, record.node),
+    job: record.job,
+    ...(record.startedAs === undefined ? {} : { startedAs: record.startedAs }),
+    stamp: record.stamp,
+    node: record.node,
+    epoch: record.epoch,
+    runStamp: record.runStamp,
+    attempt: record.attempt,
+    scheduledAtMs: record.scheduledAtMs,
+    cause: record.cause,
+    assignedAtNs: record.startedAtNs,
+    executor: job.executor,
+    executorConfig: withTimeLeft(job, deadlineOf(attempts, job, record) - wallMsOf(record.startedAtNs)),
+    processors: job.processors,
+    retries: job.retries,
+    retry: retryPauses(job.retry),
+    exclusive: isExclusive(job),
+    stop: record.stop,
+    ...(job.envSecrets === null ? {} : { envSecrets: job.envSecrets }),
+    ...(isLimited(job, pool) ? { limited: true } : {}),
+    ...(record.keepsSlot === true ? { keepsSlot: true } : {}),
+    ...(job.priority === null ? {} : { priority: job.priority }),
+    ...((job.dependentJobs?.length ?? 0) > 0 ? { hasChildren: true } : {}),
+  };
+  return record.input === undefined ? start : addInput(start, record.input);
+}
+
+function addInput(start: ExecutionStart, { params, command, env, delivery, isData }: RunInput): ExecutionStart {
+  const executorConfig = { ...start.executorConfig };
+  if (command !== undefined) executorConfig.command = command;
+  if (command !== undefined && 'interpreter' in executorConfig)
+    executorConfig.interpreter = interpreterFor(command) ?? '';
+  if (env !== undefined) executorConfig.env = env;
+  if (env !== undefined) delete executorConfig.env_json;
+  const given = Object.keys(params).length === 0 ? {} : { params };
+  return Object.assign(start, { executorConfig }, given, delivery !== undefined && { delivery }, isData && { isData });
+}

@@ -1,0 +1,127 @@
+import { assert } from '../../../common/assert.ts';
+import { laterStamp, type WallNs, wallMsOf, wallNs } from '../../../common/units.ts';
+import { withFields } from '../../../common/with-fields.ts';
+import { noNode } from '../../inbound/records.ts';
+import { changedJob } from '../../jobs/job-fields.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { neededTags } from '../../nodes/targets.ts';
+import { hasNotificationFor } from '../../notifications/notify-policy.ts';
+import { withSeries } from '../../reruns/run-series.ts';
+import { lateLaunches, withDefaultWindow } from '../../schedules/catchup.ts';
+import type { DefaultTimezone } from '../../settings/records.ts';
+import { dropSurplus, hasSurplusExecutions, isTurnToDrop, isTurnToSearch } from '../history/retention.ts';
+import { boundToNode, keepsSlot, placementOf, poolOf, retryPauses } from '../launch/launch-rules.ts';
+import { isPart } from '../launch/purposes.ts';
+import type { ExecutionRecord, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
+import { isTrialRun } from '../runs.ts';
+import { waitOf } from '../waiting/capacity.ts';
+import { plainStates } from './attempt-state.ts';
+import { executionStart } from './execution-start.ts';
+
+export type Opening = Pick<
+  ExecutionRecord,
+  'stamp' | 'runStamp' | 'job' | 'attempt' | 'scheduledAtMs' | 'cause' | 'repeats'
+>;
+
+/** Starts the first attempt on one node, or queues it. Waiting attempts of a run need different stamps. */
+export function openOrQueue(
+  ledger: Ledger,
+  opening: Opening,
+  target: Target,
+  nowNs: WallNs,
+  out: Change[],
+  keepsStamp = false,
+): void {
+  const job = ledger.job(opening.job);
+  const waitsFor = job === undefined ? null : waitOf(ledger, job, target, { reason: 'start', waits: null }, nowNs);
+  if (job === undefined || waitsFor === null) {
+    openExecution(ledger, opening, target, nowNs, out);
+    return;
+  }
+  const sinceMs = wallMsOf(nowNs);
+  const stamp = keepsStamp && waitsFor.for !== 'job' ? opening.stamp : ledger.allotStamp(nowNs);
+  const waits: WorkWait = withFields(waitsFor, { sinceMs });
+  openUnplacedWork(
+    ledger,
+    withFields(opening, { stamp, reason: 'start', dueAtMs: sinceMs, node: target.node, waits }),
+    job,
+    out,
+  );
+}
+
+export function openExecution(ledger: Ledger, opening: Opening, target: Target, nowNs: WallNs, out: Change[]): void {
+  const job = ledger.job(opening.job);
+  const run = ledger.runs.open(opening);
+  assert(job !== undefined && run !== undefined, 'an attempt must belong to an open run of a job');
+  // Lists all fields, because object spread took 5 % of the time for applying commands.
+  const record: { -readonly [Key in keyof ExecutionRecord]: ExecutionRecord[Key] } = {
+    stamp: opening.stamp,
+    runStamp: opening.runStamp,
+    job: opening.job,
+    attempt: opening.attempt,
+    scheduledAtMs: opening.scheduledAtMs,
+    cause: opening.cause,
+    node: target.node,
+    epoch: target.epoch,
+    startedAtNs: nowNs,
+    finishedAtNs: wallNs(0n),
+    state: plainStates.running,
+    outputBytes: 0,
+    wiped: false,
+    droppedBytes: 0,
+    stop: null,
+  };
+  const { input, startedBy } = run;
+  const { repeats } = opening;
+  const pool = ledger.pools.of(job);
+  if (target.node !== noNode) ledger.pools.countStart(job, nowNs);
+  const isKept = target.node !== noNode && keepsSlot(job, pool);
+  if (input !== undefined) record.input = input;
+  if (startedBy !== undefined) record.startedBy = startedBy;
+  if (repeats !== undefined) record.repeats = repeats;
+  if (isKept) record.keepsSlot = true;
+  ledger.runs.addExecution(withSeries(job, run), record);
+  const { retention } = job;
+  const executionsKept = job.executionsKept + 1;
+  const executionsRunning = job.executionsRunning + 1;
+  const latest = isTrialRun(run) || isPart(run.purpose) ? 'latestOtherRun' : 'latestRun';
+  const counted = {
+    executionsKept,
+    executionsRunning,
+    [latest]: laterStamp(run.runStamp, job[latest]),
+  };
+  const drops =
+    hasSurplusExecutions({ name: job.name, executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
+  const dropped = drops && isTurnToSearch(ledger, job, run) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
+  ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
+  const start = executionStart(job, record, pool, ledger.runs);
+  if (run.plan !== undefined) Object.assign(start, { planKey: run.plan.id });
+  const change = { type: 'executionOpened', start } as const;
+  out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);
+}
+
+/** Stores an attempt that has no node yet, and notifies the dispatcher. */
+export function openUnplacedWork(ledger: Ledger, work: UnplacedWork, job: JobRecord, out: Change[]): void {
+  ledger.putWork(work);
+  out.push({ type: 'workOpened', ...dispatchedWork(work, job, ledger.runs.open(work), ledger.timezone) });
+}
+
+/** Returns what the dispatcher needs to know about an attempt that has no node yet. */
+export const dispatchedWork = (
+  work: UnplacedWork,
+  job: JobRecord | undefined,
+  run: Run | undefined,
+  defaults: DefaultTimezone | null,
+) => ({
+  work,
+  tags: job === undefined ? null : neededTags(job),
+  retry: retryPauses(job?.retry ?? null),
+  ...placementOf(job),
+  ...poolOf(job),
+  ...boundToNode(job, work, run),
+  late: lateLaunches(
+    job === undefined ? null : withDefaultWindow(job.catchup, job, defaults, run?.purpose?.gapMs ?? 0),
+  ),
+});

@@ -1,0 +1,140 @@
+import type { StringMap } from '../../../common/string-map.ts';
+import { type WallMs, wallMs } from '../../../common/units.ts';
+import { civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
+import type { JobRules } from '../../jobs/definition/job-rules.ts';
+import { hasStrictPlaceholders } from '../../jobs/definition/placeholder-modes.ts';
+import { currentName } from '../../jobs/former-names.ts';
+import type { TimedDefinition } from '../../jobs/job-changes.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
+import { isDueInDefaultZone, type Zone, zoneOfJob } from '../../schedules/local-time.ts';
+import { keyOfRun, type Run, type RunPurpose } from '../records.ts';
+import {
+  type bases,
+  conversions,
+  found,
+  hasRunDates,
+  type LocalTime,
+  numberOf,
+  runDateError,
+  valid,
+} from './run-dates.ts';
+
+type Base = (typeof bases)[number];
+const step = /([+-]\d+)(h|d|w|mo|y)/g;
+
+const format = (time: LocalTime, layout: string): string =>
+  layout.replace(/%(.)/gs, (all, name: string) => conversions[name]?.(time) ?? all);
+
+/** Moves the time by the offsets of a placeholder. Hours are absolute. All other offsets keep the time of day. */
+function shifted(atMs: WallMs, offsets: string, { offsetMs }: Zone): LocalTime {
+  const steps = [...offsets.matchAll(step)].map(([, count, unit = '']) => ({ count: Number(count), unit }));
+  const hours = steps.reduce((sum, { count, unit }) => (unit === 'h' ? sum + count : sum), 0);
+  const movedMs = atMs + hours * 3_600_000;
+  const localSeconds = Math.floor((movedMs + offsetMs(movedMs)) / 1_000);
+  const date = civilDay(Math.floor(localSeconds / SECONDS_PER_DAY), { year: 0, month: 0, day: 0 });
+  for (const { count, unit } of steps) {
+    if (unit === 'd' || unit === 'w') civilDay(numberOf(date) + count * (unit === 'w' ? 7 : 1), date);
+    else if (unit !== 'h') {
+      const months = date.year * 12 + date.month - 1 + count * (unit === 'y' ? 12 : 1);
+      [date.year, date.month] = [Math.floor(months / 12), (((months % 12) + 12) % 12) + 1];
+      // One month before 31 March is the last day of February.
+      date.day = Math.min(date.day, daysInMonth(date.year, date.month));
+    }
+  }
+  return { ...date, secondOfDay: ((localSeconds % SECONDS_PER_DAY) + SECONDS_PER_DAY) % SECONDS_PER_DAY };
+}
+
+type Rules = Pick<JobRules, 'defaultTimezone' | 'offsetSeconds' | 'dueTimes'>;
+
+const MINUTE_MS = 60_000;
+/** The previous due time is searched in these periods, so that few due times are computed, however often a job runs. */
+const searchedMs = [MINUTE_MS, 60 * MINUTE_MS, 1_440 * MINUTE_MS, 32 * 1_440 * MINUTE_MS, 3_000 * 1_440 * MINUTE_MS];
+
+/** Returns the last time before `dueMs` at which the job was due by this schedule. Null if there is none. */
+export function previousDueMs(
+  rules: Pick<Rules, 'dueTimes'>,
+  job: Parameters<Rules['dueTimes']>[0] & Pick<TimedDefinition, 'anchorMs'>,
+  dueMs: WallMs,
+): WallMs | null {
+  for (const periodMs of searchedMs) {
+    let latest: WallMs | null = null;
+    for (const atMs of rules.dueTimes(job, job.anchorMs, wallMs(dueMs - periodMs))) {
+      if (atMs >= dueMs) break;
+      latest = atMs;
+    }
+    if (latest !== null) return latest;
+  }
+  return null;
+}
+
+export interface RunDate {
+  /** The definition with which the run has started. */
+  readonly job: TimedDefinition | undefined;
+  /** When the run was due, or when it was requested. */
+  readonly dueMs: WallMs;
+  /** The previous due time, if the run has stored it. */
+  readonly previousMs?: WallMs | undefined;
+}
+
+export function zoneOfDates(rules: Rules, job: TimedDefinition | undefined): Zone {
+  // In the time zone of the job, a run of `@monthly` could be due on the last day of the previous month.
+  const usesDefaultZone = hasStrictPlaceholders(job?.executorConfig) && isDueInDefaultZone(job?.schedule ?? '');
+  return zoneOfJob(rules, usesDefaultZone ? undefined : job);
+}
+
+/**
+ * Replaces the dates in the values of a run's parameters. Without an earlier due time, `${run.previous}` is empty.
+ */
+export function fillRunDates(values: StringMap, rules: Rules, { job, dueMs, previousMs }: RunDate): StringMap {
+  if (!hasRunDates(values)) return values;
+  const zone = zoneOfDates(rules, job);
+  const fill = (all: string, inner: string): string => {
+    const [, base, offsets = '', layout = '%Y-%m-%d'] = valid.exec(inner) ?? [];
+    if (runDateError(all) !== null) return all;
+    const isPrevious = (base as Base) === 'previous';
+    const fromMs = isPrevious ? (previousMs ?? (job === undefined ? null : previousDueMs(rules, job, dueMs))) : dueMs;
+    if (fromMs === null) return '';
+    if (base !== 'month') return format(shifted(fromMs, offsets, zone), layout);
+    // The offset is counted from the first day of the month.
+    const first = shifted(fromMs, '', zone);
+    const [year, month] = [first.year, first.month];
+    const startMs = dayNumber(year, month, 1) * SECONDS_PER_DAY * 1_000;
+    return format(shifted(wallMs(startMs), offsets, { name: '', offsetMs: () => 0 }), layout);
+  };
+  return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.replace(found, fill)]));
+}
+
+/** Returns the date of a run with its time, such as `2026-12-24 01:00:00`. */
+export const localTimeOfRun = (rules: Rules, { job, dueMs }: RunDate): string =>
+  format(shifted(dueMs, '', zoneOfDates(rules, job)), '%Y-%m-%d %H:%M:%S');
+
+/** Like `dateOfWork`, for a stored run. */
+export const dateOfRun = (
+  state: Pick<StateReads, 'get' | 'job'>,
+  { job: name, runStamp, scheduledAtMs }: Pick<Run, 'job' | 'runStamp' | 'scheduledAtMs'>,
+  job: TimedDefinition | undefined,
+): RunDate => dateOfWork(state, state.get('runs', keyOfRun(name, runStamp))?.purpose ?? { forMs: scheduledAtMs }, job);
+
+/**
+ * Returns the time from which the dates of a run are counted, and the definition with their time zone and schedule. A chain
+ * has one date: that of the run that began it, in its time zone, unless the job has its own.
+ */
+export function dateOfWork(
+  state: Pick<StateReads, 'get' | 'job'>,
+  { origin, forMs: dueMs, previousMs }: Pick<RunPurpose, 'origin' | 'forMs' | 'previousMs'>,
+  job: TimedDefinition | undefined,
+): RunDate {
+  const first = origin === undefined ? undefined : state.job(currentName(state, origin));
+  if (first === undefined || job === undefined) return { job, dueMs, previousMs };
+  const { schedule, anchorMs, startsAt, clockChange, calendars } = first;
+  const timing = {
+    name: first.name,
+    schedule,
+    anchorMs,
+    startsAt,
+    clockChange,
+    calendars,
+    timezone: job.timezone || first.timezone,
+  };
+  return { job: { ...job, ...timing }, dueMs, previousMs };
+}

@@ -1,0 +1,137 @@
+import type { JobName } from '../../../common/units.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
+import { runLimits } from '../limits.ts';
+import {
+  begunOfJob,
+  countKey,
+  findPlan,
+  type PlannedRecord,
+  parseListKey,
+  planLists,
+  plansOfJob,
+  readPlan,
+  timeKey,
+} from './plan-ledger.ts';
+
+const limits = {
+  /** Number of planned runs that could not start and are listed. */
+  listedFailedPlans: 100,
+} as const;
+
+type Reads = Pick<StateReads, 'get' | 'scan'>;
+
+export interface PlanQuery {
+  /** Only the runs of this job. Null for all jobs. */
+  readonly job: JobName | null;
+  /** Only runs that start at this time or later. */
+  readonly fromMs?: number;
+  readonly limit: number;
+  readonly isWanted?: (run: PlannedRecord) => boolean;
+}
+
+/** Number of keys that are read at once. */
+const KEYS_PER_READ = 200;
+
+/** `position`: the entry in its list, after which a later page can continue. */
+export type UpcomingRef = ReturnType<typeof parseListKey> & { readonly position: string };
+
+/** Yields the runs that haven't begun, in the order in which they start, including those of deleted jobs. */
+export function* upcomingRefs(state: Reads, job: JobName | null, fromMs = 0, after = ''): Generator<UpcomingRef> {
+  const lists =
+    job === null ? [planLists.allWaiting, planLists.due] : [planLists.dueOf(state.get('jobIds', job) ?? '')];
+  const firstList = Math.max(
+    0,
+    lists.findIndex((list) => after.startsWith(list)),
+  );
+  for (const list of lists.slice(firstList)) {
+    // Waiting runs are sorted by job first.
+    const first = list === planLists.allWaiting ? list : list + timeKey(fromMs);
+    for (const position of keysOf(state, list, after.startsWith(list) && after > first ? `${after}\0` : first)) {
+      const ref = parseListKey(position);
+      if (ref.atMs >= fromMs) yield { ...ref, position };
+    }
+  }
+}
+
+/** Whether a client's text can be such a position. */
+export const isPosition = (text: string): boolean =>
+  Buffer.byteLength(text) < 1_000 &&
+  [planLists.allWaiting, planLists.due, planLists.allOfJobs].some((list) => text.startsWith(list));
+
+function* keysOf(state: Reads, list: string, first: string): Generator<string> {
+  for (let from: string | null = first; from !== null; ) {
+    const keys: string[] = [];
+    state.scan('planIndex', list, (key) => keys.push(key) <= KEYS_PER_READ, from);
+    yield* keys.slice(0, KEYS_PER_READ);
+    from = keys[KEYS_PER_READ] ?? null;
+  }
+}
+
+/** Yields the first entry of each job in a list that is sorted by job first. */
+function* firstOfEachJob(state: Reads, list: string): Generator<ReturnType<typeof parseListKey>> {
+  for (let from = list; ; ) {
+    const keys: string[] = [];
+    state.scan('planIndex', list, (key) => keys.push(key) === 0, from);
+    if (keys[0] === undefined) return;
+    const ref = parseListKey(keys[0]);
+    yield ref;
+    from = `${list}${ref.jobId}\x01`;
+  }
+}
+
+/** Yields the next run of each job that has any, with the number of its runs that haven't begun. */
+export function* countUpcoming(state: Reads, job: JobName | null): Generator<readonly [PlannedRecord, number]> {
+  const [own] = job === null ? [] : upcomingRefs(state, job);
+  for (const ref of job === null ? firstOfEachJob(state, planLists.allOfJobs) : [own ?? []].flat()) {
+    const [run, list] = [readPlan(state, ref), planLists.dueOf(ref.jobId)];
+    const count = state.get('planIndex', countKey(ref.jobId)) ?? [...keysOf(state, list, list)].length;
+    if (run !== undefined) yield [run, Number(count)];
+  }
+}
+
+/** Yields, for each job whose queue is full, the planned run that has waited longest. */
+export function* longestWaiting(state: Reads): Generator<PlannedRecord> {
+  for (const ref of firstOfEachJob(state, planLists.allWaiting)) {
+    const run = readPlan(state, ref);
+    if (run !== undefined) yield run;
+  }
+}
+
+/** Returns the first runs of a job whose keys begin with `prefix` and follow `after`, whatever their state is. */
+export function plansWithPrefix(
+  state: Reads,
+  job: JobName,
+  { prefix, after, limit }: { readonly prefix: string; readonly after: string; readonly limit: number },
+): readonly PlannedRecord[] {
+  const jobId = state.get('jobIds', job) ?? '';
+  const idsIn = (table: 'runs' | 'planIndex', list: string): readonly string[] => {
+    const ids: string[] = [];
+    const from = list + (after < prefix ? prefix : `${after}\0`);
+    state.scan(table, list + prefix, (key) => ids.push(key.slice(list.length)) < limit, from);
+    return ids;
+  };
+  const ids = new Set([...idsIn('runs', plansOfJob(jobId)), ...idsIn('planIndex', begunOfJob(jobId))]);
+  return [...ids]
+    .sort()
+    .slice(0, limit)
+    .flatMap((id) => findPlan(state, job, id) ?? []);
+}
+
+/** Returns the first of these runs. Reads at most `runLimits.listedLaunches` of them. */
+export function upcomingPlans(state: Reads, { job, fromMs, limit, isWanted }: PlanQuery): readonly PlannedRecord[] {
+  const runs: PlannedRecord[] = [];
+  let left: number = runLimits.listedLaunches;
+  for (const ref of upcomingRefs(state, job, fromMs)) {
+    const run = readPlan(state, ref);
+    if (run?.runStamp === 0n && (isWanted?.(run) ?? true)) runs.push(run);
+    left -= 1;
+    if (runs.length >= limit || left === 0) break;
+  }
+  return runs;
+}
+
+/** Returns the latest planned runs that could not start, oldest first. */
+export function failedPlans(state: Pick<StateReads, 'get' | 'lastKeys'>): readonly PlannedRecord[] {
+  const keys = state.lastKeys('planIndex', planLists.failed, limits.listedFailedPlans);
+  return keys.flatMap((key) => readPlan(state, parseListKey(key)) ?? []).reverse();
+}

@@ -1,0 +1,392 @@
+import { assert, assertNever } from '../../../common/assert.ts';
+import type { NodeName, WallMs } from '../../../common/units.ts';
+import { stamp } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
+import { release011Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
+import { isWholeRollout } from '../../reruns/run-series.ts';
+import { withDebt } from '../absences/absences.ts';
+import { awaitsAll, childrenOf } from '../chains/after.ts';
+import type { ChildStart, WorkEnd } from '../chains/apply-after.ts';
+import { dropBlockedCycle, dropManualResults, passOn } from '../chains/apply-after.ts';
+import { passOnParts, withParentParts } from '../chains/parent-parts.ts';
+import type { DueTimes } from '../history/outcome-ranges.ts';
+import { belated, currentGapMs, isPart, isRepair, purposeOf, sourceOf, wholeOf } from '../launch/purposes.ts';
+import { planSettled } from '../planned/plan-ends.ts';
+import { timeKey } from '../planned/plan-ledger.ts';
+import { isNotDone } from '../reasons/reason-rows.ts';
+import type { Reason } from '../reasons/reasons.ts';
+import { because, reasonOfAbsence } from '../reasons/reasons.ts';
+import type { EndedRun, Run, RunPurpose, RunResult } from '../records.ts';
+import { isRepetition, isTrialRun } from '../runs.ts';
+import { recordOfDueTimes } from '../unrepeated/due-times.ts';
+import { needsEachNode, onlyNodeOf } from '../unrepeated/each-node.ts';
+import { laterWorkIn } from '../unrepeated/later-work.ts';
+import { eachCounts, isBeforeSuccess, needsOnlyLatest } from '../unrepeated/latest-only.ts';
+import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { settleOtherWork } from '../unrepeated/settle-work.ts';
+import { addUnrepeated, countUnlisted, takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
+import { findUnrepeated, listsOfJob, mayBeCounted } from '../unrepeated/unrepeated-reads.ts';
+import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
+import {
+  hadNothingToDo,
+  hasSucceeded,
+  isFailedResult,
+  isRunResult,
+  isStoppedResult,
+  statusOfResult,
+} from './run-results.ts';
+
+/*
+ * What follows from the result of a run: whether its job works, which work remains to be done, and which children start.
+ * All three depend on what the run was for, and not on the order in which runs end.
+ */
+
+/** A run that has ended, with what is known about its work. */
+interface Ended {
+  readonly job: JobRecord;
+  readonly run: EndedRun;
+  readonly purpose: RunPurpose;
+  /** The record of the same work in the list of what is not done. */
+  readonly listed: UnrepeatedRun | undefined;
+  /** The run as it was recorded, if a late report has corrected its result. */
+  readonly lost: Run | undefined;
+  readonly stop: WorkEnd['stop'];
+  readonly nowMs: WallMs;
+}
+
+type Conclusion =
+  /** Nothing has started, and nothing is owed. */
+  | 'skipped'
+  /** A user or a newer run has ended it. */
+  | 'stopped'
+  /** A run that should complete the work on some nodes was stopped or skipped. */
+  | 'part_stopped'
+  | 'done'
+  /** It has succeeded, but the work is still missing on other nodes. */
+  | 'part_done'
+  /** A late report has corrected a node, but the run remains a failure. */
+  | 'still_failed'
+  /** A late report has turned a success into a failure. */
+  | 'overturned'
+  /** A later run has succeeded before this one got its retry, or before the end of a heartbeat's start arrived. */
+  | 'abandoned'
+  | 'failed'
+  | 'missed';
+
+function classify({ job, run, purpose, listed, lost, stop }: Ended): Conclusion {
+  const { result } = run;
+  if (run.reason?.code === 'marked_done') return 'abandoned';
+  const isForSomeNodes = isPart(purpose) || (run.series !== undefined && !isWholeRollout(run));
+  if (result === 'skipped' && stop === undefined) return isForSomeNodes ? 'part_stopped' : 'skipped';
+  if (isStoppedResult(result) || stop !== undefined) return isForSomeNodes ? 'part_stopped' : 'stopped';
+  if (result === 'succeeded')
+    return isPart(purpose) && missingNodes(run, purpose, listed)?.length !== 0 ? 'part_done' : 'done';
+  if (lost !== undefined) return lost.result === 'succeeded' ? 'overturned' : 'still_failed';
+  if (isAbandoned(job, run)) return 'abandoned';
+  return isFailedResult(result) ? 'failed' : 'missed';
+}
+
+/** Returns the children that have to start. If a late report corrects the result, `lost` is the run before that. */
+export function concludeRun(
+  ledger: Ledger,
+  run: EndedRun,
+  nowMs: WallMs,
+  out: Change[],
+  lost?: Run,
+): readonly ChildStart[] {
+  assert(run.pending <= 0, 'a run must not end while it has attempts');
+  assert(lost === undefined || lost.result !== null, 'only a result can be corrected');
+  const job = ledger.job(run.job);
+  const given = purposeOf(run);
+  if (job === undefined || given === null) return [];
+  const purpose = lost === undefined ? given : belated(given);
+  const listed = findUnrepeated(ledger.runs.reads, job, purpose);
+  const ended: Ended = { job, run, purpose, listed, lost, nowMs, stop: stopOfStep(ledger, job, run) };
+  const outcome = conclude(ledger, ended);
+  countReplacements(ledger, ended);
+  const current = ledger.job(run.job);
+  if (current?.unrepeated != null && run.succeeded > 0) settleOtherWork(ledger, current, run, purpose, nowMs);
+  if (listed?.wasDone !== true) return tellChildren(ledger, ended, outcome, out);
+  // The children have already run, so they only get the missing parts, unless a backfill starts them again.
+  const isBackfill = given.isBackfill === true && given.type === 'repetition' && lost === undefined;
+  const whole = isBackfill && outcome === 'success' ? tellChildren(ledger, ended, outcome, out) : [];
+  const parts = passOnParts(ledger, job, run, listed, nowMs, out);
+  return [...whole, ...parts.filter((part) => whole.every((start) => start.job !== part.job))];
+}
+
+/** Whoever stops a step of a chain usually does so because it hangs. The night still needs its work. */
+function stopOfStep(ledger: Ledger, job: JobRecord, { result, reason }: Run): WorkEnd['stop'] {
+  const isStopped =
+    result === 'stopped' ? reason?.code !== 'cancelled' : reason?.code === 'run_stopped' && result === 'skipped';
+  if (!isStopped || !ledger.hasRules(release011Level)) return undefined;
+  if (job.parentJob === '' && childrenOf(ledger, job).length === 0) return undefined;
+  return result === 'stopped' ? 'running' : 'waiting';
+}
+
+function tellChildren(
+  ledger: Ledger,
+  ended: Ended,
+  outcome: WorkEnd['outcome'] | null,
+  out: Change[],
+): readonly ChildStart[] {
+  const { job, run, lost, nowMs } = ended;
+  if (outcome === null || job.dependentJobs === null || isRedundant(ended)) return [];
+  // If the job had no children when the run began, the length of its cycle wasn't stored.
+  const lacksGap = run.purpose === undefined;
+  const purpose = lacksGap ? { ...ended.purpose, gapMs: currentGapMs(job) } : ended.purpose;
+  const end = {
+    purpose,
+    outcome,
+    runStamp: run.runStamp,
+    endedAtMs: nowMs,
+    isCorrection: lost !== undefined,
+    stop: ended.stop,
+  };
+  return passOn(ledger, job, end, out);
+}
+
+/** Updates the health of the job and the list. Returns what the children are told, or null if they are told nothing. */
+function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
+  const { run, purpose } = ended;
+  const conclusion = classify(ended);
+  switch (conclusion) {
+    case 'skipped':
+      // Later joins wait for a repetition from its beginning.
+      return purpose.type === 'repetition' && ended.listed === undefined && ledger.hasRules(release011Level)
+        ? 'unchanged'
+        : null;
+    case 'abandoned':
+      return null;
+    case 'stopped':
+      if (isCutShort(ledger, run) || isStoppedButOwed(ended) || ended.stop !== undefined) listWork(ledger, ended);
+      else if (run.succeeded > 0 && ended.listed?.nodes === undefined) updateListed(ledger, ended, {});
+      return 'stopped';
+    case 'part_stopped':
+      keepRemainingNodes(ledger, ended);
+      return null;
+    case 'done':
+      noteSuccess(ledger, ended, wholeOf(purpose));
+      markDone(ledger, ended);
+      if (isPart(purpose)) ledger.runs.put({ ...run, completesWork: true });
+      listAbsentParts(ledger, ended);
+      // A backfill can do the work of a run that waits for the end of a pause.
+      if (!isPart(purpose)) cancelRunAfterPause(ledger, run.job, purpose);
+      return hadNothingToDo(run) ? 'idle' : 'success';
+    case 'part_done':
+      noteSuccess(ledger, ended, purpose);
+      updateListed(ledger, ended, {});
+      return null;
+    case 'still_failed':
+      noteCorrectedFailure(ledger, ended);
+      return null;
+    case 'overturned':
+      assert(isFailedResult(run.result), 'a failure must have such a result');
+      noteFailure(ledger, ended, run.result);
+      listOverturned(ledger, ended);
+      return null;
+    case 'failed':
+      assert(isFailedResult(run.result), 'a failure must have such a result');
+      noteFailure(ledger, ended, run.result);
+      listWork(ledger, ended);
+      return isPart(purpose) && !repeatsStoppedWork(ended) ? null : statusOfResult(run.result);
+    case 'missed':
+      // If the work has failed before, it stays listed as failed, because its error is more useful than this miss.
+      if (ended.listed === undefined || ended.listed.state === 'blocked') listWork(ledger, ended);
+      return isPart(purpose) ? null : 'absent';
+    default:
+      return assertNever(conclusion);
+  }
+}
+
+/** If two runs repeat the same work, or if a lost run succeeds after its repetition, only the first one counts. */
+function isRedundant({ job, purpose, listed, lost }: Ended): boolean {
+  const wasListed = isRepair(purpose) || lost !== undefined;
+  return wasListed && listed === undefined && !mayBeCounted(job, purpose.forMs);
+}
+
+/** Whether `concurrency: replace` has ended a delivery or a cycle, whose work is then not done. */
+export const isCutShort = (ledger: Ledger, run: Run): boolean =>
+  run.result === 'replaced' && !isTrialRun(run) && isNotDone(withDebt(ledger, run, because('cut_short'), true));
+
+const isStoppedButOwed = ({ job, run, purpose }: Ended): boolean =>
+  run.result === 'stopped' && run.reason?.code !== 'cancelled' && eachCounts(job, purpose);
+
+/** A run that was replaced hasn't blocked its children. If its rerun fails, they must be blocked then. */
+const repeatsStoppedWork = ({ listed }: Ended): boolean =>
+  (listed?.reason?.code === 'stopped_unfinished' || listed?.reason?.code === 'cut_short') && listed.wasDone !== true;
+
+function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: RunPurpose): void {
+  const before = lost !== undefined ? { ...job, failure: withLongestRow(job) } : job;
+  const health = lost === undefined ? job : withoutLoss(before, lost, countLaterFailures(ledger, job, purpose));
+  ledger.changeProgress(job, afterSuccess(health, purpose, hadNothingToDo(run), nowMs));
+}
+
+function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result: RunResult): void {
+  const health = afterFailure(job, purpose, { result, runStamp: run.runStamp }, nowMs);
+  // A backfill of earlier days must not pause today's schedule.
+  const extendsRow = !isForPast(job, purpose);
+  ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });
+}
+
+function noteCorrectedFailure(ledger: Ledger, ended: Ended): void {
+  const { result } = ended.run;
+  assert(isFailedResult(result), 'a failure must have such a result');
+  updateListed(ledger, ended, { state: result });
+  const job = ledger.job(ended.job.name);
+  if (job?.failure?.forMs === ended.purpose.forMs) ledger.changeProgress(job, { status: statusOfResult(result) });
+}
+
+/** The children have already started after the supposed success, so a rerun must not start them again. */
+function listOverturned(ledger: Ledger, { run, purpose, nowMs }: Ended): void {
+  const nodes = run.failedNodes;
+  addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), ...(nodes && { nodes }), wasDone: true });
+}
+
+/** Absent nodes don't block the children, so these have run when the parts are repeated. */
+function listAbsentParts(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
+  if (run.absentNodes === undefined) return;
+  const later = laterWorkIn(ledger, job, purpose, nowMs);
+  const nodes = run.absentNodes.filter((node) => !later.hasSucceededOn(node));
+  if (nodes.length === 0) return;
+  const reason = reasonOfAbsence(nodes);
+  addUnrepeated(
+    ledger,
+    withParentParts(ledger, { ...unrepeatedOf(run, purpose, nowMs), reason, nodes, wasDone: true }),
+  );
+}
+
+export function isAbandoned(job: JobRecord, run: Run): boolean {
+  if (run.reason?.code === 'marked_done') return true;
+  const isUnfinished =
+    job.heartbeat === null ? isFailedResult(run.result) && run.reason?.code === 'overtaken' : run.result === 'lost';
+  const purpose = isUnfinished ? purposeOf(run) : null;
+  return purpose !== null && isBeforeSuccess(job, purpose);
+}
+
+/** Stores on which nodes listed work is still missing. */
+function updateListed(ledger: Ledger, { run, purpose, listed }: Ended, changes: Partial<UnrepeatedRun>): void {
+  const nodes = missingNodes(run, purpose, listed);
+  if (listed !== undefined)
+    addUnrepeated(ledger, withParentParts(ledger, { ...listed, ...changes, ...(nodes && { nodes }) }));
+}
+
+/** The nodes that have succeeded before the stop have done their part. */
+function keepRemainingNodes(ledger: Ledger, { run, listed }: Ended): void {
+  const successes = ledger.runs.executionsOf(run).filter(hasSucceeded);
+  const done = new Set(successes.map(({ node }) => node));
+  const nodes = listed?.nodes?.filter((node) => !done.has(node)) ?? [];
+  if (listed !== undefined && nodes.length > 0) addUnrepeated(ledger, withParentParts(ledger, { ...listed, nodes }));
+}
+
+function listWork(ledger: Ledger, ended: Ended): void {
+  const { job, run, purpose, listed, nowMs } = ended;
+  // A slow run can fail after a later one has succeeded.
+  const isOvertaken = needsOnlyLatest(job) && isBeforeSuccess(job, purpose) && listed === undefined;
+  const nodes = isOvertaken ? nodesWithoutLaterSuccess(ledger, ended) : missingNodes(run, purpose, listed);
+  if (isRedundant(ended) || (isOvertaken && nodes?.length === 0)) return;
+  const wasDone = listed === undefined ? isPart(purpose) : listed.wasDone;
+  // If a user has limited this run to one node, a rerun must still reach the others.
+  const keepsInput = listed !== undefined && isPart(purpose);
+  const { input: own, ...unrepeated } = unrepeatedOf(run, purpose, nowMs);
+  const input = keepsInput ? listed.input : own;
+  const onlyNode = nodes === undefined ? onlyNodeOf(ledger, job, run) : undefined;
+  addUnrepeated(ledger, {
+    ...unrepeated,
+    ...(input && { input }),
+    ...(run.result === 'replaced' && { state: 'failed', reason: because('cut_short') }),
+    ...(run.result === 'stopped' && { state: 'failed', reason: because('stopped_unfinished') }),
+    ...(listed && { atMs: listed.atMs }),
+    ...(nodes && { nodes }),
+    ...(onlyNode && { onlyNode }),
+    ...(wasDone && { wasDone: true }),
+  });
+}
+
+/** The later run may have left out a node, for example because it was cordoned. That node still owes its part. */
+function nodesWithoutLaterSuccess(ledger: Ledger, { job, run, purpose, nowMs }: Ended): readonly NodeName[] {
+  if (!needsEachNode(ledger, job)) return [];
+  const later = laterWorkIn(ledger, job, purpose, nowMs);
+  const onlyNode = onlyNodeOf(ledger, job, run);
+  const nodes = missingNodes(run, purpose, undefined) ?? (onlyNode === undefined ? [] : [onlyNode.node]);
+  return nodes.filter((node) => !later.hasSucceededOn(node));
+}
+
+/** If each run is replaced by the next one, the job never gets anything done, although no run fails. */
+function countReplacements(ledger: Ledger, { job: { name }, run, purpose }: Ended): void {
+  const job = ledger.job(name);
+  if (job === undefined || !isRunResult(run.result)) return;
+  if (run.result === 'replaced' && sourceOf(purpose) === 'due_time')
+    ledger.changeProgress(job, { replacedInRow: job.replacedInRow + 1 });
+  else if (run.result !== 'replaced' && job.replacedInRow > 0) ledger.changeProgress(job, { replacedInRow: 0 });
+}
+
+/** A job can owe a million planned runs, so this only reads the later ones, and no more than can be in its row of failures. */
+function countLaterFailures({ runs }: Ledger, { name, failuresInRow }: JobRecord, { forMs }: RunPurpose): number {
+  let count = 0;
+  const add = (_: string, { state, purpose }: UnrepeatedRun): boolean => {
+    if (state !== 'missed' && state !== 'blocked' && purpose.forMs > forMs) count += 1;
+    return count < failuresInRow;
+  };
+  for (const list of listsOfJob(name)) runs.reads.scan('unrepeated', list, add, `${list}${timeKey(forMs)}`);
+  return count;
+}
+
+/** Returns the nodes on which the work is missing after this run. Undefined if it isn't divided into nodes. */
+function missingNodes(
+  run: EndedRun,
+  purpose: RunPurpose,
+  listed: UnrepeatedRun | undefined,
+): readonly NodeName[] | undefined {
+  if (!isPart(purpose)) return run.failedNodes;
+  const { nodes } = purpose;
+  const own = run.result === 'succeeded' ? (run.absentNodes ?? []) : (run.failedNodes ?? nodes);
+  if (listed === undefined) return own.length > 0 ? own : undefined;
+  return listed.nodes && [...listed.nodes.filter((node) => !nodes.includes(node)), ...own].sort();
+}
+
+function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
+  if (job.unrepeated === null) return;
+  const taken = takeUnrepeated(ledger, job.name, purpose);
+  if (taken === undefined && isRepair(purpose) && mayBeCounted(job, purpose.forMs))
+    countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
+  // If a lost run succeeds late, it has only corrected itself. A lost rerun has also repaired the run that failed first.
+  const isRerun = isRepetition(run) && ledger.hasRules(release011Level);
+  if (taken === undefined || (taken.runStamp === run.runStamp && !isRerun)) return;
+  planSettled(ledger, job.name, purpose, nowMs, run.runStamp);
+  if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
+  if (run.cause !== 'manual' || !awaitsAll(job)) return;
+  dropBlockedCycle(ledger, job, purpose, nowMs);
+  dropManualResults(ledger, job, taken, run);
+}
+
+/** Lists runs that should have begun and didn't. The children of their job are then blocked. */
+export function concludeAbsence(
+  ledger: Ledger,
+  run: Omit<UnrepeatedRun, 'state'> & { readonly reason: Reason },
+  out: Change[],
+): void {
+  const job = ledger.job(run.job);
+  const { purpose, reason, laterMs, recordedMs: endedAtMs } = run;
+  if (job === undefined || !isNotDone(reason)) return;
+  addUnrepeated(ledger, { ...run, state: 'missed' });
+  if (job.dependentJobs !== null)
+    passOn(ledger, job, { purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs, laterMs }, out);
+}
+
+/** Lists due times that no leader has launched. `nextMs`: the due time after them. */
+export function concludeMissed(
+  ledger: Ledger,
+  of: Pick<UnrepeatedRun, 'job' | 'recordedMs'> & { readonly reason: Reason },
+  due: DueTimes,
+  { nextMs, gapBeforeMs }: { readonly nextMs: number; readonly gapBeforeMs?: number | undefined },
+  out: Change[],
+): void {
+  const { purpose, ...work } = recordOfDueTimes(ledger, of, due, nextMs);
+  const before =
+    gapBeforeMs === undefined ? {} : { gapBeforeMs: purpose.forMs === due.fromMs ? gapBeforeMs : purpose.gapMs };
+  concludeAbsence(ledger, { ...work, purpose: { ...purpose, ...before } }, out);
+}

@@ -1,0 +1,52 @@
+import type { WallMs } from '../../../common/units.ts';
+import { release011Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { planEnded } from '../planned/plan-ends.ts';
+import { reasonOfAbsence } from '../reasons/reasons.ts';
+import type { EndedRun, ExecutionRecord, Run } from '../records.ts';
+import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
+
+/** With more failed nodes, the previous release stores none of them. */
+const PREVIOUS_FAILED_NODES = 1_000;
+
+/** Stores the result of a run, or corrects it after the `late` report of an attempt. */
+export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: ExecutionRecord): EndedRun {
+  const { runs } = ledger;
+  const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open)), late), atMs);
+  planEnded(ledger, run, open.result === null && open.reopened === undefined);
+  runs.put(run);
+  return run;
+}
+
+/** A run must not succeed without some of its nodes. If it has started on none, it is missed instead. */
+function withMissedNodes(run: Run): Run {
+  if (run.missedNodes === undefined) return run;
+  const { missedNodes, ...rest } = run;
+  if (run.succeeded + run.failed === 0) return rest;
+  const failedNodes = [...(run.failedNodes ?? []), ...missedNodes];
+  return { ...rest, failed: run.failed + missedNodes.length, failedNodes };
+}
+
+/** If a run has started on no node, its reason already says why. */
+function withAbsentNodes(run: Run): Run {
+  if (run.absentNodes === undefined) return run;
+  const { absentNodes, ...rest } = run;
+  const own = run.reason?.code === 'nodes_long_away' ? undefined : run.reason;
+  return run.succeeded + run.failed === 0 ? rest : { ...run, reason: own ?? reasonOfAbsence(absentNodes) };
+}
+
+/** While a run is open, `failedNodes` only has the nodes that it has left out. */
+function withFailedNodes(ledger: Ledger, run: Run, late: ExecutionRecord | undefined): Run {
+  if (run.failed === 0 && run.failedNodes === undefined) return run;
+  const { failedNodes: known = [], ...rest } = run;
+  if (run.failed === 0 || (run.failed > PREVIOUS_FAILED_NODES && !ledger.hasRules(release011Level))) return rest;
+  const { absentNodes = [] } = run;
+  if (run.succeeded + run.failed + absentNodes.length === 1 && run.series === undefined) return rest;
+  // After a broken network, a thousand nodes report late. Each of them only changes its own entry.
+  if (late !== undefined && known.includes(late.node))
+    return hasSucceeded(late) ? { ...rest, failedNodes: known.filter((node) => node !== late.node) } : run;
+  const last = lastAttempts(ledger.runs.executionsOf(run));
+  const nodes = new Set([...known, ...absentNodes, ...last.map(({ node }) => node)]);
+  for (const attempt of last) if (hasSucceeded(attempt)) nodes.delete(attempt.node);
+  return { ...rest, failedNodes: [...nodes].sort() };
+}

@@ -1,0 +1,71 @@
+import { executionId, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { hadNoResult } from '../attempts/ending-rows.ts';
+import { deadlineOf } from '../attempts/run-timeout.ts';
+import type { FinishItem } from '../command-fields.ts';
+import { isForFormerJob } from '../launch/ephemeral-jobs.ts';
+import { boundToNode, isWorkDisabled, noRetry, retryPauses } from '../launch/launch-rules.ts';
+import { runLimits } from '../limits.ts';
+import type { ExecutionRecord, UnplacedWork } from '../records.ts';
+import { retryAt, retryPauseMs } from './retry-pauses.ts';
+
+export const limits = {
+  /** With `on_lost: rerun`, a call whose result doesn't arrive is repeated this often, or `retries` times if that is more. */
+  unansweredRepetitions: 3,
+} as const;
+
+/**
+ * Returns the attempt that follows an ended execution, or null if there is none. Failures are retried as in Dkron. Lost
+ * executions are only repeated if the job is configured for it (guarantee P2), and stopped ones never.
+ */
+export function nextAttempt(
+  ledger: Ledger,
+  job: JobRecord,
+  ended: ExecutionRecord,
+  item: FinishItem,
+  nowNs: WallNs,
+): UnplacedWork | null {
+  if (ended.stop !== null || ended.isSurplus === true || item.retryAtMs === noRetry) return null;
+  const reason = ended.state.result === 'lost' ? 'rerun' : 'retry';
+  const wanted =
+    reason === 'rerun' ? repeatsLoss(job, ended) : ended.state.result === 'failed' && ended.attempt <= job.retries;
+  if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
+  if (job.ephemeral && isForFormerJob(ledger, job, ledger.runs.get(ended))) return null;
+  const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);
+  if (dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
+  return {
+    stamp: ledger.allotStamp(nowNs),
+    job: ended.job,
+    runStamp: ended.runStamp,
+    attempt: ended.attempt + 1,
+    scheduledAtMs: ended.scheduledAtMs,
+    cause: ended.cause,
+    reason,
+    dueAtMs,
+    node: reason === 'retry' || needsLostNode(ledger, job, ended) ? ended.node : (ended.input?.node ?? null),
+    waits: null,
+    repeats: executionId(ended.stamp, ended.node),
+  };
+}
+
+/** Whether only the node that has lost an attempt can repeat it. */
+function needsLostNode(ledger: Ledger, job: JobRecord, lost: ExecutionRecord): boolean {
+  return boundToNode(job, { node: lost.node, reason: 'rerun' }, ledger.runs.open(lost)).needsItsNode === true;
+}
+
+/** An application that never reports must not be called for ever without an alarm. */
+function repeatsLoss({ onLost, retries }: JobRecord, lost: ExecutionRecord): boolean {
+  return onLost === 'rerun' && (!hadNoResult(lost) || lost.attempt <= Math.max(limits.unansweredRepetitions, retries));
+}
+
+/** Returns when the retry of an attempt is due that no node has reported on. */
+export function retryTimeOf(
+  job: JobRecord | undefined,
+  { attempt, startedAtNs, finishedAtNs }: Pick<ExecutionRecord, 'attempt' | 'startedAtNs' | 'finishedAtNs'>,
+  nowNs: WallNs,
+): WallMs {
+  const pauses = retryPauses(job?.retry ?? null);
+  if (pauses === null) return retryAt(startedAtNs, finishedAtNs, wallMsOf(nowNs), attempt + 1);
+  return wallMs(wallMsOf(nowNs) + retryPauseMs(pauses, attempt));
+}

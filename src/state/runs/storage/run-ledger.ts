@@ -1,0 +1,366 @@
+import { assert } from '../../../common/assert.ts';
+import { type JobName, type NodeName, type Stamp, stamp as stampOf } from '../../../common/units.ts';
+import { withFields } from '../../../common/with-fields.ts';
+import { compareBytewise } from '../../../encoding/bytes.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Overlay, OverlayTable, TableReader } from '../../machine/overlay.ts';
+import { plainOutput } from '../../outputs/compressed-outputs.ts';
+import { utcZone, type Zone } from '../../schedules/local-time.ts';
+import { DayLedger } from '../days/day-ledger.ts';
+import { HistoryLedger } from '../history/history.ts';
+import { type StatsLedger, statsOfExecution, statsOfRun } from '../history/minute-stats.ts';
+import { replacesResult } from '../history/outcome-ranges.ts';
+import { PlanLedger } from '../planned/plan-ledger.ts';
+import {
+  absentRuns,
+  type ExecutionRecord,
+  executionKey,
+  keyOfRun,
+  outputKey,
+  type Run,
+  type RunRef,
+  startedRuns,
+} from '../records.ts';
+import { isRunResult } from '../results/run-results.ts';
+
+export const limits = {
+  /** Number of attempts in the record of a run. With more, each end of an attempt would rewrite all the others. */
+  attemptsInRun: 8,
+  /** Maximum length of an output that is stored with its attempt, in bytes. Everything that reads runs reads it too. */
+  shortOutputBytes: 256,
+  /** Maximum number of ranges of due times in the record of runs that didn't start. Earlier ones move to the history. */
+  rangesInRun: 32,
+} as const;
+
+/** Receives an execution and, if it is stored in the record of its run, that record. Returns false to stop. */
+export type VisitExecution = (record: ExecutionRecord, run?: Run) => boolean;
+
+type Scans = Pick<TableReader, 'scan'>;
+
+export const isEarlier = (a: ExecutionRecord, b: ExecutionRecord): boolean =>
+  a.stamp === b.stamp ? compareBytewise(a.node, b.node) < 0 : a.stamp < b.stamp;
+
+/** Number of attempts that are read ahead. */
+const ATTEMPTS_PER_READ = 64;
+
+function* separateAttempts(reads: Scans, job: JobName): Generator<ExecutionRecord, undefined> {
+  for (let from: string | null = `${job}\0`; from !== null; ) {
+    const [page, first]: [ExecutionRecord[], string] = [[], from];
+    from = null;
+    const add = (key: string, record: ExecutionRecord): boolean => {
+      if (page.length === ATTEMPTS_PER_READ) from = key;
+      return from === null && page.push(record) > 0;
+    };
+    reads.scan('attempts', `${job}\0`, add, first);
+    yield* page;
+  }
+}
+
+/** Visits the executions of a job, sorted by stamp and then by node. */
+export function visitExecutions(reads: Scans, job: JobName, visit: VisitExecution): void {
+  const separate = separateAttempts(reads, job);
+  let next = separate.next().value;
+  let isWanted = true;
+  const visitSeparate = (isDue: (record: ExecutionRecord) => boolean): boolean => {
+    for (; isWanted && next !== undefined && isDue(next); next = separate.next().value) isWanted = visit(next);
+    return isWanted;
+  };
+  reads.scan('runs', startedRuns(job), (_, run) => {
+    for (const attempt of run.attempts)
+      isWanted = visitSeparate((record) => isEarlier(record, attempt)) && visit(attempt, run);
+    return visitSeparate(({ stamp }) => stamp <= run.runStamp);
+  });
+  visitSeparate(() => true);
+}
+
+/** Visits the attempts of a run that aren't in its record, until `visit` returns false. */
+export function visitSeparateAttempts(reads: Scans, run: Run, visit: VisitExecution): void {
+  const { job, runStamp, attempts, more } = run;
+  if (more === undefined) return;
+  let left = more.count;
+  const visitOwn = (_: string, record: ExecutionRecord): boolean => {
+    // While a job is converted, the table still has the first attempts that are now part of the run.
+    const isInRun = record.stamp === runStamp && attempts.some(({ node }) => node === record.node);
+    if (record.runStamp !== runStamp || isInRun) return record.stamp <= more.lastStamp;
+    left -= 1;
+    return visit(record) && left > 0;
+  };
+  reads.scan('attempts', `${job}\0`, visitOwn, `${job}\0${runStamp}`);
+}
+
+/** Returns all stored attempts of a run, sorted by stamp and then by node. */
+export function attemptsOf(reads: Scans, run: Run): readonly ExecutionRecord[] {
+  if (run.more === undefined) return run.attempts;
+  const all = [...run.attempts];
+  visitSeparateAttempts(reads, run, (record) => {
+    all.push(record);
+    return true;
+  });
+  return all.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
+}
+
+/** Returns the attempt with this ID. */
+export const findAttempt = (
+  reads: Pick<TableReader, 'get'>,
+  job: JobName,
+  at: Stamp,
+  node: NodeName,
+): ExecutionRecord | undefined =>
+  reads.get('runs', keyOfRun(job, at))?.attempts.find((attempt) => attempt.node === node) ??
+  reads.get('attempts', executionKey(job, at, node));
+
+const isSameRun = (a: RunRef, b: RunRef): boolean => a.runStamp === b.runStamp && a.job === b.job;
+
+/** The end of an attempt needs the same record as its start. In a burst of planned runs, retention follows within a second. */
+const isReadAgainSoon = ({ result, runStamp, plan }: Run): boolean =>
+  runStamp !== 0n && (plan === undefined ? result === null : plan.isApart !== true);
+
+const never = (): boolean => false;
+
+/** Stores runs with their attempts and outputs. When a record is deleted, the history and the statistics count it. */
+export class RunLedger {
+  readonly history: HistoryLedger;
+  readonly days: DayLedger;
+  readonly plans: PlanLedger;
+  readonly reads: Pick<TableReader, 'get' | 'scan'>;
+  readonly #runs: OverlayTable<Run>;
+  readonly #attempts: OverlayTable<ExecutionRecord>;
+  readonly #outputs: OverlayTable<Uint8Array>;
+  readonly #stats: StatsLedger;
+  /** The attempts of the last run on many nodes that was read. Late failures of its nodes need all of them again. */
+  #cached: { readonly run: RunRef; attempts: readonly ExecutionRecord[] } | null = null;
+
+  constructor(overlay: Overlay, stats: StatsLedger, zoneOf: (job: JobName) => Zone = () => utcZone) {
+    this.#runs = overlay.table('runs', isReadAgainSoon);
+    this.#attempts = overlay.table('attempts', ({ state }) => state.result === 'running');
+    this.#outputs = overlay.table('outputs', never);
+    this.#stats = stats;
+    this.days = new DayLedger(overlay, zoneOf);
+    this.history = new HistoryLedger(overlay, this.days);
+    this.plans = new PlanLedger(overlay);
+    this.reads = {
+      get: (table, key) => overlay.table(table).get(key),
+      scan: (table, prefix, visit, from) => overlay.table(table).visit(prefix, visit, from),
+    };
+  }
+
+  get({ job, runStamp }: RunRef): Run | undefined {
+    return this.#runs.get(keyOfRun(job, runStamp));
+  }
+
+  /** Returns the run unless it has ended. */
+  open(ref: RunRef): Run | undefined {
+    const run = this.get(ref);
+    return run?.result === null ? run : undefined;
+  }
+
+  /** Stores a run that begins. Its stamp must be new. */
+  add(run: Run): void {
+    this.#runs.add(keyOfRun(run.job, run.runStamp), run);
+  }
+
+  /** Replaces a run that `get` has returned since the last change of its attempts, or stores one that was restored. */
+  put(run: Run): void {
+    if (run.result !== null && run.attempts.length === 0 && run.more === undefined) this.remove(run);
+    else this.#runs.put(keyOfRun(run.job, run.runStamp), run);
+  }
+
+  change(ref: RunRef, change: (run: Run) => Run): void {
+    const run = this.get(ref);
+    if (run !== undefined) this.put(change(run));
+  }
+
+  /** Removes an open run that has no attempts, and that continues as a record of its own. */
+  takeOpen(ref: RunRef): void {
+    this.#runs.delete(keyOfRun(ref.job, ref.runStamp), this.get(ref));
+  }
+
+  /** Deletes a run that has no attempts. If it never started, another record explains why. */
+  remove(run: Run, before: Run | undefined = this.get(run)): void {
+    this.#runs.delete(keyOfRun(run.job, run.runStamp), before);
+    if (run.plan !== undefined) this.plans.leaveJob(run);
+    if (!isRunResult(run.result)) return;
+    if (replacesResult(run)) this.#countAbsence(run);
+    this.history.add(run);
+    this.#stats.keep(run.job, statsOfRun(run));
+  }
+
+  /** Moves the due times of the runs that didn't start to the history, if the result of this run replaces one of them. */
+  #countAbsence({ job, scheduledAtMs }: Run): void {
+    this.visitAbsences(job, (run) => {
+      const { absence } = run;
+      if (absence?.times.some(({ firstMs, lastMs }) => firstMs <= scheduledAtMs && scheduledAtMs <= lastMs) !== true)
+        return true;
+      this.history.add(run);
+      this.putAbsence({ ...run, absence: { ...absence, times: [] } });
+      return true;
+    });
+  }
+
+  /** Visits the runs of a job that have begun, oldest first. With `from`, starts at this stamp. */
+  visit(job: JobName, visit: (run: Run) => boolean, from?: Stamp): void {
+    this.#runs.visit(startedRuns(job), (_, run) => visit(run), from === undefined ? null : keyOfRun(job, from));
+  }
+
+  /** Returns the unfinished runs of a job. `most`: their number, if it is known. */
+  openRuns(job: JobName, most = Number.POSITIVE_INFINITY, from?: Stamp): readonly Run[] {
+    const open: Run[] = [];
+    if (most > 0) this.visit(job, (run) => run.result !== null || open.push(run) < most, from);
+    // `put` needs runs from `get`, because the timeline must know what they replace.
+    return open.map((run) => this.get(run) ?? run);
+  }
+
+  /** Returns the oldest unfinished run from this stamp on. The runs of a burst have consecutive stamps, and need no search. */
+  firstOpenRun(job: JobName, from: Stamp): Run | undefined {
+    const next = this.open({ job, runStamp: from }) ?? this.open({ job, runStamp: stampOf(from + 1n) });
+    return next ?? this.openRuns(job, 1, from)[0];
+  }
+
+  /** Like `openRuns`, without reading the runs that have ended before them. */
+  openRunsOf({
+    name,
+    openRuns,
+    oldestOpenRun,
+  }: Pick<JobRecord, 'name' | 'openRuns' | 'oldestOpenRun'>): readonly Run[] {
+    return this.openRuns(name, openRuns, oldestOpenRun);
+  }
+
+  execution(job: JobName, at: Stamp, node: NodeName): ExecutionRecord | undefined {
+    return findAttempt(this.reads, job, at, node);
+  }
+
+  executionsOf(ref: RunRef): readonly ExecutionRecord[] {
+    const run = this.get(ref);
+    if (run === undefined) return [];
+    if ((run.more?.count ?? 0) < ATTEMPTS_PER_READ) return attemptsOf(this.reads, run);
+    if (this.#cached === null || !isSameRun(this.#cached.run, run))
+      this.#cached = { run: { job: run.job, runStamp: run.runStamp }, attempts: attemptsOf(this.reads, run) };
+    return this.#cached.attempts;
+  }
+
+  forgetCached(): void {
+    this.#cached = null;
+  }
+
+  #changeCached(record: ExecutionRecord): void {
+    const cached = this.#cached;
+    if (cached === null || !isSameRun(cached.run, record)) return;
+    const at = cached.attempts.findIndex(({ stamp, node }) => node === record.node && stamp === record.stamp);
+    if (at < 0) this.forgetCached();
+    else cached.attempts = cached.attempts.with(at, record);
+  }
+
+  visitExecutions(job: JobName, visit: VisitExecution): void {
+    visitExecutions(this.reads, job, visit);
+  }
+
+  executions(job: JobName): readonly ExecutionRecord[] {
+    const executions: ExecutionRecord[] = [];
+    this.visitExecutions(job, (record) => executions.push(record) > 0);
+    return executions;
+  }
+
+  /** Adds an attempt to its run, and stores both. */
+  addExecution(run: Run, record: ExecutionRecord): void {
+    this.#changeCached(record);
+    const { attempts, more } = run;
+    if (record.stamp === run.runStamp && record.attempt === 1 && attempts.length < limits.attemptsInRun) {
+      this.put({ ...run, attempts: [...attempts, record].sort((a, b) => (isEarlier(a, b) ? -1 : 1)) });
+      return;
+    }
+    const lastStamp = more !== undefined && more.lastStamp > record.stamp ? more.lastStamp : record.stamp;
+    this.put({ ...run, more: { count: (more?.count ?? 0) + 1, lastStamp } });
+    this.#attempts.put(executionKey(record.job, record.stamp, record.node), record);
+  }
+
+  /** Replaces an attempt. */
+  putExecution(record: ExecutionRecord): void {
+    this.#changeCached(record);
+    const run = record.stamp === record.runStamp ? this.get(record) : undefined;
+    const at = run?.attempts.findIndex(({ node }) => node === record.node) ?? -1;
+    if (run !== undefined && at >= 0) {
+      this.put({ ...run, attempts: run.attempts.with(at, record) });
+      return;
+    }
+    const key = executionKey(record.job, record.stamp, record.node);
+    this.#attempts.put(key, record, this.#attempts.get(key));
+  }
+
+  output(record: ExecutionRecord): Uint8Array {
+    return record.shortOutput ?? plainOutput(record, this.#outputs.get(outputKey(record)));
+  }
+
+  /** Stores a long output. Returns the record, which contains a short one. */
+  withOutput(record: ExecutionRecord, output: Uint8Array): ExecutionRecord {
+    if (output.length > limits.shortOutputBytes || record.compressedBytes !== undefined)
+      this.#outputs.put(outputKey(record), output);
+    else if (output.length > 0) return withFields(record, { shortOutput: output });
+    return record;
+  }
+
+  /**
+   * Deletes an attempt with its output. A run that has ended is deleted with its last attempt. `visited`: the run that
+   * `visitExecutions` has passed with it, which saves reading it again.
+   */
+  deleteExecution(record: ExecutionRecord, visited?: Run): void {
+    this.forgetCached();
+    if (record.outputBytes > 0 && record.shortOutput === undefined) this.#outputs.delete(outputKey(record));
+    if (record.state.result !== 'running') this.#stats.keep(record.job, statsOfExecution(record));
+    this.days.addAttempt(record);
+    if (
+      visited !== undefined &&
+      visited.result !== null &&
+      visited.attempts.length === 1 &&
+      visited.more === undefined
+    ) {
+      this.remove({ ...visited, attempts: [] }, visited);
+      return;
+    }
+    const run = this.get(record);
+    assert(run !== undefined, 'each attempt must belong to a run');
+    const attempts = run.attempts.filter(({ stamp, node }) => stamp !== record.stamp || node !== record.node);
+    if (attempts.length < run.attempts.length) {
+      this.put({ ...run, attempts });
+      return;
+    }
+    this.#attempts.delete(executionKey(record.job, record.stamp, record.node), record);
+    const { more, ...rest } = run;
+    this.put(more === undefined || more.count === 1 ? rest : { ...rest, more: { ...more, count: more.count - 1 } });
+  }
+
+  absence({ job, runStamp }: RunRef): Run | undefined {
+    return this.#runs.get(absentRuns(job) + runStamp);
+  }
+
+  /** Stores or replaces the record of runs that didn't start. */
+  putAbsence(run: Run): void {
+    const { job, runStamp, absence } = run;
+    const isFull = absence !== undefined && absence.times.length > limits.rangesInRun;
+    if (isFull) this.history.add(run);
+    this.#runs.put(
+      absentRuns(job) + runStamp,
+      isFull ? { ...run, absence: { ...absence, times: [] } } : run,
+      this.absence(run),
+    );
+  }
+
+  /** Visits the runs of a job that didn't start, oldest first. */
+  visitAbsences(job: JobName, visit: (run: Run) => boolean): void {
+    this.#runs.visit(absentRuns(job), (_, run) => visit(run));
+  }
+
+  /** Deletes the record of runs that didn't start. If they are due again, the history doesn't count them. */
+  deleteAbsence(run: Run, isDueAgain = false): void {
+    this.#runs.delete(absentRuns(run.job) + run.runStamp, run);
+    if (isDueAgain) return;
+    this.history.add(run);
+    this.#stats.keep(run.job, statsOfRun(run));
+  }
+
+  deleteAbsences(job: JobName): void {
+    this.visitAbsences(job, (run) => {
+      this.deleteAbsence(run);
+      return true;
+    });
+  }
+}
