@@ -27,7 +27,7 @@ export type HubCommand =
 export interface Probe {
   readonly agent: NodeName;
   readonly session: string;
-  /** The response must not overtake the agent's messages. Servers of release 0.10 ignore this. */
+  /** The response must not overtake the agent's messages. */
   readonly isOrdered?: boolean;
 }
 

@@ -3,7 +3,6 @@ import { DecodeError, decodePlain, encodePlain, type Plain } from '../../src/enc
 import { type Fields, type Shape, struct, wrong } from '../../src/encoding/shapes.ts';
 import type { Envelope } from '../../src/runtime/envelope.ts';
 import type { Ref, Replies } from '../../src/runtime/types.ts';
-import { hasPlaceholdersOff } from '../../src/state/jobs/executor-keys.ts';
 import { type ExecutionStart, startFields } from '../../src/state/machine/changes.ts';
 
 /**
@@ -184,27 +183,17 @@ const keyOf = (to: string, type: string): string => `${to}/${type}`;
 const WITH_PARAMS = ' with params';
 const hasValues = ({ params, secrets }: ExecutionStart): boolean => params !== undefined || secrets !== undefined;
 
-/**
- * Release 0.10 would ignore these settings: it would replace placeholders, or run the job without its variables. It knows no
- * executor with such a suffix, so its attempt fails without starting, and the error contains the reason.
- */
-function newerSettingOf({ executorConfig }: ExecutionStart): string {
-  if (hasPlaceholdersOff(executorConfig)) return ' with placeholders off (upgrade this node)';
-  return executorConfig?.env_file ? ' with env_file (upgrade this node)' : '';
-}
+/** A leader of release 0.11 adds this to the name of the executor, so that nodes of 0.10 refuse the job. */
+const upgradeHint = / with (?:placeholders off|env_file) \(upgrade this node\)$/;
 
-/** On the wire, the name of the executor can have suffixes. Release 0.6 and later remove the one for parameters or secrets. */
-const suffixOf = (start: ExecutionStart): string => newerSettingOf(start) + (hasValues(start) ? WITH_PARAMS : '');
-
+/** On the wire, the name of the executor has a suffix if there are parameters or secrets. Release 0.6 and later remove it. */
 export const executionStart: Shape<ExecutionStart> = {
-  write(start, here) {
-    const suffix = suffixOf(start);
-    return startFields.write(suffix === '' ? start : { ...start, executor: start.executor + suffix }, here);
-  },
+  write: (start, here) =>
+    startFields.write(hasValues(start) ? { ...start, executor: start.executor + WITH_PARAMS } : start, here),
   read(plain, here) {
     const start = startFields.read(plain, here);
-    if (suffixOf(start) === '') return start;
-    const executor = hasValues(start) ? start.executor.slice(0, -WITH_PARAMS.length) : start.executor;
-    return { ...start, executor: executor.replace(newerSettingOf(start), '') };
+    const named = hasValues(start) ? start.executor.slice(0, -WITH_PARAMS.length) : start.executor;
+    const executor = named.replace(upgradeHint, '');
+    return executor === start.executor ? start : { ...start, executor };
   },
 };

@@ -115,6 +115,7 @@ it.each([
   { release: '99884471', job: 'secret' },
   { release: 'c1f810b07', job: 'secret' },
   { release: 'a773620d0', job: 'secret' },
+  { release: 'df5fa31c1', job: 'secret' },
 ])('a data directory of release $release opens completely', { timeout: 120_000 }, async ({ release, job }) => {
   const recording = path.join(recordings, release);
   const recorded: Readonly<Record<string, unknown>> = JSON.parse(
@@ -145,17 +146,21 @@ it.each([
 });
 
 it.each([
-  ['d773806', [20, 21, 22]],
-  ['c2391537', [20, 21, 22]],
-  ['09219287', [23, 24, 25]],
-  ['567da8ef', [23, 24, 25]],
-  ['a773620d0', [29, 30, 31]],
+  ['d773806', '2026-12-20'],
+  ['c2391537', '2026-12-20'],
+  ['09219287', '2026-12-23'],
+  ['567da8ef', '2026-12-23'],
+  ['a773620d0', '2026-12-29'],
+  ['df5fa31c1', '2026-12-30'],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {
     timeout: 120_000,
   },
-  async (release, days) => {
+  async (release, firstDay) => {
+    const days = [0, 1, 2].map((later) =>
+      new Date(Date.parse(firstDay) + later * 86_400_000).toISOString().slice(0, 10),
+    );
     const dataArchive = path.join(recordings, release, 'interrupted.tar.gz');
     const node = await NodeProcess.start({
       dataArchive,
@@ -175,7 +180,7 @@ it.each([
       const runs = await dkron.executions('daily');
       // The first run was in progress when the node was killed.
       expect(runs.map(({ success }) => success)).toEqual([false, true, true, true]);
-      expect(runs.slice(1).map(({ output }) => output)).toEqual(days.map((day) => `2026-12-${day}\n`));
+      expect(runs.slice(1).map(({ output }) => output)).toEqual(days.map((day) => `${day}\n`));
       const planned = (await dkron.executions('params')).filter(({ output }) => output?.startsWith('planned'));
       expect(planned).toHaveLength(1);
     } finally {

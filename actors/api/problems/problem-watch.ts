@@ -9,7 +9,6 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
-import { release011Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outboundTag, silentKeeperTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
@@ -146,8 +145,7 @@ export class ProblemWatch {
               nodes: changedNodes(sources.state, stored, members, sources.nowMs()),
               reports: [
                 ...changedReports(stored, members),
-                // Servers of release 0.10 would refuse all findings with this one.
-                ...((sources.state.single('ruleLevel') ?? 0) >= release011Level ? changedKeepers(stored, members) : []),
+                ...changedKeepers(stored, members),
                 ...ofNodes,
                 ...refusals,
                 ...ends.slice(0, limits.findingsPerEntry),

@@ -22,7 +22,7 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { oldestLevel, release011Level } from '../../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
@@ -825,9 +825,7 @@ export class DispatcherCore {
     }
     this.#executions.advance(execution, 'ending');
     const loss = lossOf(execution, startedAtNs, why, now);
-    // Servers of release 0.10 would file the attempt under another problem than this one.
-    const isExplained = why === lostWithKeeper && this.#level >= release011Level;
-    const explained = isExplained ? withDeadKeeper(loss, execution.start.node) : loss;
+    const explained = why === lostWithKeeper ? withDeadKeeper(loss, execution.start.node) : loss;
     this.#ends.add(now.monoMs, withOutputSoFar(explained, execution, written));
   }
 

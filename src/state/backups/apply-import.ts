@@ -8,7 +8,6 @@ import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { Change } from '../machine/changes.ts';
-import { release011Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
@@ -100,7 +99,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     }
   }
   for (const name of new Set(command.items.flatMap(jobOfHistory))) {
-    if (command.hasHealth === true && ledger.hasRules(release011Level)) findLatestRun(ledger, name);
+    if (command.hasHealth === true) findLatestRun(ledger, name);
     else deriveFromPastRuns(ledger, name, command.nowMs, command.hasLists === true);
     const job = ledger.job(name);
     if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs, []);
@@ -150,8 +149,7 @@ function importJob(
   // A job that already has a URL keeps it.
   if (item.urlSecret !== undefined) applySetJobUrl(ledger, { job: job.name, secret: item.urlSecret, replaces: false });
   const set = ledger.job(job.name);
-  if (set !== undefined && item.health !== undefined && ledger.hasRules(release011Level))
-    restoreHealth(ledger, set, before, item.health);
+  if (set !== undefined && item.health !== undefined) restoreHealth(ledger, set, before, item.health);
   const stored = ledger.job(job.name);
   // The lines belong to the stored runs, so a job that has runs of its own keeps its lines.
   if (item.days !== undefined && stored?.executionsKept === 0) ledger.runs.days.set(job.name, item.days);

@@ -15,7 +15,6 @@ import { isOwnTokenName } from '../access/access.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
 import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { noNode } from '../inbound/records.ts';
-import { isInstanceName } from '../jobs/instances/names.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
@@ -39,7 +38,7 @@ import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-record
 import { catchupWindowOf } from '../schedules/catchup.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
-import { jobForPreviousRelease, runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
+import { runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
 import {
   type BackedUpDelivery,
   type BackedUpPool,
@@ -417,12 +416,10 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       yield null;
       continue;
     }
-    // The previous release runs such a job on all its nodes together.
-    if (isPrevious && isInstanceName(stored.name)) continue;
     const days = snapshot.list('jobDays', `${stored.name}\0`).flat();
     yield writer.frame(
       frameKinds.job,
-      jobFields(encodeJob(isPrevious ? jobForPreviousRelease(stored) : stored), {
+      jobFields(encodeJob(stored), {
         ...attachmentsOf(stored.name),
         days,
         health: healthOf(snapshot, stored, origin.createdAtMs),

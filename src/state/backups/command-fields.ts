@@ -22,7 +22,6 @@ import { oldestLevel } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
-import { rateLevel } from '../pools/rates.ts';
 import { backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { secretRecord } from '../secrets/records.ts';
 import { backedUpDelivery, backedUpPool, backedUpSettings, jobAttachments, restoreGap } from './records.ts';
@@ -87,7 +86,7 @@ export type Import = Static<typeof importFields>;
 
 export function importLevel(item: ImportItem): number {
   if (item.type === 'job') return jobLevel(item.job);
-  return item.type === 'pool' ? rateLevel(item.rate) : oldestLevel;
+  return oldestLevel;
 }
 
 /** What all batches of a restore have in common. */

@@ -1,25 +1,12 @@
-import type { JobRecord } from '../jobs/records.ts';
-import { eventsForAll } from '../notifications/notify-policy.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { isNotDone } from '../runs/reasons/reason-rows.ts';
 import { because, type Reason, reasonCodes } from '../runs/reasons/reasons.ts';
 import type { Run } from '../runs/records.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
-import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';
 
 /* The previous release ignores fields that it doesn't know, but rejects unknown values. */
 
-const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('left_by_pause') + 1));
-
-export function jobForPreviousRelease(job: JobRecord): JobRecord {
-  const { catchup, notify } = job;
-  const window = `${scheduleLimits.catchupWindowMs / 1_000}s`;
-  return {
-    ...job,
-    catchup: catchup?.window === defaultWindow ? { ...catchup, window } : catchup,
-    notify: notify && { ...notify, on: eventsForAll(notify.on) },
-  };
-}
+const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('marked_done') + 1));
 
 export const runForPreviousRelease = <Some extends Pick<Run, 'reason'>>(run: Some): Some =>
   run.reason === undefined ? run : { ...run, reason: reasonForPreviousRelease(run.reason) };

@@ -3,7 +3,7 @@ import type { JobRecord, Progress } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { childrenOf, parentsOf } from '../runs/chains/after.ts';
 import { inherited } from '../runs/chains/apply-after.ts';
-import { PreviousCycles } from '../runs/chains/previous/waiting-cycles.ts';
+import { OpenCycles } from '../runs/chains/open-cycles.ts';
 import { forRequest, purposeOf } from '../runs/launch/purposes.ts';
 import type { ParentEnd, RunPurpose } from '../runs/records.ts';
 
@@ -39,7 +39,7 @@ export function convertParentEnds(ledger: Ledger): void {
       .visit('', (name, { parentEnds }) => parentEnds.length === 0 || waiting.push(name) > 0);
   for (const child of waiting.flatMap((name) => ledger.job(name) ?? [])) {
     ledger.changeProgress(child, { parentEnds: [] });
-    const cycles = new PreviousCycles(ledger, child);
+    const cycles = new OpenCycles(ledger, child);
     for (const end of child.parentEnds) {
       const { job, status: outcome, runStamp, endedAtMs } = end;
       cycles.add({

@@ -1,11 +1,8 @@
 import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release011Level } from '../machine/command-levels.ts';
-import { recoveryForPeople } from '../notifications/notify-policy.ts';
-import { defaultWindow } from '../schedules/limits.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
-import { hasPlaceholdersOff } from './executor-keys.ts';
 import { submittedJob } from './job-codec.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
 
@@ -66,13 +63,7 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export const jobLevel = ({ perNode, after, rollout, catchup, notify, executorConfig }: SubmittedJob): number =>
-  (perNode ?? after?.offsets ?? rollout?.atOncePercent ?? rollout?.stopAfterPercent ?? null) === null &&
-  catchup?.window !== defaultWindow &&
-  !notify?.on.includes(recoveryForPeople) &&
-  !hasPlaceholdersOff(executorConfig)
-    ? oldestLevel
-    : release011Level;
+export const jobLevel = (_: SubmittedJob): number => oldestLevel;
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>
   definition === undefined ? oldestLevel : jobLevel(definition);

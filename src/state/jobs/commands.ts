@@ -1,6 +1,6 @@
 import { later, oneOf, record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release011Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { childrenOf } from '../runs/chains/after.ts';
@@ -77,7 +77,6 @@ export const jobCommands = {
   runInstances: command({
     code: 211,
     fields: runInstancesFields,
-    level: release011Level,
     purpose: 'change',
     audit: ({ name }) => ({ action: 'job_run', about: name }),
     apply: applyRunInstances,

@@ -11,7 +11,6 @@ import { startWaitingPlans } from '../runs/planned/apply-planned-run.ts';
 import { dropFormerRetries } from '../runs/retries/former-retries.ts';
 import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
 import type { Change } from './changes.ts';
-import { release011Level } from './command-levels.ts';
 import type { CommandResult, Origin } from './command-results.ts';
 import type { Command } from './commands.ts';
 import type { Ledger } from './ledger.ts';
@@ -48,7 +47,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   // Without a token, the name of the user is `local`.
   ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;
   const action = command.by === undefined ? null : audit(command, ledger);
-  const isSampled = action !== null && ledger.hasRules(release011Level) && isRoutine(command, ledger);
+  const isSampled = action !== null && isRoutine(command, ledger);
   const first = out.length;
   ledger.problems.beginCommand(index);
   const result = apply(ledger, command, out, index);

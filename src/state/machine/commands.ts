@@ -62,9 +62,10 @@ export const commands = {
     purpose: 'end',
     isRequested: false,
     apply(ledger, { level }, out, index) {
-      if (level >= release08Level && !ledger.hasRules(release08Level)) leaveEarlyRules(ledger, index);
       if (level >= release011Level && !ledger.hasRules(release011Level))
         storeLearnedOffsets(ledger, (job) => putAndNotify(ledger, job, 'updated', out));
+      // The offsets decide which of the results that still wait belong together.
+      if (level >= release08Level && !ledger.hasRules(release08Level)) leaveEarlyRules(ledger, index);
       ledger.adoptRules(level);
       return DONE;
     },

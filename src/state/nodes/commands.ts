@@ -2,7 +2,6 @@ import type { NodeName } from '../../common/units.ts';
 import { type JobName, type WallMs, wallNsOf } from '../../common/units.ts';
 import { amount, flag, later, listOf, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
 import { matchInstances } from '../jobs/instances/instances.ts';
-import { release011Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { dropRows } from '../problems/spreading-failures.ts';
@@ -78,7 +77,6 @@ export const nodeCommands = {
   lapseAgent: command({
     code: 126,
     fields: record({ name: text<NodeName>(), nowMs: amount<WallMs>() }),
-    level: release011Level,
     purpose: 'deletion',
     audit: ({ name }) => ({ action: 'node_removed', about: name }),
     apply(ledger, { name, nowMs }, out, index) {
@@ -112,7 +110,6 @@ export const nodeCommands = {
       nowMs: amount<WallMs>(),
       jobs: listOf(record({ job: text<JobName>(), matched: nodeNames, unmatched: nodeNames, removed: nodeNames })),
     }),
-    level: release011Level,
     purpose: 'change',
     isRequested: false,
     apply(ledger, { nowMs, jobs }, out, index) {

@@ -1,5 +1,4 @@
 import type { WallMs } from '../../common/units.ts';
-import { oldestLevel, release011Level } from '../machine/command-levels.ts';
 import type { PoolRecord } from './records.ts';
 
 /*
@@ -10,9 +9,6 @@ import type { PoolRecord } from './records.ts';
 const periodsMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 const ratePattern = /^([1-9][0-9]{0,5})\/([1-9][0-9]{0,2})?([smhd])$/;
-
-/** Release 0.10 only reads rates per second, minute or hour. */
-export const rateLevel = (rate = ''): number => (/^$|\/[smh]$/.test(rate) ? oldestLevel : release011Level);
 
 export const rateError = (rate: string): string | null =>
   ratePattern.test(rate)

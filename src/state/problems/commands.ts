@@ -1,6 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, later, listOf, nullable, record, text } from '../../encoding/shapes.ts';
-import { oldestLevel, release011Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { expireUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
@@ -51,8 +50,6 @@ export const problemCommands = {
       /** Jobs with unrepeated runs that have expired. */
       expiredRuns: later(listOf(text<JobName>())),
     }),
-    level: ({ reports }) =>
-      reports.some(({ cause }) => cause.code === 'silent_keeper') ? release011Level : oldestLevel,
     purpose: 'end',
     isRequested: false,
     apply(ledger, { nowMs, nodes, reports, jobs, expired, expiredRuns = [] }) {

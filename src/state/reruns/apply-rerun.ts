@@ -1,6 +1,5 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
-import { release011Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { cancelRunAfterPause } from '../pauses/run-after-pause.ts';
@@ -96,7 +95,7 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandRe
   const cycles = new Map(listed.map(({ atMs, purpose }) => [atMs, purpose]));
   const steps = dueTimes.map((scheduledAtMs, at): PlannedStep => {
     const params = ownParams[at] ?? {};
-    const gapBeforeMs = ledger.hasRules(release011Level) ? command.gapsBeforeMs?.[at] : undefined;
+    const gapBeforeMs = command.gapsBeforeMs?.[at];
     const own = Object.keys(params).length === 0 ? {} : { input: { params } };
     const purpose = repeating(
       cycles.get(scheduledAtMs) ?? {

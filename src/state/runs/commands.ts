@@ -3,7 +3,7 @@ import { amount, constant, later, listOf, long, record, text } from '../../encod
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release011Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyStop, applyStopRun } from './actions/apply-stop.ts';
@@ -35,9 +35,6 @@ import { applyCancelPlannedRun, applyCancelPlannedRuns } from './planned/cancel-
 import { plannedRun, plannedRunRef, rollback } from './records.ts';
 import { applyDismiss } from './unrepeated/apply-dismiss.ts';
 import { applyAssign, applyReassign } from './waiting/apply-assign.ts';
-
-const planLevel = ({ nowMs }: { readonly nowMs?: WallMs | undefined }): number =>
-  nowMs === undefined ? oldestLevel : release011Level;
 
 export const runCommands = {
   deleteExecutions: command({
@@ -170,7 +167,6 @@ export const runCommands = {
       timeText: later(text()),
       nowMs: later(amount<WallMs>()),
     }),
-    level: planLevel,
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
     isRoutine: () => true,
@@ -180,7 +176,6 @@ export const runCommands = {
   setPlannedRun: command({
     code: 93,
     fields: record({ run: plannedRun, timeText: text(), nowMs: later(amount<WallMs>()) }),
-    level: planLevel,
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
     isRoutine: () => true,
@@ -197,7 +192,6 @@ export const runCommands = {
   cancelPlannedRuns: command({
     code: 212,
     fields: record({ job: text<JobName>(), ids: listOf(text()) }),
-    level: release011Level,
     purpose: 'deletion',
     audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
     isRoutine: () => true,
@@ -206,7 +200,6 @@ export const runCommands = {
   markDone: command({
     code: 213,
     fields: markDoneFields,
-    level: release011Level,
     purpose: 'change',
     audit: ({ job: name }) => ({ action: 'job_marked_done', about: name }),
     apply: applyMarkDone,

@@ -1,7 +1,6 @@
 import { inspect } from 'node:util';
 import { expect } from 'vitest';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { release011Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { ReasonCode } from '../../../src/state/runs/reasons/reasons.ts';
@@ -80,8 +79,6 @@ export class Followers {
     const parents = parentsOf(job).map((name) => historyOf(name));
     const known = parents.filter((parent) => parent !== undefined);
     if (known.length < parents.length) expect.fail(`a parent of ${job.name} doesn't exist`);
-    // The previous release pairs by the order of arrival. `previous-release.test.ts` compares those decisions with its own.
-    if (joinsSchedules(job, known) && (reader.single('ruleLevel') ?? 0) < release011Level) return;
     const rule = JSON.stringify(job.after);
     const notes = inspect(
       [notesOf(history), known.map((parent) => notesOf(parent, ['no_targets', 'disabled', 'disabled_during_run']))],

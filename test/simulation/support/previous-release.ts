@@ -69,7 +69,7 @@ interface SavedRecording extends Pick<Recording, 'decisions'> {
   readonly stores: readonly (readonly (readonly [key: string, value: string])[])[];
 }
 
-const fileOf = (release = '0.10'): string => `test/fixtures/decisions-${release}.json.br`;
+const fileOf = (release = '0.11'): string => `test/fixtures/decisions-${release}.json.br`;
 const toText = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));
 const root = path.resolve(import.meta.dirname, '../../..');

@@ -210,10 +210,11 @@ export class StateHarness {
     this.apply({ type: 'finish', nowNs: wallNs(BigInt(this.nowMs) * 1_000_000n), items });
   }
 
-  /** Returns an empty state to the rules of an earlier release. */
-  useRules(level: number): void {
+  /** Returns the state to the rules of an earlier release. `store` adds records that only this release wrote. */
+  useRules(level: number, store?: (ledger: Ledger) => void): void {
     const ledger = new Ledger(this.reader);
     ledger.overlay.setSingle('ruleLevel', level);
+    store?.(ledger);
     this.store.publish(stateWrites(ledger.drain(), this.reader.appliedIndex()));
     this.restart();
   }

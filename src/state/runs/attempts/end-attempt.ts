@@ -3,7 +3,6 @@ import { executionId, type WallNs, wallMs, wallMsOf } from '../../../common/unit
 import { withFields } from '../../../common/with-fields.ts';
 import { awaitResult, dropDeadline, withMoreOutput } from '../../inbound/deadlines.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../../notifications/notify-policy.ts';
@@ -62,7 +61,7 @@ export function applyFinish(
   const nowMs = wallMsOf(nowNs);
   ledger.runs.history.removeExpired(nowMs);
   const deletedJobs = out.slice(first).filter(({ type }) => type === 'jobDeleted').length;
-  if (deletedJobs > 0 && ledger.hasRules(release011Level)) ledger.runs.history.keepUpWithDeletions(nowMs, deletedJobs);
+  if (deletedJobs > 0) ledger.runs.history.keepUpWithDeletions(nowMs, deletedJobs);
   removeExpiredPlans(ledger, nowMs, items.length);
   return DONE;
 }

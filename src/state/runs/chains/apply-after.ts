@@ -2,7 +2,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { findPeriodReason } from '../launch/launch-rules.ts';
 import {
@@ -26,7 +25,6 @@ import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } fr
 import { block, unblock } from './blocked-runs.ts';
 import { reopenLaterSteps } from './later-steps.ts';
 import { OpenCycles } from './open-cycles.ts';
-import { PreviousCycles } from './previous/waiting-cycles.ts';
 import type { Cycle, ParentResult } from './records.ts';
 import { parentRunOf } from './records.ts';
 import { keepStep } from './step-inputs.ts';
@@ -35,9 +33,6 @@ import { keepStep } from './step-inputs.ts';
  * What the end of a parent's work means for its children: they start, wait for their other parents, or are blocked.
  * `open-cycles.ts` collects the results of several parents, and `pairs.ts` decides which belong together.
  */
-
-export const cyclesOf = (ledger: Ledger, child: JobRecord): OpenCycles | PreviousCycles =>
-  ledger.hasRules(release011Level) ? new OpenCycles(ledger, child) : new PreviousCycles(ledger, child);
 
 /** How some work of a job has ended. */
 export interface WorkEnd extends Omit<ParentResult, 'parent'> {
@@ -110,7 +105,7 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
       ? purpose
       : { ...purpose, id: isDelivered ? forDelivery(purpose.forMs, runStamp).id : runId(runStamp) };
     const result = { purpose, outcome, runStamp, endedAtMs: end.endedAtMs, parent: parentsOf(child).indexOf(parent) };
-    rememberStep(ledger, child, own, [result], end.endedAtMs);
+    keepStep(ledger, child, own, [result], end.endedAtMs);
     return [{ job: child.name, purpose: own, follows: [parentRunOf(parent, end)] }];
   }
   if (!isOnlyParent) return [];
@@ -130,14 +125,10 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
   return [absent(purpose, end, laterMs)];
 }
 
-const rememberStep: typeof keepStep = (ledger, ...step) => {
-  if (ledger.hasRules(release011Level)) keepStep(ledger, ...step);
-};
-
 /** For a child that waits for all of its parents. */
 function joinParents(ledger: Ledger, child: JobRecord, parent: JobName, end: WorkEnd, out: Change[]): Effects {
   const { laterMs = [], isCorrection: _, ...first } = end;
-  const cycles = cyclesOf(ledger, child);
+  const cycles = new OpenCycles(ledger, child);
   const effects = eachPurposeOf(first.purpose, laterMs).flatMap((purpose): Effects => {
     const result = { ...first, purpose, parent: parentsOf(child).indexOf(parent) };
     const complete = cycles.add(result).filter((cycle) => cycles.isComplete(cycle));
@@ -156,7 +147,7 @@ function joinParents(ledger: Ledger, child: JobRecord, parent: JobName, end: Wor
 function decide(
   ledger: Ledger,
   child: JobRecord,
-  cycles: OpenCycles | PreviousCycles,
+  cycles: OpenCycles,
   cycle: Cycle,
   arrived: ParentResult,
   out: Change[],
@@ -173,7 +164,7 @@ function decide(
     // Another run of a parent may have taken the place of the one that blocked the cycle.
     const { forks } = combined;
     const started = { ...purpose, ...(forks && { forks }) };
-    rememberStep(ledger, child, started, results, arrived.endedAtMs);
+    keepStep(ledger, child, started, results, arrived.endedAtMs);
     return [{ job: child.name, purpose: started, follows }];
   }
   const isBlocked = child.after?.on !== 'failure' && missing.every(({ outcome }) => blocksChild(child, outcome));
@@ -230,14 +221,13 @@ const parentRunsOf = (child: JobRecord, { results }: Cycle): readonly RunParent[
 
 /** Called when a run of a job begins. */
 export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpose, nowMs: WallMs): void {
-  const isCurrent = ledger.hasRules(release011Level);
-  if (isCurrent && purpose.type === 'repetition') reopenLaterSteps(ledger, parent, purpose, nowMs);
+  if (purpose.type === 'repetition') reopenLaterSteps(ledger, parent, purpose, nowMs);
   if (isPoll(parent) || isBelated(purpose) || isPart(purpose)) return;
   const children = childrenOf(ledger, parent);
   const isAffected = (child: JobRecord): boolean =>
-    child.waitsFor !== null || (isCurrent && awaitsAll(child) && purpose.gapMs === 0);
+    child.waitsFor !== null || (awaitsAll(child) && purpose.gapMs === 0);
   for (const child of children.filter(isAffected)) {
-    const cycles = cyclesOf(ledger, child);
+    const cycles = new OpenCycles(ledger, child);
     cycles.parentBegan(parentsOf(child).indexOf(parent.name), inherited(ledger, parent, purpose, children.length > 1));
     cycles.save(nowMs);
   }
@@ -252,7 +242,7 @@ export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: C
   if (stored?.waitsFor?.expiresMs !== atMs) return;
   const { expiresMs: _, ...waitsFor } = stored.waitsFor;
   const child = ledger.changeProgress(stored, { waitsFor });
-  const cycles = cyclesOf(ledger, child);
+  const cycles = new OpenCycles(ledger, child);
   const isNeeded = child.after?.on !== 'failure' && isExpectedToRun(ledger, child, { endedAtMs: atMs });
   const blocked: RunPurpose[] = [];
   for (const cycle of isNeeded ? cycles.expiredAt(atMs) : []) {
@@ -289,18 +279,18 @@ export function dropManualResults(
     sourceOf(purpose) === 'request' &&
     purpose.key === undefined &&
     wallNsOf(endedAtMs) <= run.runStamp;
-  const cycles = cyclesOf(ledger, child);
+  const cycles = new OpenCycles(ledger, child);
   cycles.drop(({ blocked, results }) => blocked === undefined && results.every(isReplacement));
   cycles.save(run.endedAtMs);
 }
 
 /** Called when a child has done the work of a blocked cycle, or when that work is dismissed. */
 export function dropBlockedCycle(ledger: Ledger, child: JobRecord, work: WorkRef, nowMs: WallMs): void {
-  const cycles = cyclesOf(ledger, child);
+  const cycles = new OpenCycles(ledger, child);
   const isOwn = ({ blocked, repeats = blocked }: Cycle): boolean => repeats !== undefined && isSameWork(repeats, work);
   // If an earlier step is repeated later, the job follows it.
   for (const { blocked, results } of cycles.filter(isOwn))
-    if (blocked) rememberStep(ledger, child, blocked, results, nowMs);
+    if (blocked) keepStep(ledger, child, blocked, results, nowMs);
   cycles.drop(isOwn);
   cycles.save(nowMs);
 }
@@ -312,7 +302,7 @@ export function decideChangedCycles(
   nowMs: WallMs,
   out: Change[],
 ): readonly ChildStart[] {
-  const cycles = cyclesOf(ledger, child);
+  const cycles = new OpenCycles(ledger, child);
   const effects = cycles
     .filter((cycle) => cycles.isComplete(cycle))
     .flatMap((cycle) => {

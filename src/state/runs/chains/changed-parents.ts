@@ -1,5 +1,4 @@
 import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { awaitsAll, parentsOf } from './after.ts';
 import { cycleKey, forgetCycles, readCycles } from './stored-cycles.ts';
@@ -10,7 +9,7 @@ export function keepRemainingResults(ledger: Ledger, stored: JobRecord, job: Job
   forgetCycles(ledger, stored.name);
   const [before, parents] = [parentsOf(stored), parentsOf(job)];
   const waitsForSame = (awaitsAll(job) || parents.length === 1) && (job.after?.on ?? 'success') === stored.after?.on;
-  if (!waitsForSame || !ledger.hasRules(release011Level)) return;
+  if (!waitsForSame) return;
   for (const cycle of cycles) {
     const moved = cycle.results.map((result) => ({ ...result, parent: parents.indexOf(before[result.parent] ?? '') }));
     const results = moved.filter(({ parent }) => parent >= 0).sort((a, b) => a.parent - b.parent);

@@ -2,7 +2,6 @@ import type { JobName } from '../../../common/units.ts';
 import { shortGoDuration } from '../../../encoding/go-text.ts';
 import { countYearly } from '../../../schedule/yearly-count.ts';
 import type { JobRecord, SubmittedJob } from '../../jobs/records.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { ParentCycle } from '../records.ts';
@@ -22,7 +21,7 @@ function learnedDueMs(jobs: Jobs, learned: ParentCycle, parent: string): number 
   return isChanged ? undefined : learned.find(({ job }) => job === parent)?.dueMs;
 }
 
-/** Called when the cluster adopts the rules of this release. Stores an offset wherever the closest due time isn't the learned one. */
+/** Called when the cluster leaves the rules of a release before 0.11. Stores an offset wherever the closest due time isn't the learned one. */
 export function storeLearnedOffsets(ledger: Ledger, save: (job: JobRecord) => void): void {
   const table = ledger.overlay.table('parentCycles');
   const all: (readonly [string, ParentCycle])[] = [];
@@ -62,7 +61,7 @@ export function keptOffsets(reads: Jobs & Pick<TableReader, 'get'>, { name, afte
 
 /** The file of such a job doesn't have the key, and applying it again must not pair other days. */
 export function withLearnedOffsets(ledger: Ledger, job: SubmittedJob, stored: JobRecord | undefined): SubmittedJob {
-  if (stored?.after?.offsets == null || !ledger.hasRules(release011Level)) return job;
+  if (stored?.after?.offsets == null) return job;
   const given = job.after?.offsets ?? undefined;
   const kept = Object.entries(keptOffsets(ledger.reads, stored) ?? {}).filter(([parent]) =>
     job.after?.jobs.includes(parent),

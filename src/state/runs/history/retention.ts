@@ -5,7 +5,6 @@ import { goDurationMs } from '../../../encoding/go-text.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -78,12 +77,11 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
  * A paused child can need thousands of its parent's runs, and each search for surplus executions reads them all. So the more
  * of them there are, the more rarely it takes place. Otherwise, the time would grow with the square of their number.
  */
-export function isTurnToSearch(ledger: Ledger, job: JobRecord, run: Run): boolean {
+export function isTurnToSearch(job: JobRecord, run: Run): boolean {
   // The attempts of an open run can't be deleted, so a search for each of its thousand nodes would only read them again.
-  if (run.more !== undefined && !isPowerOfTwo(run.more.count) && ledger.hasRules(release011Level)) return false;
+  if (run.more !== undefined && !isPowerOfTwo(run.more.count)) return false;
   // The same goes for the attempts of many runs that wait for their retries.
-  if (job.openRuns - job.executionsRunning > MANY_OPEN_RUNS && ledger.hasRules(release011Level))
-    return job.executionsKept % MANY_OPEN_RUNS === 0;
+  if (job.openRuns - job.executionsRunning > MANY_OPEN_RUNS) return job.executionsKept % MANY_OPEN_RUNS === 0;
   if (job.dependentJobs === null) return true;
   const rarity = 2 ** (32 - Math.clz32(Math.floor(countSurplusExecutions(job) / runLimits.executionsPerJob)));
   return job.executionsKept % rarity === 0;

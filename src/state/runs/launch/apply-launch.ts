@@ -13,7 +13,6 @@ import { catchupOf } from '../../inbound/grace.ts';
 import { putAndNotify } from '../../jobs/apply-job.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../../machine/ledger.ts';
 import { dropPassedRanges } from '../../schedules/apply-rewind.ts';
@@ -55,7 +54,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   const run = {
     job: name,
     cause: 'schedule',
-    purpose: withGapBefore(ledger, stored, purposeOfLaunch(stored, item), item),
+    purpose: withGapBefore(stored, purposeOfLaunch(stored, item), item),
     scheduledAtMs,
     nowNs,
     waitedFor,
@@ -88,7 +87,7 @@ function missOne(ledger: Ledger, item: MissedItem, nowNs: WallNs, out: Change[])
     return;
   }
   const nextMs = nextDueMsOf(job, item);
-  const isLast = next === null && ledger.hasRules(release011Level);
+  const isLast = next === null;
   const catchup = withDefaultWindow(
     catchupOf(job),
     job,
@@ -97,7 +96,6 @@ function missOne(ledger: Ledger, item: MissedItem, nowNs: WallNs, out: Change[])
   );
   const reason = item.reason === rolledBackMark ? because('rolled_back') : missedReason(catchup);
   const { gapBeforeMs } = withGapBefore(
-    ledger,
     stored,
     forDueTime(fromMs, fromMs + (gapsMs?.[0] ?? (count > 1 ? toMs : nextMs) - fromMs)),
     item,
@@ -114,7 +112,7 @@ function missOne(ledger: Ledger, item: MissedItem, nowNs: WallNs, out: Change[])
   const run = {
     job: name,
     cause: 'schedule',
-    purpose: count === 1 ? withGapBefore(ledger, stored, last, item) : last,
+    purpose: count === 1 ? withGapBefore(stored, last, item) : last,
     scheduledAtMs: toMs,
     nowNs,
   } as const;
@@ -141,8 +139,8 @@ function purposeOfLaunch(job: JobRecord, item: LaunchItem): RunPurpose {
 }
 
 /** A join needs both neighbours of a due time to find the closest one. `job`: as it was before this due time. */
-function withGapBefore(ledger: Ledger, job: JobRecord, purpose: RunPurpose, item: LaunchItem | MissedItem): RunPurpose {
-  if (job.dependentJobs === null || purpose.gapMs === 0 || !ledger.hasRules(release011Level)) return purpose;
+function withGapBefore(job: JobRecord, purpose: RunPurpose, item: LaunchItem | MissedItem): RunPurpose {
+  if (job.dependentJobs === null || purpose.gapMs === 0) return purpose;
   const previousMs = job.highWaterMs > job.effectiveFromMs ? job.highWaterMs : item.previousMs;
   return {
     ...purpose,

@@ -1,5 +1,4 @@
 import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { Run } from '../records.ts';
 
@@ -14,7 +13,7 @@ export const hasSameTiming = (a: Timing, b: Timing): boolean => a.schedule === b
 
 /** Must be called before a job is moved or deleted. */
 export function rememberJobOfRuns(ledger: Ledger, job: JobRecord): void {
-  if (job.openRuns === 0 || !ledger.hasRules(release011Level)) return;
+  if (job.openRuns === 0) return;
   const beganFor = { jobId: ledger.idOf(job.name), schedule: job.schedule, timezone: job.timezone };
   for (const run of ledger.runs.openRunsOf(job)) if (run.beganFor === undefined) ledger.runs.put({ ...run, beganFor });
 }

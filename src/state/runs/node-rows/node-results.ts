@@ -1,7 +1,6 @@
 import { type JobName, type WallMs, wallMsOf } from '../../../common/units.ts';
 import { noNode } from '../../inbound/records.ts';
 import { isInstanceName } from '../../jobs/instances/names.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { kindOf, shorten } from '../../problems/causes.ts';
 import { failureOfAttempt } from '../../problems/run-troubles.ts';
@@ -22,7 +21,6 @@ export function noteNodeResult(ledger: Ledger, run: Run, attempt: ExecutionRecor
   if (nodes === 1 && nodeRows.totals(name) === undefined) return;
   const job = ledger.job(name);
   if (job === undefined || isInstanceName(name) || attempt.node === noNode || !needsEachNode(ledger, job)) return;
-  if (!ledger.hasRules(release011Level)) return;
   const row = withResult(ledger, name, nodeRows.row(name, attempt.node) ?? emptyRow(attempt.node), run, attempt);
   if (row !== null) nodeRows.put(name, { ...row, counts: true }, { job: name, runStamp, nodes });
 }

@@ -1,6 +1,5 @@
 import { type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { enterRun } from '../entrance/enter-run.ts';
@@ -20,9 +19,6 @@ const limits = {
   waitingPlansPerCommand: 500,
 } as const;
 
-/** The same number in the previous release. */
-const PREVIOUS_WAITING_PLANS = 100;
-
 /** Number of expired keys that are removed with each new one. It is more than one, so that they can't accumulate. */
 const EXPIRED_PER_PLAN = 4;
 
@@ -31,7 +27,7 @@ const EXPIRED_PER_PLAN = 4;
  * already has a run with this key, the request is a repetition, and has no effect.
  */
 export function applyPlanRun(ledger: Ledger, { run, timeText, nowMs }: PlanRequest): CommandResult {
-  const given = withData(ledger, run);
+  const given = withData(run);
   const checked = checkRequestedRun(ledger, given.job, given.input ?? undefined);
   if (!checked.ok) return checked.refusal;
   const known = findPlan(ledger.runs.plans.reads, given.job, given.id);
@@ -51,8 +47,8 @@ interface PlanRequest {
 }
 
 /** An application passes on the text of its customers. */
-const withData = (ledger: Ledger, run: PlannedRun): PlannedRun =>
-  run.input === null || !ledger.hasRules(release011Level) ? run : { ...run, input: { ...run.input, isData: true } };
+const withData = (run: PlannedRun): PlannedRun =>
+  run.input === null ? run : { ...run, input: { ...run.input, isData: true } };
 
 /** Removes a run that isn't open from its key. What it still owes is left to the next run with this key. */
 function releaseKey(ledger: Ledger, known: PlannedRecord): void {
@@ -69,7 +65,7 @@ function addPlan(ledger: Ledger, { run: given, timeText }: PlanRequest): Command
   const { plans } = ledger.runs;
   const run = recordOfPlan(given, ledger.overlay.table('jobIds').get(given.job) ?? '');
   plans.add(timeText !== undefined ? { ...run, plan: { ...run.plan, timeText } } : run);
-  if (ledger.hasRules(release011Level)) plans.startCounting(run.plan.jobId);
+  plans.startCounting(run.plan.jobId);
   removeExpiredPlans(ledger, wallMsOf(ledger.lastStampNs), EXPIRED_PER_PLAN);
   return DONE;
 }
@@ -81,13 +77,13 @@ export function applySetPlannedRun(ledger: Ledger, request: PlanRequest, out: Ch
   const known = findPlan(reads, job, id);
   // Parameters that release 0.10 has stored keep their meaning when the run is moved.
   const keepsInput = known?.input !== undefined && !known.input.isData && isSamePlan(known, request.run.input);
-  const run = keepsInput ? request.run : withData(ledger, request.run);
+  const run = keepsInput ? request.run : withData(request.run);
   const checked = checkRequestedRun(ledger, job, run.input ?? undefined);
   if (!checked.ok) return checked.refusal;
   const isFree =
     known !== undefined && request.nowMs !== undefined && isKeyFree(reads, checked.job, known, request.nowMs);
   if (known !== undefined && known.runStamp !== 0n && !isFree) {
-    if (!ledger.hasRules(release011Level) || isSameTime(known, request)) return refused('planned_run_started', '');
+    if (isSameTime(known, request)) return refused('planned_run_started', '');
     if (!cancelPlan(ledger, known, out)) return refused('planned_run_started', '');
   }
   const former = findPlan(reads, job, id);
@@ -117,7 +113,7 @@ export function applyStartPlannedRuns(
   for (const ref of due) {
     const run = ledger.runs.plans.findDue(ref);
     if (run !== undefined) startOrWait(ledger, run, nowNs, out);
-    if (ledger.hasRules(release011Level)) ledger.runs.plans.relieve(ref.job, nowNs);
+    ledger.runs.plans.relieve(ref.job, nowNs);
   }
   return DONE;
 }
@@ -139,8 +135,7 @@ export function startWaitingPlans(ledger: Ledger, out: Change[]): void {
       const job = ledger.job(name);
       return job === undefined || !isQueueFull(ledger, job);
     };
-    const isCurrent = ledger.hasRules(release011Level);
-    let left = isCurrent ? limits.waitingPlansPerCommand : PREVIOUS_WAITING_PLANS;
+    let left: number = limits.waitingPlansPerCommand;
     if (!hasRoom()) continue;
     plans.visitWaiting(jobId, (run) => {
       startPlannedRun(ledger, run, nowNs, out);
@@ -148,7 +143,7 @@ export function startWaitingPlans(ledger: Ledger, out: Change[]): void {
       return left > 0 && hasRoom();
     });
     // If the runs were refused, no end of a run follows. The scheduler then continues, which relieves the job again.
-    if (hasRoom()) plans.wake(jobId, isCurrent ? 1 : Number.POSITIVE_INFINITY);
+    if (hasRoom()) plans.wake(jobId, 1);
   }
 }
 

@@ -1,7 +1,6 @@
 import { type JobName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { settleRun } from '../entrance/enter-run.ts';
@@ -49,7 +48,7 @@ export function cancelPlan(ledger: Ledger, run: PlannedRecord, out: Change[]): b
     ledger.runs.plans.addEnded(withoutStart(run, because('cancelled', ledger.requester), atMs));
     return true;
   }
-  if (job === undefined || !ledger.hasRules(release011Level) || run.result === 'succeeded') return false;
+  if (job === undefined || run.result === 'succeeded') return false;
   if (run.plan.retry !== undefined) {
     ledger.runs.plans.take(run);
     reopenSleeper(ledger, job, run, out);

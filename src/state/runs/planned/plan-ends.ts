@@ -1,6 +1,5 @@
 import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { retentionAgeMs } from '../history/retention.ts';
@@ -13,14 +12,10 @@ import { hasJob, isPlanned, limits, type PlannedRecord, readPlan } from './plan-
 
 type Reads = Pick<TableReader, 'get' | 'scan'>;
 
-/** Called when a run has got its result. `isFirst`: it had none before. */
-export function planEnded(ledger: Ledger, run: Run, isFirst = true): void {
+/** Called when a run has got its result. */
+export function planEnded(ledger: Ledger, run: Run): void {
   if (!isPlanned(run)) return;
   const { plans } = ledger.runs;
-  if (!ledger.hasRules(release011Level)) {
-    if (isFirst) plans.ended(run);
-    return;
-  }
   if (plans.isAmongRuns(run) || correctsOwnRecord(plans.reads, run)) plans.setApart(run);
 }
 
@@ -32,7 +27,7 @@ function correctsOwnRecord(reads: Pick<Reads, 'get'>, run: PlannedRecord): boole
 
 /** Called when work has left the list of what is not done. `doneBy`: the run that has done it, if any. */
 export function planSettled(ledger: Ledger, job: JobName, work: RunPurpose, nowMs: WallMs, doneBy?: Stamp): void {
-  if (sourceOf(work) !== 'plan' || work.origin !== undefined || !ledger.hasRules(release011Level)) return;
+  if (sourceOf(work) !== 'plan' || work.origin !== undefined) return;
   const { plans } = ledger.runs;
   const own = readPlan(plans.reads, { jobId: ledger.idOf(job), id: work.key ?? '' });
   if (own?.result == null || own.scheduledAtMs !== work.forMs) return;
@@ -59,5 +54,5 @@ export function removeExpiredPlans(ledger: Ledger, nowMs: WallMs, most: number):
     if (isPlanOwed(reads, job, run)) return nowMs + limits.endedPlanMs;
     return settledMsOf(run) + Math.max(limits.endedPlanMs, (job && retentionAgeMs(job)) ?? 0);
   };
-  plans.removeExpired(nowMs, most, ledger.hasRules(release011Level) ? keptUntil : undefined);
+  plans.removeExpired(nowMs, most, keptUntil);
 }

@@ -2,7 +2,6 @@ import { assert } from '../../../common/assert.ts';
 import { type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import { maxExecutions } from '../history/retention.ts';
@@ -30,15 +29,14 @@ const SEARCHED_ATTEMPTS = 200;
 /** Whether planned runs that are due have to wait. Runs that sleep before a retry take no place in the queue. */
 export function isQueueFull(ledger: Ledger, job: JobRecord): boolean {
   if (job.openRuns < runLimits.queuedExecutionsPerJob) return false;
-  if (!ledger.hasRules(release011Level) || hasTooManyRuns(job)) return true;
+  if (hasTooManyRuns(job)) return true;
   return job.openRuns - ledger.countPendingRetries(job.name) >= runLimits.queuedExecutionsPerJob;
 }
 
 /** Called when any run of a job has ended, or has begun to sleep. */
 export function runLeftQueue(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallNs): void {
   const almostFull = runLimits.queuedExecutionsPerJob - 1;
-  if (openRuns === almostFull || (openRuns > almostFull && ledger.hasRules(release011Level)))
-    ledger.runs.plans.relieve(name, nowNs);
+  if (openRuns >= almostFull) ledger.runs.plans.relieve(name, nowNs);
 }
 
 /**
@@ -47,7 +45,7 @@ export function runLeftQueue(ledger: Ledger, { name, openRuns }: JobRecord, nowN
  */
 export function retryWaits(ledger: Ledger, retry: UnplacedWork, nowNs: WallNs, out: Change[]): void {
   const job = ledger.job(retry.job);
-  if (job === undefined || !ledger.hasRules(release011Level)) return;
+  if (job === undefined) return;
   runLeftQueue(ledger, job, nowNs);
   const retried = ledger.runs.open(retry);
   if (retried !== undefined && planKeyOf(retried) !== undefined) ledger.reruns.releasePlace(retried, nowNs);

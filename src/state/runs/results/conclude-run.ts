@@ -3,7 +3,6 @@ import type { NodeName, WallMs } from '../../../common/units.ts';
 import { stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
@@ -122,7 +121,7 @@ export function concludeRun(
 function stopOfStep(ledger: Ledger, job: JobRecord, { result, reason }: Run): WorkEnd['stop'] {
   const isStopped =
     result === 'stopped' ? reason?.code !== 'cancelled' : reason?.code === 'run_stopped' && result === 'skipped';
-  if (!isStopped || !ledger.hasRules(release011Level)) return undefined;
+  if (!isStopped) return undefined;
   if (job.parentJob === '' && childrenOf(ledger, job).length === 0) return undefined;
   return result === 'stopped' ? 'running' : 'waiting';
 }
@@ -156,9 +155,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
   switch (conclusion) {
     case 'skipped':
       // Later joins wait for a repetition from its beginning.
-      return purpose.type === 'repetition' && ended.listed === undefined && ledger.hasRules(release011Level)
-        ? 'unchanged'
-        : null;
+      return purpose.type === 'repetition' && ended.listed === undefined ? 'unchanged' : null;
     case 'abandoned':
       return null;
     case 'stopped':
@@ -354,8 +351,7 @@ function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
   if (taken === undefined && isRepair(purpose) && mayBeCounted(job, purpose.forMs))
     countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
   // If a lost run succeeds late, it has only corrected itself. A lost rerun has also repaired the run that failed first.
-  const isRerun = isRepetition(run) && ledger.hasRules(release011Level);
-  if (taken === undefined || (taken.runStamp === run.runStamp && !isRerun)) return;
+  if (taken === undefined || (taken.runStamp === run.runStamp && !isRepetition(run))) return;
   planSettled(ledger, job.name, purpose, nowMs, run.runStamp);
   if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
   if (run.cause !== 'manual' || !awaitsAll(job)) return;

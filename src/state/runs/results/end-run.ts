@@ -1,19 +1,15 @@
 import type { WallMs } from '../../../common/units.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { planEnded } from '../planned/plan-ends.ts';
 import { reasonOfAbsence } from '../reasons/reasons.ts';
 import type { EndedRun, ExecutionRecord, Run } from '../records.ts';
 import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
 
-/** With more failed nodes, the previous release stores none of them. */
-const PREVIOUS_FAILED_NODES = 1_000;
-
 /** Stores the result of a run, or corrects it after the `late` report of an attempt. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: ExecutionRecord): EndedRun {
   const { runs } = ledger;
   const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open)), late), atMs);
-  planEnded(ledger, run, open.result === null && open.reopened === undefined);
+  planEnded(ledger, run);
   runs.put(run);
   return run;
 }
@@ -39,7 +35,7 @@ function withAbsentNodes(run: Run): Run {
 function withFailedNodes(ledger: Ledger, run: Run, late: ExecutionRecord | undefined): Run {
   if (run.failed === 0 && run.failedNodes === undefined) return run;
   const { failedNodes: known = [], ...rest } = run;
-  if (run.failed === 0 || (run.failed > PREVIOUS_FAILED_NODES && !ledger.hasRules(release011Level))) return rest;
+  if (run.failed === 0) return rest;
   const { absentNodes = [] } = run;
   if (run.succeeded + run.failed + absentNodes.length === 1 && run.series === undefined) return rest;
   // After a broken network, a thousand nodes report late. Each of them only changes its own entry.

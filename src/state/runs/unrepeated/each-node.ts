@@ -1,6 +1,5 @@
 import { type JobName, jobName, type NodeName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { maxNodesOf, neededTags, UNLIMITED } from '../../nodes/targets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
@@ -31,7 +30,7 @@ export function onlyNodeOf(ledger: Ledger, job: JobRecord, run: Run): Unrepeated
   if (job.latestOnly !== true || job.heartbeat !== null) return undefined;
   if (run.failedNodes !== undefined || !needsEachNode(ledger, job)) return undefined;
   const [node, ...others] = new Set(ledger.runs.executionsOf(run).map((attempt) => attempt.node));
-  if (node === undefined || others.length > 0 || !ledger.hasRules(release011Level)) return undefined;
+  if (node === undefined || others.length > 0) return undefined;
   return { node, tags: placingJobOf(ledger, job)?.tags ?? {} };
 }
 

@@ -2,12 +2,11 @@ import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { Delivery } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll } from '../chains/after.ts';
-import { cyclesOf } from '../chains/apply-after.ts';
 import { markBlocked } from '../chains/blocked-runs.ts';
+import { OpenCycles } from '../chains/open-cycles.ts';
 import { putStep, readSteps } from '../chains/step-inputs.ts';
 import { readCycles } from '../chains/stored-cycles.ts';
 import { isPart, purposeOf } from '../launch/purposes.ts';
@@ -130,8 +129,8 @@ export function restoreWork(
   const job = ledger.job(name);
   if (job === undefined) return;
   // Alarms are raised again if they still apply.
-  for (const row of ledger.hasRules(release011Level) ? nodes : []) ledger.nodeRows.put(name, { ...row, alarms: [] });
-  for (const step of ledger.hasRules(release011Level) ? steps : []) putStep(ledger, name, step);
+  for (const row of nodes) ledger.nodeRows.put(name, { ...row, alarms: [] });
+  for (const step of steps) putStep(ledger, name, step);
   if (learned !== undefined) ledger.overlay.table('parentCycles').put(name, learned);
   if (isFirst) forgetUnrepeated(ledger, name);
   for (const run of runs) addUnrepeated(ledger, { ...run, job: name });
@@ -139,7 +138,7 @@ export function restoreWork(
     markBlocked(ledger, ledger.job(name) ?? job, purpose.forMs, blockedBy);
   if (summary !== undefined) restoreCounted(ledger, name, summary);
   if (cycles.length === 0 || !awaitsAll(job)) return;
-  const waiting = cyclesOf(ledger, job);
+  const waiting = new OpenCycles(ledger, job);
   for (const cycle of cycles) waiting.put(cycle);
   waiting.save(nowMs);
 }

@@ -3,7 +3,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
@@ -40,8 +39,7 @@ const lists = {
 
 const listOf = (work: WorkRef) => lists[listsBySource[sourceOf(work)]];
 
-const isUnlimited = (ledger: Ledger, work: WorkRef): boolean =>
-  sourceOf(work) === 'plan' && ledger.hasRules(release011Level);
+const isUnlimited = (work: WorkRef): boolean => sourceOf(work) === 'plan';
 
 const DAY_MS = 86_400_000;
 const nothing: UnrepeatedSummary = {
@@ -86,7 +84,7 @@ function withRecord(ledger: Ledger, before: UnrepeatedSummary, run: UnrepeatedRu
   const records = listOf(purpose).counter;
   return {
     ...before,
-    ...(isUnlimited(ledger, purpose) && { planRecords: Math.max(0, (before.planRecords ?? 0) + by) }),
+    ...(isUnlimited(purpose) && { planRecords: Math.max(0, (before.planRecords ?? 0) + by) }),
     [records]: before[records] + by,
     listed: before.listed + by * (1 + laterMs.length),
     expiringRecords: before.expiringRecords + (succeededAgainMs === undefined ? 0 : by),
@@ -151,7 +149,7 @@ export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
   if (limited > (counter === 'dueRecords' ? dueTimeLimit(ledger, run) : most))
     ledger.overlay.table('unrepeated').visit(listOfWork(run.job, run.purpose), (_, oldest) => {
       const { purpose, laterMs = [] } = oldest;
-      if (isUnlimited(ledger, purpose)) return true;
+      if (isUnlimited(purpose)) return true;
       countUnlisted(ledger, oldest, 1 + laterMs.length, laterMs.at(-1) ?? purpose.forMs);
       write(ledger, oldest, -1);
       return false;
@@ -161,7 +159,7 @@ export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
 /** Retention keeps the run of a parent for each listed run of its child, also if that has attempts on a thousand nodes. */
 function dueTimeLimit(ledger: Ledger, listed: UnrepeatedRun): number {
   const job = ledger.job(listed.job);
-  if (job === undefined || !ledger.hasRules(release011Level)) return limits.unrepeatedDueTimes;
+  if (job === undefined) return limits.unrepeatedDueTimes;
   const parentRuns = listed.state !== 'blocked' || followsParentNodes(job) ? (listed.follows ?? []) : [];
   const { runStamp } = listed;
   const isNeeded = runStamp !== undefined && childrenOf(ledger, job).some(followsParentNodes);

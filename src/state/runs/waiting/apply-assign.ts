@@ -2,7 +2,6 @@ import { type NodeName, type WallNs, wallMsOf } from '../../../common/units.ts';
 import { withFields } from '../../../common/with-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { giveUpPart, noteDeadNodes, openParts, postponePart } from '../absences/absent-parts.ts';
@@ -188,8 +187,7 @@ function place(
     return;
   }
   // A run that has begun on other nodes isn't limited by the queue, so its remaining parts always find space.
-  const hasOwnNodes = ledger.hasRules(release011Level) ? keepsItsNodes(job) : job.rollout !== null;
-  const hasBegun = (hasOwnNodes && work.node !== null) || work.isPart === true;
+  const hasBegun = (keepsItsNodes(job) && work.node !== null) || work.isPart === true;
   const full = hasBegun || isCapacityWait(waits?.for) ? null : queueFull(ledger, job, targets);
   if (full !== null) {
     dropUnplaced(ledger, work, full, nowNs, out);

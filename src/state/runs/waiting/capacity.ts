@@ -1,6 +1,5 @@
 import type { WallNs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release011Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { getFreeCapacity } from '../../pools/pools.ts';
 import { isCapacityWait, isFirstAttempt, isNodeWait } from '../launch/launch-rules.ts';
@@ -9,7 +8,7 @@ import { because, type Reason } from '../reasons/reasons.ts';
 import type { Target, UnplacedWork, WorkWait } from '../records.ts';
 import { nodesAtOnce } from './rollout-sizes.ts';
 
-type Capacity = Pick<Ledger, 'pools' | 'countPendingRetries' | 'hasRules' | 'runs'>;
+type Capacity = Pick<Ledger, 'pools' | 'countPendingRetries' | 'runs'>;
 
 /**
  * Returns what an execution has to wait for, or null if it can start. The job's own limit is checked first, then the
@@ -69,8 +68,7 @@ export function queueFull(ledger: Capacity, job: JobRecord, targets: readonly Ta
   const queued = job.executionsWaiting + job.executionsWaitingForNode + job.executionsWaitingForPool;
   // During a burst, a job for thousands of nodes may have to wait briefly on each of them.
   const isAlone = queued === 0 && free >= targets.length;
-  const own = ledger.hasRules(release011Level) ? Math.min(waiting, 1) : waiting;
-  const counted = job.rollout === null ? queued + own : queued;
+  const counted = job.rollout === null ? queued + 1 : queued;
   return waiting > 0 && counted > most && !isAlone ? overloadOf(ledger, job, targets) : null;
 }
 

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { wallMs } from '../../../../src/common/units.ts';
-import { jobForPreviousRelease } from '../../../../src/state/backups/previous-format.ts';
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
 import { readJob } from '../../../../src/state/jobs/spelling/read-job.ts';
 import { onlyInFull } from '../../../support/sample.ts';
@@ -152,5 +151,4 @@ it('a job file that only names its recipients sends the recovery to people, and 
   await world.pass(4);
   run('a', null);
   expect([await world.pass(4), events()]).toEqual([['a succeeded again on n0'], ['failure']]);
-  expect(jobForPreviousRelease(state.job('a')).notify?.on).toEqual(['failure']);
 });

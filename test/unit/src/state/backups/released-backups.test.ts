@@ -12,7 +12,7 @@ import { StateHarness } from '../../../../support/state/state-harness.ts';
 const recordings = new URL('../../../../fixtures/released-data/', import.meta.url);
 const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
 
-it.each(['d773806', 'c2391537', '09219287', '567da8ef', '99884471', 'c1f810b07', 'a773620d0'])(
+it.each(['d773806', 'c2391537', '09219287', '567da8ef', '99884471', 'c1f810b07', 'a773620d0', 'df5fa31c1'])(
   'a restored backup of release %s has the results of its runs',
   (release) => {
     const harness = new StateHarness();

@@ -1,10 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { executionStart } from '../../../../../actors/transport/message-codec.ts';
-import { jobLevel } from '../../../../../src/state/jobs/command-fields.ts';
 import { placeholderWarnings } from '../../../../../src/state/jobs/definition/placeholder-warnings.ts';
 import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
 import { type ExecutionStart, startFields } from '../../../../../src/state/machine/changes.ts';
-import { release011Level } from '../../../../../src/state/machine/command-levels.ts';
 import {
   placeholderLookupOf,
   resolvePlaceholders,
@@ -37,10 +35,9 @@ describe('a job with placeholders: off', () => {
     expect(placeholderWarnings(job, () => false)).toEqual([]);
   });
 
-  it('is neither stored by older servers nor started by older nodes', () => {
-    expect(jobLevel(job)).toBe(release011Level);
-    const sent = executionStart.write({ ...startOf(executorConfig), params: { a: 'b' } }, '');
-    expect(startFields.read(sent, '').executor).toContain('upgrade this node');
+  it('starts although a leader of release 0.11 adds a hint for older nodes to its executor', () => {
+    const executor = 'http with placeholders off (upgrade this node) with params';
+    const sent = startFields.write({ ...startOf(executorConfig), executor, params: { a: 'b' } }, '');
     expect(executionStart.read(sent, '').executor).toBe('http');
   });
 });

@@ -1,12 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { jobSchedule } from '../../../../../src/state/jobs/apply-job.ts';
-import { jobLevel } from '../../../../../src/state/jobs/command-fields.ts';
 import { instanceNames } from '../../../../../src/state/jobs/instances/instance-reads.ts';
 import { perNodeError } from '../../../../../src/state/jobs/instances/key-rules.ts';
 import { readVersion, restoredFields } from '../../../../../src/state/jobs/job-changes.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
-import { release011Level } from '../../../../../src/state/machine/command-levels.ts';
 import { openProblems } from '../../../../../src/state/problems/problem-reads.ts';
 import { rowsOf } from '../../../../../src/state/runs/node-rows/row-reads.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
@@ -35,7 +33,6 @@ it('each matching node gets an instance of each job of a chain, and the jobs the
   expect(state.job('upload@a')).toMatchObject({ parentJob: 'dump@a', tags: { role: 'db' }, latestOnly: true });
   expect(['dump', 'dump@a'].map((name) => jobSchedule(state.job(name)).active)).toEqual([false, true]);
   expect([state.reader.jobCount(), state.reader.jobNamesAfter('', 10)]).toEqual([2, ['dump', 'upload']]);
-  expect(jobLevel(submitted('dump', dump))).toBe(release011Level);
 });
 
 it('a node that fails only holds up its own second step', () => {

@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { jobName } from '../../../../../src/common/units.ts';
-import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { StateHarness, submitted } from '../../../../support/state/state-harness.ts';
 
 const today = { ephemeral: true, retries: 2, schedule: '@at 2030-01-01T10:00:00Z' };
 const tomorrow = { ...today, schedule: '@at 2030-01-02T10:00:00Z' };
 
-function duringCall(level?: number): StateHarness {
-  const state = new StateHarness(undefined, level);
+function duringCall(): StateHarness {
+  const state = new StateHarness();
   state.setJob('reminder', today);
   state.launch('reminder', 1_000);
   return state;
@@ -70,13 +69,6 @@ it('an ordinary job that is moved keeps its retry', () => {
   endCall(state, 'failed');
   state.setJob('reminder', { ...tomorrow, ephemeral: false });
   expect(state.assignAll()).toBe(1);
-});
-
-it('a moved job is still deleted while servers of the previous release decide so', () => {
-  const state = duringCall(oldestLevel);
-  state.setJob('reminder', tomorrow);
-  endCall(state, 'success');
-  expect(exists(state)).toBe(false);
 });
 
 it("an application's ephemeral jobs take few records of the audit log, but hide no change of another job", () => {

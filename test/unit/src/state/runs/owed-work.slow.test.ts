@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { instantOfMs, jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
-import { release011Level } from '../../../../../src/state/machine/command-levels.ts';
 import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { tables } from '../../../../../src/state/machine/tables.ts';
 import { openProblems } from '../../../../../src/state/problems/problem-reads.ts';
@@ -560,13 +559,6 @@ describe('with latest_only, a run that has failed on the only node that was ther
     failOn('b');
     change();
     expect(state.listed).toEqual(['j 1 lost']);
-    succeedOn('a');
-    expect(state.listed).toEqual([]);
-  });
-
-  it('is settled by any success until all servers have the new rules', () => {
-    state = new OwedWork(undefined, release011Level - 1);
-    failOn('b');
     succeedOn('a');
     expect(state.listed).toEqual([]);
   });
