@@ -28,6 +28,8 @@ import { levelOf } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
 import type { PruneItem } from '../../src/state/runs/command-fields.ts';
+import { PlannedStarts } from '../../src/state/runs/planned/planned-starts.ts';
+import { SweepSteps } from '../../src/state/runs/planned/sweep-steps.ts';
 import { isSeenAhead, mayBeDueAgain } from '../../src/state/schedules/apply-rewind.ts';
 import { catchupWindowOf } from '../../src/state/schedules/catchup.ts';
 import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
@@ -46,7 +48,6 @@ import { schedulerLimits } from './core/limits.ts';
 import { ClockRewinds, Planner } from './core/planner.ts';
 import { RetentionSchedule } from './core/retention.ts';
 import { DefaultZone, type InitialRules } from './default-zone.ts';
-import { PlannedStarts } from './planned-starts.ts';
 import type { SchedulerCommand } from './protocol.ts';
 import { RuleAdoption } from './rule-adoption.ts';
 
@@ -119,6 +120,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   readonly #pauseEnds: PauseEnds;
   readonly #bulkChanges: BulkChanges;
   readonly #plannedStarts: PlannedStarts;
+  readonly #sweepSteps: SweepSteps;
   readonly #awaited: AwaitedDeadlines;
   readonly #clocks: ClockWatch;
   readonly #rewinds: ClockRewinds;
@@ -147,6 +149,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#zone = new DefaultZone(context, this.#reader, ports.localZone, config);
     this.#pauseEnds = new PauseEnds(this.#reader);
     this.#plannedStarts = new PlannedStarts(this.#reader);
+    this.#sweepSteps = new SweepSteps(this.#reader);
     this.#awaited = new AwaitedDeadlines(this.#reader);
     const zones = new ZonesWithDefault(ports.zones, () => this.#zone.current);
     const calendars = new StoredCalendars(this.#reader);
@@ -225,6 +228,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       const changes = this.#bulkChanges.takeDue(nowMs, atMs, (job) => this.#nextRun(job, nowMs));
       for (const command of [...this.#pauseEnds.takeDue(nowMs, atMs, isRecorded), ...changes]) this.#maintain(command);
       this.#maintain(this.#plannedStarts.takeDue(nowMs, atMs, reachedMs));
+      this.#maintain(this.#sweepSteps.takeDue(nowMs, atMs, reachedMs));
       this.#maintain(this.#awaited.takeDue(nowMs, atMs, reachedMs));
     }
     this.#context.gauge('scheduler_due_held', Number(this.#planner.isBusy));
@@ -236,6 +240,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       ...leaderDeadlines.map((deadline) => (deadline ?? Number.POSITIVE_INFINITY) - atMs),
       this.#pauseEnds.nextInMs(nowMs, atMs),
       this.#plannedStarts.nextInMs(atMs),
+      this.#sweepSteps.nextInMs(atMs),
       this.#awaited.nextInMs(atMs),
       this.#rules.nextInMs(),
     );

@@ -6,7 +6,8 @@ import { jobName, wallMs } from '../../src/common/units.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../src/state/machine/state-writes.ts';
 import { StoredTables } from '../../src/state/machine/stored-tables.ts';
-import { findPlan, type PlannedRecord } from '../../src/state/runs/planned/plan-ledger.ts';
+import { findPlan } from '../../src/state/runs/planned/find-plan.ts';
+import type { PlannedRecord } from '../../src/state/runs/planned/planned-record.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import type { Store } from '../../src/store/port.ts';
 import { jobCalling, reminderText, timeText, withinMonthMs } from './reminder.ts';
@@ -53,7 +54,7 @@ async function addCopies(store: Store, count: number): Promise<void> {
   const nowMs = Date.now();
   for (let first = 1; first < count; first += PLANS_PER_WRITE) {
     for (let at = first; at < Math.min(count, first + PLANS_PER_WRITE); at += 1) {
-      ledger.runs.plans.add(copyOf(model, storedKey(at), withinMonthMs(nowMs, at / count)));
+      ledger.runs.plans.change(undefined, 'plan', copyOf(model, storedKey(at), withinMonthMs(nowMs, at / count)));
     }
     // These records are new, so the hash needn't look up what they replace.
     const writes = stateWrites(ledger.drain(), index).map((write) => ({

@@ -35,6 +35,7 @@ import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
 import { plainStates } from '../../../src/state/runs/attempts/attempt-state.ts';
 import { lostInBackup } from '../../../src/state/runs/attempts/ending-rows.ts';
+import { hasPassedSinceBackup, isListedByRestore } from '../../../src/state/runs/planned/restore-plans.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { local } from '../access/authentication.ts';
 import { calendarChange } from '../calendars/calendar-change.ts';
@@ -357,9 +358,12 @@ export class BackupRestore {
         return this.#knowsRunsOf(record.record.job, header) ? null : lost(record.record, header);
       case 'work':
         return this.#gaps.addWork(record);
+      case 'run':
+        return hasPassedSinceBackup(record.run, this.#services.nowMs()) && this.#knowsRunsOf(record.run.job, header)
+          ? null
+          : record;
       case 'delivery':
       case 'note':
-      case 'run':
       case 'pool':
       case 'calendar':
       case 'secret':
@@ -444,6 +448,7 @@ export class BackupRestore {
       if (type === 'job') this.#counts.jobs += 1;
       else if (type === 'execution') this.#counts.executions += 1;
       else if (type === 'note' || (item.type === 'run' && item.run.absence !== undefined)) this.#counts.notes += 1;
+      else if (item.type === 'run' && isListedByRestore(this.#services.state, item.run)) this.#gaps.runs += 1;
     }
     this.#counts.jobs -= refusals.length;
     this.#failed.push(...refusals);

@@ -2,7 +2,7 @@ import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { mayRunOn, placeTest } from '../../../src/state/nodes/job-places.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { upcomingPlans } from '../../../src/state/runs/planned/planned-runs.ts';
+import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import { readPausedJobs } from '../pauses/paused-jobs.ts';

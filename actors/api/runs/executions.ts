@@ -23,6 +23,7 @@ import type { RecentPage } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
+import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { endStates, lastAttempts } from '../../../src/state/runs/results/run-results.ts';
 import { stampOfRunId } from '../../../src/state/runs/runs.ts';
@@ -216,9 +217,7 @@ const stoppedSchema = either(executionSchema, waitingExecutionSchema);
 function findWaitingRun(state: StateReads, path: ExecutionPath): UnplacedWork | undefined {
   const runStamp = possibleId.test(path.execution) ? null : stampOfRunId(path.execution);
   if (runStamp === null || !isJobOrInstanceName(path.job)) return undefined;
-  const waiting = state
-    .waitingWork(ownerOfRun(state, jobName(path.job), runStamp))
-    .filter((work) => work.runStamp === runStamp);
+  const waiting = waitingAttemptsOfRun(state, { job: ownerOfRun(state, jobName(path.job), runStamp), runStamp });
   return (
     waiting.find(({ reason }) => isFirstAttempt(reason)) ??
     (storedExecution(state, path) === undefined ? waiting[0] : undefined)
@@ -415,7 +414,7 @@ function answerWaiting(
     const isWanted = (one: { readonly job: JobName }): boolean =>
       one.job.startsWith(prefix) && (owner === undefined || ownerOf(one.job) === owner);
     activeWork.held(job, (held) => {
-      activeWork.waiting(job, (work) => {
+      activeWork.listedAsWaiting(job, (work) => {
         const rows = [
           ...held.filter(isWanted).map((each) => () => heldJson(each, heldTimes(services, each), ownerOf(each.job))),
           ...work.filter(isWanted).map((each) => () => waitingJson(services, each, ownerOf(each.job))),

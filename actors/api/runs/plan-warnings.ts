@@ -4,8 +4,8 @@ import { resolveParams } from '../../../src/state/jobs/params.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import type { PlannedRecord } from '../../../src/state/runs/planned/plan-ledger.ts';
-import { upcomingPlans } from '../../../src/state/runs/planned/planned-runs.ts';
+import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
+import type { PlannedRecord } from '../../../src/state/runs/planned/planned-record.ts';
 
 /* Warnings that a change of a job prevents runs that callers have planned. */
 

@@ -18,19 +18,11 @@ import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rule
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
-import { forPlan } from '../../../src/state/runs/launch/purposes.ts';
 import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/launch/run-keys.ts';
-import { isSamePlan, otherTimeMessage } from '../../../src/state/runs/planned/apply-planned-run.ts';
-import { isKeyFree } from '../../../src/state/runs/planned/plan-ends.ts';
-import {
-  findPlan,
-  hasFailedToStart,
-  hasJob,
-  type PlannedRecord,
-  readPlan,
-  recordOfPlan,
-} from '../../../src/state/runs/planned/plan-ledger.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
+import { otherTimeMessage } from '../../../src/state/runs/planned/apply-planned-run.ts';
+import { findPlan, hasJob, planOfKey, readPlan } from '../../../src/state/runs/planned/find-plan.ts';
+import { isKeyFree } from '../../../src/state/runs/planned/plan-expiry.ts';
 import {
   countUpcoming,
   failedPlans,
@@ -38,13 +30,20 @@ import {
   plansWithPrefix,
   type UpcomingRef,
   upcomingRefs,
-} from '../../../src/state/runs/planned/planned-runs.ts';
+} from '../../../src/state/runs/planned/plan-lists.ts';
+import {
+  hasBegun,
+  hasFailedToStart,
+  isApart,
+  isSamePlan,
+  type PlannedRecord,
+  recordOfPlan,
+} from '../../../src/state/runs/planned/planned-record.ts';
+import { isDealtWith, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { dueOutcomes, type PlannedRun } from '../../../src/state/runs/records.ts';
-import { isFailedResult } from '../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
-import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -59,8 +58,8 @@ import { givenParams, inputOf, readRunKey } from './run-input.ts';
 const limits = {
   /** Maximum number of runs that are still planned on one page. */
   listedPlans: 1_000,
-  /** A run whose date and time have passed is accepted for this long, and starts at once, in ms. */
-  latePlanMs: 3_600_000,
+  /** After this time, the same duration for a run that has started no longer counts as a repeated request, in ms. */
+  repeatedDurationMs: 600_000,
 } as const;
 
 type Reads = Pick<Services, 'state' | 'rules'>;
@@ -109,7 +108,7 @@ function startTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at
       'at',
       'at must be a time such as "22:00" or "2026-12-24 22:00" in the time zone of the job, "2026-12-24T22:00:00Z", or a duration such as "90m"',
     );
-  const mayHavePassed = /^\d{4}-/.test(at) && nowMs - atMs <= limits.latePlanMs;
+  const mayHavePassed = /^\d{4}-/.test(at) && nowMs - atMs <= runLimits.latePlanMs;
   return atMs > nowMs || mayHavePassed
     ? atMs
     : reject('at', 'at must be in the future, or a date and time that are at most an hour ago');
@@ -132,8 +131,9 @@ function checkKey(key: string, name: string): void {
 
 /** Returns the run that holds a key. If only its result is still stored, `reuse` lets a command take the key from it. */
 function holderOf({ state, nowMs }: Reads & Pick<Services, 'nowMs'>, job: JobRecord, key: string) {
-  const stored = key === '' ? undefined : findPlan(state, job.name, key);
-  const isFree = stored?.plan.isApart === true && isKeyFree(state, job, stored, nowMs());
+  const holder = key === '' ? undefined : planOfKey(state, job.name, key);
+  const stored = holder && findPlan(state, job.name, key);
+  const isFree = holder !== undefined && isApart(holder.run) && isKeyFree(holder, nowMs());
   return { stored, known: isFree ? undefined : stored, reuse: isFree ? { nowMs: nowMs() } : {} };
 }
 
@@ -206,17 +206,42 @@ const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
     else planIn(services, path);
     const { stored, known, reuse } = holderOf(services, job, path.run);
     const input = params === undefined ? storedInput(creates ? known : stored) : (inputOf(params) ?? null);
-    const hasStarted = known !== undefined && known.runStamp !== 0n;
-    // The run has started, so confirming even a slightly later time would mean that its call was early.
-    const isRepeated = creates && hasStarted && compareTime(services, job, known, at) === 'same';
-    if (isRepeated && isSamePlan(known, input)) return plannedRunJson(services, known);
+    const isRepeated = (holder: PlannedRecord | undefined): boolean =>
+      creates && holder !== undefined && repeatsStarted(services, job, holder, at, input);
+    if (isRepeated(known)) return plannedRunJson(services, planIn(services, path));
     const atMs = startTime(services, job, at);
     const run: PlannedRun = { id: path.run, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
-    return propose(services.writes, { type: 'setPlannedRun', run, timeText: at, ...reuse }, () =>
-      plannedRunJson(services, planIn(services, path)),
-    );
+    return ({ reply, refuse: refuseWith }) =>
+      services.writes.propose({ type: 'setPlannedRun', run, timeText: at, ...reuse }, (outcome) =>
+        reply(() => {
+          // The run may have started since the check above.
+          const hasStarted = !outcome.ok && outcome.failure.code === 'planned_run_started';
+          if (outcome.ok || (hasStarted && isRepeated(planIn(services, path))))
+            return plannedRunJson(services, planIn(services, path));
+          return () => refuseWith(outcome.failure);
+        }),
+      );
   },
 });
+
+/** Whether a request only repeats the one whose run has started. Refuses it if it is meant to set a timer again. */
+function repeatsStarted(
+  services: Reads & Pick<Services, 'nowMs'>,
+  job: JobRecord,
+  run: PlannedRecord,
+  at: string,
+  input: PlannedRun['input'],
+): boolean {
+  // Confirming even a slightly later time would mean that the call was early.
+  if (!hasBegun(run) || compareTime(services, job, run, at) !== 'same' || !isSamePlan(run, input)) return false;
+  const durationMs = goDurationMs(at);
+  if (durationMs === null || services.nowMs() - (run.scheduledAtMs - durationMs) <= limits.repeatedDurationMs)
+    return true;
+  return refuse(
+    'planned_run_started',
+    `the run with this key has already started, so "${at}" plans no new one: use a new key for the next run`,
+  );
+}
 
 const storedInput = (run: PlannedRecord | undefined): PlannedRun['input'] =>
   run?.input === undefined ? null : { params: run.input.params };
@@ -288,7 +313,7 @@ const cancelPlannedRuns = route('DELETE /v1/jobs/:job/planned-runs', {
   },
   answers: {
     200: [
-      `The next ${limits.listedPlans} runs with this prefix. Those that are running or have succeeded aren't \`cancelled\`. Repeat the request with \`after\` until the list is empty.`,
+      `The next ${limits.listedPlans} runs with this prefix. Those that are running or have succeeded aren't \`cancelled\`, but a running attempt is the last one. Repeat the request with \`after\` until the list is empty.`,
       listOf(plannedRun),
     ],
   },
@@ -327,7 +352,7 @@ function listRuns(
   if (!(fromMs >= 0)) reject('from', '`from` must be a time such as 2026-12-24T22:00:00Z');
   const position = cursor === undefined ? '' : readCursor(cursor);
   const isFirst = from === undefined && cursor === undefined;
-  const failed = isFirst ? failedPlans(state).filter((run) => isWanted(run) && !isSettled(services, run)) : [];
+  const failed = isFirst ? failedPlans(state).filter((run) => isWanted(run) && !isDealtWith(services, run)) : [];
   // Only the number of all runs is stored, so those from a time on have to be counted.
   const countsEach = from !== undefined && cursor === undefined;
   function* read() {
@@ -360,7 +385,7 @@ function* readPage(
     const isOnPage = counted >= skipped && counted < end && wantedJobs.get(ref.jobId) !== false;
     const run = isOnPage || !wantedJobs.has(ref.jobId) ? readPlan(state, ref) : undefined;
     if (run !== undefined) wantedJobs.set(ref.jobId, isWanted(run));
-    if (wantedJobs.get(ref.jobId) !== true || run?.plan.retry !== undefined) continue;
+    if (wantedJobs.get(ref.jobId) !== true || (run !== undefined && hasBegun(run))) continue;
     counted += 1;
     if (run !== undefined && isOnPage) runs.push([run, ref]);
   }
@@ -419,48 +444,18 @@ const cancelPlannedRun = route('DELETE /v1/jobs/:job/planned-runs/:run', {
     const run = planIn(services, path);
     if (run.reason?.code === 'cancelled') return plannedRunJson(services, run);
     const { job, plan } = run;
-    return propose(services.writes, { type: 'cancelPlannedRun', atMs: plan.startsAtMs, job, id: plan.id }, () =>
-      plannedRunJson(services, planIn(services, path)),
+    return propose(
+      services.writes,
+      { type: 'cancelPlannedRun', atMs: plan.startsAtMs, job, id: plan.id, jobId: plan.jobId },
+      () => plannedRunJson(services, planIn(services, path)),
     );
   },
 });
 
-/** Whether a rerun has done the work of a planned run that had failed or couldn't start. */
-function isRepaired({ state, rules }: Reads, { job, result, scheduledAtMs, runStamp, plan }: PlannedRecord): boolean {
-  // The own record of a run already has the result of its rerun.
-  if (plan.isApart === true || plan.settledMs !== undefined) return false;
-  const stored = isFailedResult(result) || result === 'missed' ? state.job(job) : undefined;
-  if (stored === undefined || findUnrepeated(state, stored, forPlan(scheduledAtMs, plan)) !== undefined) return false;
-  return new StoredOutcomes(state, job, rules).isRepeated(scheduledAtMs, runStamp || undefined);
-}
-
-function isSettled(services: Reads, run: PlannedRecord): boolean {
-  if (run.plan.settledMs !== undefined) return true;
-  const { state, rules } = services;
-  const stored = state.job(run.job);
-  if (stored === undefined || findUnrepeated(state, stored, forPlan(run.scheduledAtMs, run.plan)) !== undefined)
-    return false;
-  return (
-    isRepaired(services, run) || new StoredOutcomes(state, run.job, rules).settlementOf(run.scheduledAtMs) !== undefined
-  );
-}
-
-const asSucceeded = ({ reason: _, ...run }: PlannedRecord): PlannedRecord => ({ ...run, result: 'succeeded' });
-
-/** Returns the run that has last tried the work, and its end. Its output has the current error. */
-function latestTryOf({ state }: Reads, run: PlannedRecord): Pick<PlannedRecord, 'runStamp' | 'endedAtMs'> {
-  const job = isFailedResult(run.result) ? state.job(run.job) : undefined;
-  const listed = job && findUnrepeated(state, job, forPlan(run.scheduledAtMs, run.plan));
-  if (listed?.runStamp !== undefined && listed.runStamp !== run.runStamp)
-    return { runStamp: listed.runStamp, endedAtMs: listed.recordedMs };
-  return { runStamp: run.plan.doneBy ?? run.runStamp, endedAtMs: run.endedAtMs };
-}
-
 function plannedRunJson(services: Reads, given: PlannedRecord): ValueOf<typeof plannedRun> {
   const { state, rules } = services;
-  const run = isRepaired(services, given) ? asSucceeded(given) : given;
-  const { plan, job, result, scheduledAtMs, input, startedBy } = run;
-  const { runStamp, endedAtMs } = latestTryOf(services, run);
+  const run = withLatestTry(services, given);
+  const { plan, job, result, scheduledAtMs, input, startedBy, runStamp, endedAtMs } = run;
   const zoned = (atMs: WallMs): string =>
     formatInstant(instantOfMs(atMs), rules.offsetSeconds(state.get('jobs', job)?.timezone ?? '', instantOfMs(atMs)));
   // Carillon itself deletes ephemeral jobs, so users must be able to see that their runs won't start.

@@ -7,8 +7,9 @@ import { findRepetition } from '../../../src/state/runs/explanations/repetition.
 import { minutesOfRange } from '../../../src/state/runs/history/outcome-ranges.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { hasJob, type PlannedRecord } from '../../../src/state/runs/planned/plan-ledger.ts';
-import { upcomingPlans } from '../../../src/state/runs/planned/planned-runs.ts';
+import { hasJob } from '../../../src/state/runs/planned/find-plan.ts';
+import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
+import type { PlannedRecord } from '../../../src/state/runs/planned/planned-record.ts';
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../src/state/runs/runs.ts';

@@ -9,7 +9,7 @@ import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { nextAttemptOf } from '../../../src/state/runs/explanations/next-attempt.ts';
 import { findPeriodReason } from '../../../src/state/runs/launch/launch-rules.ts';
-import { upcomingRefs } from '../../../src/state/runs/planned/planned-runs.ts';
+import { upcomingRefs } from '../../../src/state/runs/planned/plan-lists.ts';
 import { startOf, usualDurations } from '../runs/execution-texts.ts';
 import { runningOf } from '../runs/why/verdict.ts';
 import type { Services } from '../server/services.ts';

@@ -78,7 +78,9 @@ export function concerns(event: TroubleEvent, { topics, afterFailures, isPerson 
     case 'missed': {
       const code = event.evidence.reason?.code;
       if (topics.has('unlaunched') && (code === 'not_in_time' || code === 'rolled_back')) return true;
-      if (topics.has('absence') && event.problem !== undefined) return true;
+      // A disabled job has no problems, but its application still counts on the runs that it has planned.
+      const isMissedPlan = event.evidence.reason?.request === 'plan' && event.isSkipped !== true;
+      if (topics.has('absence') && (event.problem !== undefined || isMissedPlan)) return true;
       return topics.has('missed') || (topics.has('not_run') && event.isSkipped !== true);
     }
     case 'slow':

@@ -8,6 +8,7 @@ import { applySetJob, jobSchedule, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { Change } from '../machine/changes.ts';
+import { release012Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
@@ -19,15 +20,9 @@ import { restoreAcknowledgement } from '../problems/acknowledgements.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { storeAbsence } from '../runs/absences/absences.ts';
 import { dropSurplus } from '../runs/history/retention.ts';
-import { planEnded } from '../runs/planned/plan-ends.ts';
-import {
-  findPlan,
-  type PlanLedger,
-  type PlannedRecord,
-  recordOfPlan,
-  withoutStart,
-} from '../runs/planned/plan-ledger.ts';
-import { because } from '../runs/reasons/reasons.ts';
+import { planOfKey } from '../runs/planned/find-plan.ts';
+import { asOwnRecord, isApart, recordOfPlan } from '../runs/planned/planned-record.ts';
+import { hasPassedSinceBackup, restorePlan } from '../runs/planned/restore-plans.ts';
 import type { Run } from '../runs/records.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { deriveFromPastRuns, findLatestRun } from '../runs/unrepeated/past-runs.ts';
@@ -46,13 +41,16 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
   ledger.raiseLastStamp(command.lastStamp);
   const refusals: ImportRefusal[] = [];
   const longer = new Set<JobName>();
+  // Recipients already know the past troubles of a job, but not these runs, so they are added afterwards.
+  const isNewTrouble = (run: Run): boolean =>
+    hasPassedSinceBackup(run, command.nowMs) && ledger.hasRules(release012Level);
   for (const item of command.items) {
     switch (item.type) {
       case 'job': {
         const isNew = ledger.job(item.job.name) === undefined;
         const refusal = importJob(ledger, index, command.nowMs, item, out);
         if (refusal !== null) refusals.push(refusal);
-        else importFutureRuns(ledger, command.nowMs, item, isNew);
+        else importFutureRuns(ledger, command.nowMs, item, isNew, out);
         break;
       }
       case 'execution':
@@ -62,7 +60,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         importNote(ledger, item);
         break;
       case 'run':
-        importRun(ledger, command.nowMs, item.run);
+        if (!isNewTrouble(item.run)) importRun(ledger, command.nowMs, item.run, out);
         break;
       case 'pool':
         ledger.pools.setLimits(item.name, item.size, item.rate);
@@ -106,6 +104,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
   }
   for (const item of command.items) {
     if (item.type === 'work') importWork(ledger, item, command.nowMs);
+    else if (item.type === 'run' && isNewTrouble(item.run)) importRun(ledger, command.nowMs, item.run, out);
     else if (item.type === 'delivery') importDelivery(ledger, item);
     else if (item.type === 'gap') importGap(ledger, item, command.nowMs, out);
   }
@@ -170,9 +169,9 @@ function importJob(
 }
 
 /** Restores the runs that a job is owed when its pauses end, and the planned runs of a backup in the previous format. */
-function importFutureRuns(ledger: Ledger, nowMs: WallMs, item: Item<'job'>, isNewJob: boolean): void {
+function importFutureRuns(ledger: Ledger, nowMs: WallMs, item: Item<'job'>, isNewJob: boolean, out: Change[]): void {
   const { name } = item.job;
-  for (const run of item.plannedRuns ?? []) importRun(ledger, nowMs, recordOfPlan(run, ''));
+  for (const run of item.plannedRuns ?? []) importRun(ledger, nowMs, recordOfPlan(run, ''), out);
   for (const { pause: id, paused } of isNewJob ? (item.dueInPauses ?? []) : []) {
     const pause = ledger.pauses.get(id);
     if (pause !== undefined && !pause.isEnded) ledger.pauses.putPausedJob(pause, name, paused);
@@ -267,7 +266,7 @@ function importAbsence(ledger: Ledger, run: Run): void {
 }
 
 /** Restores a run that didn't start or is planned, or completes the record of one whose executions were restored. */
-function importRun(ledger: Ledger, nowMs: WallMs, given: Run): void {
+function importRun(ledger: Ledger, nowMs: WallMs, given: Run, out: Change[]): void {
   const { runs } = ledger;
   const jobId = ledger.overlay.table('jobIds').get(given.job);
   if (jobId === undefined) return;
@@ -277,43 +276,19 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run): void {
     importAbsence(ledger, fields);
     return;
   }
-  if (plan?.isApart === true) {
-    importOwnRecord(ledger, nowMs, { ...fields, plan: { ...plan, jobId } });
-    return;
-  }
-  const isNewPlan = plan !== undefined && findPlan(runs.plans.reads, given.job, plan.id) === undefined;
-  const planned = isNewPlan ? { ...fields, plan: { ...plan, jobId } } : undefined;
-  const stored = runs.get(given);
+  const saved = plan && { ...plan, jobId };
+  const stored = isApart(given) ? undefined : runs.get(given);
   if (stored === undefined) {
-    if (planned !== undefined) importPlan(runs.plans, nowMs, planned);
+    if (saved !== undefined) restorePlan(ledger, { ...fields, plan: saved }, nowMs, out);
     return;
   }
   if (stored.result === null || stored.plan !== undefined) return;
   const { attempts, more } = stored;
   // A run that was unfinished when the backup was made has the result of its executions, which count as lost.
   const run = given.result === null ? stored : { ...fields, attempts, ...(more && { more }) };
-  runs.put(planned === undefined ? run : { ...run, plan: planned.plan });
-  if (planned === undefined) return;
-  runs.plans.begun(planned);
-  planEnded(ledger, { ...run, plan: planned.plan });
-}
-
-/** The record among the runs of the job may have been restored first. Only this one says whether the run is settled. */
-function importOwnRecord(ledger: Ledger, nowMs: WallMs, run: PlannedRecord): void {
-  const { plans } = ledger.runs;
-  const known = findPlan(plans.reads, run.job, run.plan.id);
-  const isOutdated = known?.runStamp === run.runStamp && known.plan.settledMs === undefined && run.plan.settledMs;
-  if (known !== undefined && !isOutdated) return;
-  ledger.raiseLastStamp(run.plan.retry?.stamp ?? run.runStamp);
-  importPlan(plans, nowMs, run);
-}
-
-/** A run whose time has passed doesn't start, because the old cluster may have started it after the backup. */
-function importPlan(plans: PlanLedger, nowMs: WallMs, run: PlannedRecord): void {
-  if (run.result !== null) plans.addEnded(run);
-  else if (run.runStamp === 0n && run.scheduledAtMs > nowMs) plans.add(run);
-  else if (run.plan.retry !== undefined && run.plan.startsAtMs > nowMs) plans.add(run);
-  else plans.addEnded(withoutStart({ ...run, succeeded: 0, failed: 0 }, because('passed_before_restore'), nowMs));
+  const isNewPlan = saved !== undefined && planOfKey(runs.reads, given.job, saved.id) === undefined;
+  runs.put(isNewPlan ? { ...run, plan: saved } : run);
+  if (isNewPlan) restorePlan(ledger, asOwnRecord({ ...run, plan: saved }), nowMs, out);
 }
 
 /** The restored jobs must be due at the same times as before, so the rule of the backup replaces the initial one. */

@@ -30,7 +30,7 @@ import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isRunKey } from '../runs/launch/run-keys.ts';
-import { isPlanned, type PlannedRecord, plansOfJob } from '../runs/planned/plan-ledger.ts';
+import { savedPlansOf } from '../runs/planned/restore-plans.ts';
 import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } from '../runs/records.ts';
 import { decodeRun, encodeRun, executionCodec } from '../runs/storage/run-codec.ts';
 import { isEarlier } from '../runs/storage/run-ledger.ts';
@@ -426,7 +426,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       }),
     );
     yield* historyFrames(snapshot, writer, stored, isPrevious);
-    for (const run of plansOf(snapshot, stored.name))
+    for (const run of savedPlansOf(snapshot, stored.name))
       yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
     for (const work of workOf(snapshot, stored, origin.createdAtMs))
       yield writer.frame(
@@ -562,14 +562,6 @@ function* eachJob(snapshot: StoredTables): Generator<JobRecord | null> {
     yield snapshot.job(name) ?? null;
     read += 1;
     if (read % JOBS_PER_READ === 0) yield null;
-  }
-}
-
-/** Yields the planned runs of a job that aren't among its other runs. There can be a million of them. */
-function* plansOf(snapshot: StoredTables, job: JobName): Generator<PlannedRecord> {
-  for (const name of snapshot.names('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''))) {
-    const run = snapshot.get('runs', name);
-    if (isPlanned(run)) yield { ...run, job };
   }
 }
 

@@ -11,6 +11,7 @@ import { stateWrites } from '../machine/state-writes.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { runLimits } from '../runs/limits.ts';
+import { convertBegunPlans, convertOwnPlans } from '../runs/planned/convert-plans.ts';
 import type { Run } from '../runs/records.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import type { ConversionStep } from './conversion-step.ts';
@@ -21,7 +22,7 @@ import { waitsForOfEnds } from './previous-parent-ends.ts';
 const RELEASE_08_FORMAT = 4;
 const RELEASE_010_FORMAT = 6;
 
-/** Adds to the next jobs what earlier releases don't store. After the last one, marks the state as converted. */
+/** Adds to the next jobs what earlier releases don't store. After them and the planned runs, marks the state as converted. */
 export function completeJobs(store: Store, origin: number, zones?: ZoneSource): ConversionStep {
   const reader = new StateReader(store);
   const ledger = new Ledger(reader, zones);
@@ -43,13 +44,20 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
         nowMs,
         reader.list('history', `${name}\0`).flatMap(({ ranges }) => ranges),
       );
+    records += convertBegunPlans(ledger, name);
     ledger.overlay.setSingle('convertedJob', name);
     jobs += 1;
   }
+  const lastPlan =
+    jobs === 0 ? convertOwnPlans(ledger, reader.single('convertedPlan') ?? '', limits.recordsPerStep) : null;
+  if (lastPlan !== null) ledger.overlay.setSingle('convertedPlan', lastPlan);
+  const isComplete = jobs === 0 && lastPlan === null;
   const { tables, singles } = ledger.drain();
-  const counters = { ...(singles.counters ?? reader.meta()), ...(jobs === 0 && { origin, format: STATE_FORMAT }) };
+  const counters = { ...(singles.counters ?? reader.meta()), ...(isComplete && { origin, format: STATE_FORMAT }) };
   // The hash is computed anew after the conversion.
-  const deleted = jobs === 0 ? (['check', 'convertedJob', 'lacksProblems'] as const) : (['check'] as const);
+  const deleted = isComplete
+    ? (['check', 'convertedJob', 'convertedPlan', 'lacksProblems'] as const)
+    : (['check'] as const);
   const writes = stateWrites({ tables, singles: { ...singles, counters } }, reader.appliedIndex());
   return { writes: [...deleted.map((name) => ({ key: singleKey(name), value: null })), ...writes], jobs };
 }

@@ -30,7 +30,8 @@ import { minuteOf, StatsLedger, withMinute } from '../runs/history/minute-stats.
 import { findRange, isDueOutcome, removeResult, replacesResult } from '../runs/history/outcome-ranges.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
-import { recordOfPlan, withoutStart } from '../runs/planned/plan-ledger.ts';
+import { addConvertedPlan } from '../runs/planned/convert-plans.ts';
+import { recordOfPlan, withoutStart } from '../runs/planned/planned-record.ts';
 import { because, type Reason } from '../runs/reasons/reasons.ts';
 import { type ExecutionRecord, newRun, type PlannedRun, type Run, workKey } from '../runs/records.ts';
 import { lastAttempts, withResult } from '../runs/results/run-results.ts';
@@ -253,11 +254,8 @@ class Step {
   /** `reason`: why the run could not start. */
   #convertPlan(given: PlannedRun, reason: Reason | undefined): void {
     const run = recordOfPlan(given, given.jobId ?? this.#reader.get('jobIds', given.job) ?? `deleted ${given.job}`);
-    if (reason === undefined) this.#runs.plans.add(run);
-    else
-      this.#runs.plans.addEnded(
-        withoutStart(run, reason, wallMs(Math.max(given.atMs, wallMsOf(wallNs(this.#meta.lastStamp))))),
-      );
+    const endedAtMs = wallMs(Math.max(given.atMs, wallMsOf(wallNs(this.#meta.lastStamp))));
+    addConvertedPlan(this.#runs, reason === undefined ? run : withoutStart(run, reason, endedAtMs));
   }
 
   #convertBackfill({ job, total, left, open, input, ownParams = [], who }: PreviousBackfill): void {

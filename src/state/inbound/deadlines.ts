@@ -1,10 +1,10 @@
 import { joinTail } from '../../common/tail-buffer.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
 import { executionId, wallMs } from '../../common/units.ts';
+import { timeKey } from '../machine/keys.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { outputLimits } from '../outputs/limits.ts';
 import type { FinishItem } from '../runs/command-fields.ts';
-import { timeKey } from '../runs/planned/plan-ledger.ts';
 import type { ExecutionRecord } from '../runs/records.ts';
 import type { WaitingDueTime } from './records.ts';
 

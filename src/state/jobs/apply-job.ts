@@ -37,7 +37,8 @@ import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/histo
 import { hasSameTiming, rememberJobOfRuns } from '../runs/launch/ephemeral-jobs.ts';
 import { isExclusive, placementOf } from '../runs/launch/launch-rules.ts';
 import { forgetRunKeys } from '../runs/launch/run-keys.ts';
-import type { ExecutionRecord, StopReason, UnplacedWork } from '../runs/records.ts';
+import { parkPlans, unparkPlans } from '../runs/planned/plans-of-job.ts';
+import type { ExecutionRecord, StopReason } from '../runs/records.ts';
 import { failureOfStatus, withNewRow } from '../runs/results/job-health.ts';
 import { lastAttempts } from '../runs/results/run-results.ts';
 import { keepWorkOfDeleted, restoreWorkOfDeleted } from '../runs/unrepeated/deleted-work.ts';
@@ -48,6 +49,7 @@ import { isFromCrontab } from '../schedules/catchup.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { instanceNames } from './instances/instance-reads.ts';
+import { isInstanceName } from './instances/names.ts';
 import { refusePerNode } from './instances/refuse-change.ts';
 import { definitionChecksum } from './job-changes.ts';
 import { jobRecordOf } from './job-fields.ts';
@@ -143,6 +145,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const isUndone = stored === undefined && isRestored;
   const hasList = isUndone && restoreWorkOfDeleted(ledger, job.name, command.nowMs);
   if (isUndone && job.perNode !== true) deriveFromPastRuns(ledger, job.name, command.nowMs, hasList);
+  if (isUndone || (stored === undefined && isInstanceName(job.name))) unparkPlans(ledger, job.name, command.nowMs);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
   for (const parent of parents) if (!oldParents.includes(parent)) addChild(ledger, parent, job.name);
@@ -369,6 +372,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
     return refused('has_dependents', 'store: could not delete job with dependent jobs, delete children first');
   }
   deleteInstances(ledger, job, running, out);
+  parkPlans(ledger, job, out);
   rememberJobOfRuns(ledger, job);
   keepWorkOfDeleted(ledger, job);
   const kept = new Map<Stamp, number>();
@@ -388,8 +392,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
     ledger.runs.deleteExecution(execution);
     if (isRunning) out.push({ type: 'executionDropped', id: executionId(execution.stamp, execution.node), job: name });
   }
-  const work: UnplacedWork[] = [];
-  ledger.visitWork(name, (item) => work.push(item) > 0);
+  const work = ledger.workOf(name);
   for (const run of ledger.runs.openRuns(name)) {
     const pending = kept.get(run.runStamp);
     if (pending === undefined) endWithJob(ledger, run, ledger.lastStampNs);
@@ -409,7 +412,6 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   forgetUnrepeated(ledger, name);
   forgetInbound(ledger, name);
   ledger.overlay.table('rewoundJobs').delete(ledger.idOf(name));
-  ledger.runs.plans.wake(ledger.idOf(name));
   for (const parent of parentsOf(job)) removeChild(ledger, parent, name);
   if (job.executionsRunning > 0 || ledger.runs.days.has(name)) ledger.runs.days.jobDeleted(name, ledger.lastStampNs);
   ledger.deleteJob(name);

@@ -9,6 +9,7 @@ import type { OverlayTable } from '../machine/overlay.ts';
 import { childrenOf, parentsOf } from '../runs/chains/after.ts';
 import { forgetLost } from '../runs/history/deleted-runs.ts';
 import { moveRunKeys } from '../runs/launch/run-keys.ts';
+import { renamePlans } from '../runs/planned/plans-of-job.ts';
 import type { ExecutionRecord, ParentEnd } from '../runs/records.ts';
 import { putAndNotify } from './apply-job.ts';
 import { storeFormerName } from './former-names.ts';
@@ -89,7 +90,7 @@ class Renaming {
     // An earlier job with the new name may have left outcomes, and lost executions whose nodes still report a success.
     this.#ledger.runs.history.forget(to);
     forgetLost(this.#ledger, to);
-    this.#ledger.runs.plans.jobRenamed(overlay.table('jobIds').get(from) ?? '', to);
+    renamePlans(this.#ledger, overlay.table('jobIds').get(from) ?? '', to);
     this.#updateRuns(from);
     const moved = (attempt: ExecutionRecord): ExecutionRecord => ({
       ...attempt,

@@ -7,7 +7,7 @@ import { updateInstances } from '../jobs/instances/instances.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import { continueChangedJoins } from '../runs/chains/changed-joins.ts';
-import { startWaitingPlans } from '../runs/planned/apply-planned-run.ts';
+import { continuePlans, reviewPlans } from '../runs/planned/continue-plans.ts';
 import { dropFormerRetries } from '../runs/retries/former-retries.ts';
 import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
 import type { Change } from './changes.ts';
@@ -50,15 +50,16 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   const isSampled = action !== null && isRoutine(command, ledger);
   const first = out.length;
   ledger.problems.beginCommand(index);
-  const result = apply(ledger, command, out, index);
   const commandMs = timeOf(command);
+  ledger.nowMs = commandMs ?? command.by?.atMs ?? wallMsOf(ledger.lastStampNs);
+  const result = apply(ledger, command, out, index);
   if (commandMs !== undefined) {
     updateInstances(ledger, first, { nowMs: commandMs, index, out }, command.type === 'import');
     dropFormerRetries(ledger, out, first, wallNsOf(commandMs));
   }
   continueChangedJoins(ledger, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs), out);
   continueReruns(ledger, out);
-  startWaitingPlans(ledger, out);
+  continuePlans(ledger, out, first);
   continueDeliveries(ledger, out, first, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs));
   if (ledger.hasUnknownRules) abandonRuns(ledger, out, first);
   if (command.by !== undefined && result.type !== 'refused') {
@@ -72,6 +73,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     }
   }
   forgetFinalDeletions(ledger);
+  reviewPlans(ledger);
   for (const name of ledger.takeQuarantined()) {
     const job = ledger.job(name);
     if (job === undefined) continue;

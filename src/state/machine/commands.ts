@@ -131,6 +131,7 @@ export type MaintenanceCommand = Extract<
       | 'resumeSchedules'
       | 'continueBulkChange'
       | 'startPlannedRuns'
+      | 'sweepPlans'
       | 'expireAwaited';
   }
 >;

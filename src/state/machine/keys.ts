@@ -93,3 +93,6 @@ export function needsConversion(store: StoreReads): boolean {
   const counters = store.get(singleKey('counters'));
   return counters !== undefined && singles.counters.decode(counters).format !== STATE_FORMAT;
 }
+
+/** Writes a time so that keys sort by it. */
+export const timeKey = (atMs: number): string => String(Math.trunc(atMs)).padStart(16, '0');

@@ -7,6 +7,7 @@ import {
   stamp,
   type WallMs,
   type WallNs,
+  wallMs,
   wallNs,
   wallNsOf,
 } from '../../common/units.ts';
@@ -153,6 +154,8 @@ export class Ledger {
   readonly changes: JobChangeLedger;
   /** The name of the user who has requested the current command. Empty if it is unknown. */
   requester = '';
+  /** The time of the current command or its request. If it has neither, that of the last stamp. */
+  nowMs = wallMs(0);
   untagged: UntaggedRule | null;
   timezone: DefaultTimezone | null;
   rollback: Rollback | null;
@@ -406,6 +409,16 @@ export class Ledger {
 
   visitWork(job: JobName, visit: (work: UnplacedWork) => boolean): void {
     this.#work.visit(keyPrefixOf(job), (_, work) => visit(work));
+  }
+
+  /** Returns all waiting attempts of a job. */
+  workOf(job: JobName): readonly UnplacedWork[] {
+    const all: UnplacedWork[] = [];
+    this.visitWork(job, (work) => {
+      all.push(work);
+      return true;
+    });
+    return all;
   }
 
   /** Returns the number of attempts that wait for the time of their retry. A rollout asks before each start. */

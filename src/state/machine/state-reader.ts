@@ -28,6 +28,7 @@ import { minuteKey, statsOfExecution, statsOfRun, withMinute } from '../runs/his
 import type { MinuteStats } from '../runs/history/stats-records.ts';
 import { latestEntries } from '../runs/history/timeline.ts';
 import { runLimits } from '../runs/limits.ts';
+import { findSleepingRun } from '../runs/planned/find-plan.ts';
 import {
   absentRuns,
   type ExecutionRecord,
@@ -271,8 +272,8 @@ export class StateReader extends StoredTables {
 
   /** Returns a run that has begun. Undefined if it isn't stored, or didn't start. */
   run({ job, runStamp }: RunRef): StoredRun | undefined {
-    const run = this.get('runs', keyOfRun(job, runStamp));
-    return run && this.#withAttempts(run);
+    const run = this.get('runs', keyOfRun(job, runStamp)) ?? findSleepingRun(this, runStamp);
+    return run?.job === job ? this.#withAttempts(run) : undefined;
   }
 
   #withAttempts(run: Run): StoredRun {
@@ -469,7 +470,8 @@ export class StateReader extends StoredTables {
 
   /** Returns the job of the run with this stamp. Undefined if the run isn't stored. */
   jobOfRun(runStamp: Stamp): JobName | undefined {
-    return this.latestEntries('all', { from: runStamp, to: runStamp + 1n, limit: 1 })[0]?.job;
+    const [entry] = this.latestEntries('all', { from: runStamp, to: runStamp + 1n, limit: 1 });
+    return (entry ?? findSleepingRun(this, runStamp))?.job;
   }
 
   /** Returns where jobs without `tags` run, or null if this was never configured. */

@@ -71,6 +71,8 @@ export const singles = {
   ruleLevel: single(field(count()), clusterInternals),
   /** Only during a conversion: the last job that it has completed. */
   convertedJob: single(field(text()), clusterInternals),
+  /** The same for the planned runs, which follow the jobs. */
+  convertedPlan: single(field(text()), clusterInternals),
   /** Only during a conversion: whether the state is from a release that didn't store problems. */
   lacksProblems: single(field(flag), clusterInternals),
   ...jobSingles,

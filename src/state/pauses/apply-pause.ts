@@ -8,6 +8,7 @@ import type { PlannedStep } from '../reruns/records.ts';
 import { resumeParts } from '../runs/absences/absent-parts.ts';
 import { settleRun } from '../runs/entrance/enter-run.ts';
 import { forDueTime } from '../runs/launch/purposes.ts';
+import { releasePlansOfPause } from '../runs/planned/plan-holds.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { forgetEndedPauses, keepLaterRun } from './earlier-runs.ts';
 import { NO_NOTE, type PausedJob, type SchedulePause } from './records.ts';
@@ -38,6 +39,7 @@ export function applyResumeSchedules(
   if (!stored.isEnded) {
     ledger.pauses.put(pause);
     out.push({ type: 'pauseChanged', how: 'ended', pause });
+    releasePlansOfPause(ledger, pause);
   }
   if (jobs === 0) return DONE;
   const steps: PlannedStep[] = [];

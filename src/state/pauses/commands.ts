@@ -15,7 +15,7 @@ import { forDueTime } from '../runs/launch/purposes.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import { withNewRow } from '../runs/results/job-health.ts';
 import { applyPauseSchedules, applyResumeSchedules } from './apply-pause.ts';
-import { schedulePause } from './records.ts';
+import { pauseLevel, schedulePause } from './records.ts';
 import { cancelRunAfterPause } from './run-after-pause.ts';
 
 export function jobsOfPause(ledger: Ledger, id: string): AuditedJobs {
@@ -30,6 +30,7 @@ export const pauseCommands = {
   pauseSchedules: command({
     code: 33,
     fields: record({ pause: schedulePause }),
+    level: ({ pause }) => pauseLevel(pause),
     purpose: 'change',
     audit: ({ pause }) => ({ action: 'schedules_paused', about: `${pause.id}: ${describeSelector(pause.selector)}` }),
     apply: (ledger, { pause }, out) => applyPauseSchedules(ledger, pause, out),

@@ -1,6 +1,18 @@
 import { type Stamp, stamp, type WallMs } from '../../common/units.ts';
-import { amount, flag, later, listOf, long, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import {
+  amount,
+  constant,
+  flag,
+  later,
+  listOf,
+  long,
+  oneOf,
+  record,
+  type Static,
+  text,
+} from '../../encoding/shapes.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
+import { oldestLevel, release012Level } from '../machine/command-levels.ts';
 import { parentEnd, runInput, runPurpose } from '../runs/records.ts';
 
 /** What happens when a pause ends: each job that was due runs once, or not at all. */
@@ -21,8 +33,12 @@ export const schedulePause = record({
   untilMs: amount<WallMs>(),
   /** Whether the pause has ended, and its jobs are being resumed. */
   isEnded: flag,
+  /** Set if planned runs wait too. */
+  holdsPlanned: later(constant(true)),
 });
 export type SchedulePause = Static<typeof schedulePause>;
+
+export const pauseLevel = ({ holdsPlanned }: SchedulePause): number => (holdsPlanned ? release012Level : oldestLevel);
 
 export const NO_NOTE = stamp(0n);
 

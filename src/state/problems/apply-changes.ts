@@ -126,7 +126,10 @@ function recordEnd(
   const run = runs.get(change) ?? { ...newRun(name, runStamp, nowMs, 'manual', 0), result, endedAtMs: nowMs };
   // A node may start a run much later than the leader has assigned it.
   if (!isCorrection) recordLateStart(ledger, run, nowMs);
-  const isNewFailure = isFailedResult(result) && (!isCorrection || isOverturned === true || hasNewError === true);
+  // A stop ends thousands of sleeping retries, of which only the latest ones still have their attempts, and so their errors.
+  const addsNothing = change.planKey !== undefined && run.purpose === undefined && problems.ofJob(name).length > 0;
+  const isNewFailure =
+    isFailedResult(result) && !addsNothing && (!isCorrection || isOverturned === true || hasNewError === true);
   if (isInstanceName(name)) {
     const instance = ledger.job(name);
     if (instance !== undefined && !isAbandoned(instance, run)) recordEndOfInstance(ledger, run, isNewFailure, nowMs);

@@ -3,7 +3,7 @@ import { amount, constant, later, listOf, long, record, text } from '../../encod
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release012Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyStop, applyStopRun } from './actions/apply-stop.ts';
@@ -30,8 +30,10 @@ import {
 import { applyPrune } from './history/retention.ts';
 import { applyLaunch, applyMissed } from './launch/apply-launch.ts';
 import { applyRun } from './launch/apply-run.ts';
-import { applyPlanRun, applySetPlannedRun, applyStartPlannedRuns } from './planned/apply-planned-run.ts';
+import { applyPlanRun, applySetPlannedRun } from './planned/apply-planned-run.ts';
 import { applyCancelPlannedRun, applyCancelPlannedRuns } from './planned/cancel-plan.ts';
+import { applyStartPlannedRuns } from './planned/start-plans.ts';
+import { applySweepPlans } from './planned/sweep-plans.ts';
 import { plannedRun, plannedRunRef, rollback } from './records.ts';
 import { applyDismiss } from './unrepeated/apply-dismiss.ts';
 import { applyAssign, applyReassign } from './waiting/apply-assign.ts';
@@ -183,7 +185,8 @@ export const runCommands = {
   }),
   cancelPlannedRun: command({
     code: 40,
-    fields: plannedRunRef,
+    /** The name of a deleted job doesn't lead to its ID. */
+    fields: record({ atMs: amount<WallMs>(), job, id: text(), jobId: later(text()) }),
     purpose: 'deletion',
     audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
     isRoutine: () => true,
@@ -211,5 +214,13 @@ export const runCommands = {
     purpose: 'launch',
     isRequested: false,
     apply: applyStartPlannedRuns,
+  }),
+  sweepPlans: command({
+    code: 214,
+    fields: record({ nowMs: amount<WallMs>(), reachedMs: amount<WallMs>() }),
+    level: release012Level,
+    purpose: 'deletion',
+    isRequested: false,
+    apply: applySweepPlans,
   }),
 };

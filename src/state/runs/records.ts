@@ -35,6 +35,7 @@ import { pastSchedule } from '../schedules/past-schedules.ts';
 import type { AttemptState } from './attempts/attempt-state.ts';
 import { resultDetails } from './attempts/execution-result.ts';
 import { outsideProgress } from './attempts/outside-progress.ts';
+import { runPlan } from './planned/records.ts';
 import { type Reason, reasonShape } from './reasons/reasons.ts';
 
 export const runRef = record({ job: text<JobName>(), runStamp: long<Stamp>() });
@@ -49,35 +50,6 @@ export type RunParent = Static<typeof runParent>;
 /** A step of a rerun: the number of the rerun, and the position of the step in it. */
 export const rerunRef = record({ rerun: count(), step: count() });
 export type RerunRef = Static<typeof rerunRef>;
-
-/** What only a run has that a user has requested for a later time. */
-export const runPlan = record({
-  /** The client's `Idempotency-Key`, or a random text. */
-  id: text(),
-  /** The permanent ID of the job. The run must not start for a new job with the same name. */
-  jobId: text(),
-  /** When the leader starts the run. It is later than the due time while the job has too many unfinished runs. */
-  startsAtMs: amount<WallMs>(),
-  /** The time as the client has written it. A text such as `90m` means another time when the request is repeated. */
-  timeText: later(text()),
-  /** Set if the run has begun, and this is its own record, and not the one among the runs of its job. */
-  isApart: later(constant(true)),
-  /** Only while the run sleeps as its own record: its next attempt, which is due at `startsAtMs`. */
-  retry: later(
-    record({
-      stamp: long<Stamp>(),
-      attempt: count(),
-      reason: oneOf('retry', 'rerun'),
-      node: nullable(text<NodeName>()),
-      repeats: later(text<ExecutionId>()),
-    }),
-  ),
-  /** When a rerun has done the work after a failure, or somebody has dismissed or cancelled it. */
-  settledMs: later(amount<WallMs>()),
-  /** The run of that rerun. */
-  doneBy: later(long<Stamp>()),
-});
-export type RunPlan = Static<typeof runPlan>;
 
 /** Identifies a piece of work of a job. Runs that repeat each other are for the same piece. */
 const workFields = {
@@ -527,6 +499,8 @@ export const unplacedWork = record({
   isPart: later(flag),
   /** Whether the part belongs to a run that has ended without it. It waits for the rest of the job's `catchup` window. */
   isCatchUp: later(flag),
+  /** Set while a pause holds back this attempt of a planned run. */
+  isHeld: later(constant(true)),
 });
 export type UnplacedWork = Static<typeof unplacedWork>;
 

@@ -1,5 +1,5 @@
 import type { WallMs } from '../../common/units.ts';
-import { amount, count, listOf, record, text } from '../../encoding/shapes.ts';
+import { amount, count, listOf, record } from '../../encoding/shapes.ts';
 import {
   clusterInternals,
   derivedData,
@@ -23,6 +23,7 @@ import { dayLines } from './days/records.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
 import { minuteStats } from './history/stats-records.ts';
 import { nodeRow, nodeTotals } from './node-rows/records.ts';
+import { planTables } from './planned/tables.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
 import { decodeRun, encodeRun, executionCodec } from './storage/run-codec.ts';
 import { unrepeatedRun } from './unrepeated/records.ts';
@@ -43,8 +44,7 @@ export const runTables = {
   ),
   /** Keys: the host. */
   hostHolds: table(194, fields(hostHold), unfinishedWork),
-  /** See `PlanLedger`. */
-  planIndex: table(106, field(text()), derivedData),
+  ...planTables,
   /** See `HistoryLedger`. Not hashed, because servers remove expired records at different times. */
   history: unhashed(103, fields(historyRecord), pastActivity),
   historyCleanup: unhashed(61, fields(historyCleanup), derivedData),

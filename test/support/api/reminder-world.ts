@@ -1,6 +1,6 @@
-import { PlannedStarts } from '../../../actors/scheduler/planned-starts.ts';
 import { epoch, monoMs, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { PlannedStarts } from '../../../src/state/runs/planned/planned-starts.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { finishItem } from '../state/state-harness.ts';
 import { ApiHarness, textOf } from './api-harness.ts';

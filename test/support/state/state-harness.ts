@@ -29,7 +29,7 @@ import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
 import type { Measurements } from '../../../src/state/runs/attempts/execution-result.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
-import { upcomingPlans } from '../../../src/state/runs/planned/planned-runs.ts';
+import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { ExecutionRecord, RunInput, RunSeries } from '../../../src/state/runs/records.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 import { withEndings } from './endings.ts';

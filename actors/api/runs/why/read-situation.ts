@@ -38,6 +38,7 @@ import {
 import { findRepetition } from '../../../../src/state/runs/explanations/repetition.ts';
 import { firstTimeSince, replacesResult } from '../../../../src/state/runs/history/outcome-ranges.ts';
 import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
+import { waitingAttemptsOfRun } from '../../../../src/state/runs/planned/find-plan.ts';
 import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
@@ -316,7 +317,8 @@ export class JobTimes {
   /** Returns everything that is known about one run. Null if it isn't stored. */
   ofRun(runStamp: Stamp): RunSituation | null {
     const { state } = this.#sources;
-    const begun = this.#runs.find((one) => one.runStamp === runStamp);
+    const ref = { job: this.#name, runStamp };
+    const begun = state.run(ref);
     const record = begun ?? state.get('runs', absentRuns(this.#name) + runStamp);
     if (record === undefined) return null;
     const { scheduledAtMs: dueMs, absence } = record;
@@ -327,7 +329,7 @@ export class JobTimes {
       atMs: dueMs,
       record,
       runs: begun?.executions ?? [],
-      waiting: state.waitingWork(this.#name).filter((work) => work.runStamp === runStamp),
+      waiting: waitingAttemptsOfRun(state, ref),
       // The outcome of the due time may be that of another run.
       outcome: absence === undefined ? null : rangeOfNote(noteOf(record)),
       // Only scheduled runs have a record of what they waited for.

@@ -1,8 +1,9 @@
 import { jobName } from '../../../common/units.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import { type Refused, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf, parentsOf } from '../../runs/chains/after.ts';
-import { upcomingPlans } from '../../runs/planned/planned-runs.ts';
+import { hasDuePlans, upcomingPlans } from '../../runs/planned/plan-lists.ts';
 import type { JobDefinition, JobRecord } from '../records.ts';
 import { firstOfChain, withInstances } from './instance-reads.ts';
 import { isInstanceName } from './names.ts';
@@ -54,7 +55,9 @@ function refuseSwitch(ledger: Ledger, stored: JobRecord): Refused | null {
     const job = ledger.job(name);
     if (job === undefined) continue;
     const waitsInPause = ledger.pauses.endedFor(name, Number.POSITIVE_INFINITY).length > 0;
-    const isPlanned = upcomingPlans(ledger.runs.reads, { job: name, limit: 1 }).length > 0;
+    const isPlanned =
+      upcomingPlans(ledger.runs.reads, { job: name, limit: 1 }).length > 0 ||
+      (hasDuePlans(ledger.runs.reads, name, ledger.nowMs) && ledger.hasRules(release012Level));
     if (job.openRuns + job.heldDeliveries > 0 || waitsInPause || isPlanned)
       return conflict(`${cannot} while a run of ${name} is running, waiting or planned: wait for it, or stop it`);
     if (job.unrepeated !== null) return conflict(`${cannot} while work of ${name} is not done: rerun or dismiss it`);

@@ -17,7 +17,8 @@ import { statsOfExecution } from '../history/minute-stats.ts';
 import { hasSurplusExecutions } from '../history/retention.ts';
 import { isStartedLate } from '../launch/launch-rules.ts';
 import { noteNodeResult } from '../node-rows/node-results.ts';
-import { removeExpiredPlans } from '../planned/plan-ends.ts';
+import { planAttemptsChanged } from '../planned/plan-events.ts';
+import { removeExpiredPlans } from '../planned/plan-expiry.ts';
 import { retryWaits } from '../planned/plan-queue.ts';
 import { because } from '../reasons/reasons.ts';
 import type { ExecutionRecord } from '../records.ts';
@@ -77,8 +78,7 @@ function endAttempt(ledger: Ledger, given: AttemptReport, nowNs: WallNs, out: Ch
       detach(ledger, record, inflated(item), out);
       break;
     case 'finish':
-      if (item.isReturned === true && record.state.type === 'running' && waitAgain(ledger, record, nowNs, out)) break;
-      finish(ledger, record, item, nowNs, out);
+      finishOrReturn(ledger, record, item, nowNs, out);
       break;
     case 'correct':
       if (isDeleted) correctDeletedRun(ledger, record, inflated(item), out);
@@ -93,6 +93,20 @@ function endAttempt(ledger: Ledger, given: AttemptReport, nowNs: WallNs, out: Ch
     default:
       assertNever(transition);
   }
+}
+
+function finishOrReturn(
+  ledger: Ledger,
+  record: ExecutionRecord,
+  item: AttemptReport,
+  nowNs: WallNs,
+  out: Change[],
+): void {
+  const waitsAgain =
+    item.isReturned === true && record.state.type === 'running' && waitAgain(ledger, record, nowNs, out);
+  if (!waitsAgain) finish(ledger, record, item, nowNs, out);
+  const planned = record.startedBy?.how === 'plan' ? ledger.runs.open(record) : undefined;
+  if (planned !== undefined) planAttemptsChanged(ledger.runs, planned, ledger.runs.executionsOf(planned));
 }
 
 interface FoundAttempt {

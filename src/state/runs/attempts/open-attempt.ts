@@ -14,6 +14,7 @@ import type { DefaultTimezone } from '../../settings/records.ts';
 import { dropSurplus, hasSurplusExecutions, isTurnToDrop, isTurnToSearch } from '../history/retention.ts';
 import { boundToNode, keepsSlot, placementOf, poolOf, retryPauses } from '../launch/launch-rules.ts';
 import { isPart } from '../launch/purposes.ts';
+import { planAttemptStarted } from '../planned/plan-events.ts';
 import type { ExecutionRecord, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { waitOf } from '../waiting/capacity.ts';
@@ -83,6 +84,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   if (repeats !== undefined) record.repeats = repeats;
   if (isKept) record.keepsSlot = true;
   ledger.runs.addExecution(withSeries(job, run), record);
+  planAttemptStarted(ledger.runs, run);
   const { retention } = job;
   const executionsKept = job.executionsKept + 1;
   const executionsRunning = job.executionsRunning + 1;

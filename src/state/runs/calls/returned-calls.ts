@@ -2,6 +2,7 @@ import { executionId, type WallNs, wallMsOf, wallNs } from '../../../common/unit
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
+import { hasHadLastAttempt } from '../planned/plan-events.ts';
 import type { ExecutionRecord, UnplacedWork } from '../records.ts';
 import { repeatedBy } from '../waiting/drop-work.ts';
 import { calledHost } from './called-hosts.ts';
@@ -15,6 +16,7 @@ export function waitAgain(ledger: Ledger, record: ExecutionRecord, nowNs: WallNs
   const { job: name, node, runStamp, attempt, scheduledAtMs, cause, repeats } = record;
   const job = ledger.job(name);
   if (job === undefined || record.stop !== null || record.isSurplus === true) return false;
+  if (hasHadLastAttempt(ledger.runs, ledger.runs.get(record))) return false;
   ledger.runs.deleteExecution(record);
   const counted = ledger.changeProgress(job, {
     executionsKept: job.executionsKept - 1,

@@ -12,7 +12,8 @@ import { parentBegan } from '../chains/apply-after.ts';
 import { checkRun } from '../launch/check-run.ts';
 import { defaultInput, isExclusive } from '../launch/launch-rules.ts';
 import { forPlan, forRequest, isPart, partOf, planKeyOf, wholeOf } from '../launch/purposes.ts';
-import { isPlanned } from '../planned/plan-ledger.ts';
+import { planOpened } from '../planned/plan-events.ts';
+import { isPlanned } from '../planned/planned-record.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { awaitsPool } from '../waiting/capacity.ts';
@@ -194,7 +195,7 @@ function storeRun(
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : Object.assign(plain, Object.fromEntries(set));
   ledger.runs.add(run);
-  if (isPlanned(run)) ledger.runs.plans.begun(run);
+  if (isPlanned(run)) planOpened(ledger.runs, run);
   const counted = ledger.changeProgress(job, {
     openRuns: job.openRuns + 1,
     oldestOpenRun: job.openRuns === 0 ? runStamp : job.oldestOpenRun,

@@ -2,7 +2,8 @@ import type { JobName, NodeName, Stamp, WallMs, WallNs } from '../../../common/u
 import type { Rerun } from '../../reruns/records.ts';
 import type { LaunchItem, RunRequest } from '../command-fields.ts';
 import type { DueTimes } from '../history/outcome-ranges.ts';
-import type { PlannedRecord } from '../planned/plan-ledger.ts';
+import type { PlannedRecord } from '../planned/planned-record.ts';
+import type { RunPlan } from '../planned/records.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import type {
   Cause,
@@ -10,7 +11,6 @@ import type {
   RerunRef,
   RunInput,
   RunParent,
-  RunPlan,
   RunPurpose,
   RunSeries,
   StartedBy,

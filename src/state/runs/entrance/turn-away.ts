@@ -1,11 +1,12 @@
 import { assert, assertNever } from '../../../common/assert.ts';
-import { wallMsOf } from '../../../common/units.ts';
+import { type WallMs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { recordAbsence, recordNotRepeated, recordUnstartedPlan, skippedAt, withDebt } from '../absences/absences.ts';
-import { forPlan, isPart, withoutRepair } from '../launch/purposes.ts';
-import { type PlannedRecord, withoutStart } from '../planned/plan-ledger.ts';
-import { isNotDone, reasonRows } from '../reasons/reason-rows.ts';
+import { isPart, withoutRepair } from '../launch/purposes.ts';
+import { planTurnedAway } from '../planned/plan-events.ts';
+import { type PlannedRecord, workOfPlan } from '../planned/planned-record.ts';
+import { isNotDone, owed, reasonRows } from '../reasons/reason-rows.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import { concludeAbsence, concludeMissed } from '../results/conclude-run.ts';
 import { isTrialRun } from '../runs.ts';
@@ -36,7 +37,7 @@ export function turnAway(ledger: Ledger, { origin, run }: StartRequest, given: R
       return fate;
     }
     case 'plan':
-      return turnAwayPlan(ledger, run, origin.planned, reason, out);
+      return turnAwayPlan(ledger, origin.planned, reason, wallMsOf(run.nowNs), out);
     case 'rerun':
       // Users find the reason in the steps of a rerun. For a backfill, they look at the job.
       if (origin.kind !== 'rerun') recordNotRepeated(ledger, run.job, run.scheduledAtMs, reason, run.nowNs, out);
@@ -87,14 +88,19 @@ function turnAwayDueTimes(
   return { type: 'not_done', reason };
 }
 
-function turnAwayPlan(ledger: Ledger, { nowNs }: NewRun, planned: PlannedRecord, given: Reason, out: Change[]): Fate {
-  const nowMs = wallMsOf(nowNs);
-  const ended = withoutStart(planned, given, nowMs);
-  ledger.runs.plans.addEnded(ended);
+/** Ends a planned run that isn't open, and lists it as not done. */
+export function turnAwayPlan(
+  ledger: Ledger,
+  planned: PlannedRecord,
+  given: Reason,
+  nowMs: WallMs,
+  out: Change[],
+): Fate {
+  const ended = planTurnedAway(ledger.runs, planned, given, nowMs);
   recordUnstartedPlan(ledger, ended, given, out);
-  const reason = { ...given, request: 'plan' } as const;
+  const reason = owed({ ...given, request: 'plan' });
   if (isTrialRun(planned)) return { type: 'skipped', reason };
-  const work = unrepeatedOf(ended, forPlan(planned.scheduledAtMs, planned.plan), nowMs);
+  const work = unrepeatedOf(ended, workOfPlan(planned), nowMs);
   concludeAbsence(ledger, { ...work, reason }, out);
   return { type: 'not_done', reason };
 }

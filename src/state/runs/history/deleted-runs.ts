@@ -12,7 +12,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { correctedState } from '../attempts/attempt-state.ts';
 import type { FinishItem } from '../command-fields.ts';
 import { runLimits } from '../limits.ts';
-import { planEnded } from '../planned/plan-ends.ts';
+import { planEnded } from '../planned/plan-events.ts';
 import { because } from '../reasons/reasons.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import {
@@ -34,7 +34,7 @@ export function endWithJob(ledger: Ledger, open: Run, atNs: WallNs): void {
     wallMsOf(atNs),
   );
   ledger.reruns.runDeleted(open, ledger.lastStampNs);
-  planEnded(ledger, run);
+  planEnded(ledger.runs, run);
   ledger.runs.put(run);
 }
 
@@ -70,7 +70,7 @@ export function finishDeleted(
   const run = counted?.pending === 0 ? withResult(counted, wallMsOf(nowNs)) : counted;
   if (run !== undefined) {
     if (run.result !== null) ledger.reruns.runDeleted({ ...run, pending: 1 }, ledger.lastStampNs);
-    if (run.result !== null) planEnded(ledger, run);
+    if (run.result !== null) planEnded(ledger.runs, run);
     runs.put(run);
     keepLost(ledger, run, [execution]);
   }

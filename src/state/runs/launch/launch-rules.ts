@@ -144,5 +144,5 @@ export function retryPauses(policy: RetryPolicy | null): RetryPauses | null {
  * Whether the work waits for a node that is offline. If a suitable node is online, it is found within milliseconds, so
  * work that has waited for longer needs an offline node.
  */
-export const awaitsNode = ({ reason, dueAtMs, waits }: UnplacedWork, nowMs: WallMs): boolean =>
-  waits === null && reason !== 'retry' && nowMs - dueAtMs > scheduleLimits.punctualMs;
+export const awaitsNode = ({ reason, dueAtMs, waits, isHeld }: UnplacedWork, nowMs: WallMs): boolean =>
+  waits === null && isHeld !== true && reason !== 'retry' && nowMs - dueAtMs > scheduleLimits.punctualMs;

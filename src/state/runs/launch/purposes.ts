@@ -3,7 +3,8 @@ import type { NodeName, Stamp, WallMs } from '../../../common/units.ts';
 import { wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { hasFixedDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import type { PartPurpose, Run, RunPlan, RunPurpose, WholePurpose, WorkRef } from '../records.ts';
+import type { RunPlan } from '../planned/records.ts';
+import type { PartPurpose, Run, RunPurpose, WholePurpose, WorkRef } from '../records.ts';
 import { isTrialRun, runId } from '../runs.ts';
 
 /** Returns what a run is for. Null for a trial, which says nothing about its job. */

@@ -1,64 +1,92 @@
-import { type JobName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
+import { type JobName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { settleRun } from '../entrance/enter-run.ts';
-import { forPlan, isSameWork } from '../launch/purposes.ts';
+import { isSameWork } from '../launch/purposes.ts';
 import { because } from '../reasons/reasons.ts';
 import type { PlannedRunRef, Run, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
 import { settle } from '../unrepeated/settle-work.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork, markRetryCancelled, repeatedBy } from '../waiting/drop-work.ts';
-import { findPlan, hasJob, type PlannedRecord, withoutStart } from './plan-ledger.ts';
+import { findDue, hasJob, planOfKey, readOwn } from './find-plan.ts';
+import { redateCancellation, settlingMs } from './plan-expiry.ts';
 import { reopenSleeper } from './plan-queue.ts';
+import { isEndedState, planTransitions } from './plan-state.ts';
+import {
+  asOwnRecord,
+  hasBegun,
+  isCancelled,
+  type Plan,
+  type PlannedRecord,
+  withoutStart,
+  workOfPlan,
+} from './planned-record.ts';
 
-export function applyCancelPlannedRun(ledger: Ledger, ref: PlannedRunRef, out: Change[]): CommandResult {
-  const { plans } = ledger.runs;
-  // The run may have been put off since the client read it.
-  const run = plans.findDue(ref) ?? findPlan(plans.reads, ref.job, ref.id);
-  if (run === undefined) return refused('planned_run_not_found', '');
-  return cancelPlan(ledger, run, out) ? DONE : refused('planned_run_started', '');
+export function applyCancelPlannedRun(
+  ledger: Ledger,
+  { jobId, ...ref }: PlannedRunRef & { readonly jobId?: string | undefined },
+  out: Change[],
+): CommandResult {
+  const { reads } = ledger.runs;
+  const ofDeleted =
+    jobId !== undefined && ledger.hasRules(release012Level) ? readOwn(reads, { jobId, id: ref.id }) : undefined;
+  const plan = ofDeleted ?? findDue(reads, ref) ?? planOfKey(reads, ref.job, ref.id);
+  if (plan === undefined) return refused('planned_run_not_found', '');
+  return cancelPlan(ledger, plan, out) ? DONE : refused('planned_run_started', '');
 }
 
-/** Cancels those of the runs that can still be cancelled. */
+/** Cancels several runs. An attempt that is running goes on, but is the last one. */
 export function applyCancelPlannedRuns(
   ledger: Ledger,
   { job, ids }: { readonly job: JobName; readonly ids: readonly string[] },
   out: Change[],
 ): CommandResult {
   for (const id of ids) {
-    const run = findPlan(ledger.runs.reads, job, id);
-    if (run !== undefined) cancelPlan(ledger, run, out);
+    const plan = planOfKey(ledger.runs.reads, job, id);
+    if (plan !== undefined && !cancelPlan(ledger, plan, out)) cancelAfterAttempt(ledger, plan, out);
   }
   return DONE;
 }
 
 /** Makes sure that no further attempt starts, not even through a rerun. Returns false if one is running or has succeeded. */
-export function cancelPlan(ledger: Ledger, run: PlannedRecord, out: Change[]): boolean {
-  if (run.reason?.code === 'cancelled') return true;
+export function cancelPlan(ledger: Ledger, plan: Plan, out: Change[]): boolean {
+  const { run, state } = plan;
+  if (isCancelled(run)) return true;
+  if (planTransitions[state].cancel === undefined || run.result === 'succeeded') return false;
   const job = hasJob(ledger.runs.reads, run) ? ledger.job(run.job) : undefined;
-  const isOnlyPlanned =
-    run.result === null && (run.runStamp === 0n || (run.plan.retry !== undefined && job === undefined));
-  if (isOnlyPlanned) {
-    ledger.runs.plans.take(run);
-    // The command has no time. The key must not expire before the run would have been due.
-    const atMs = wallMs(Math.max(run.scheduledAtMs, wallMsOf(ledger.lastStampNs)));
-    ledger.runs.plans.addEnded(withoutStart(run, because('cancelled', ledger.requester), atMs));
-    return true;
-  }
-  if (job === undefined || run.result === 'succeeded') return false;
-  if (run.plan.retry !== undefined) {
-    ledger.runs.plans.take(run);
-    reopenSleeper(ledger, job, run, out);
-  }
+  if (!isEndedState(state) && (!hasBegun(run) || job === undefined)) return cancelUnopened(ledger, plan);
+  if (job === undefined) return ledger.hasRules(release012Level) && storeCancelled(ledger, plan, ledger.requester);
+  if (run.plan.retry !== undefined) reopenSleeper(ledger, plan, out);
   const open = openRunsFor(ledger, job, run);
   const waiting = waitingAttemptsOf(ledger, job.name, open);
   if (waiting.length < open.reduce((sum, { pending }) => sum + pending, 0)) return false;
   for (const work of waiting) dropAttempt(ledger, work, out);
-  markCancelled(ledger, run);
+  markCancelled(ledger, run, ledger.requester);
   return true;
+}
+
+function cancelUnopened(ledger: Ledger, plan: Plan): boolean {
+  const { run } = plan;
+  const nowMs = settlingMs(ledger);
+  const endedAtMs = ledger.hasRules(release012Level) ? nowMs : wallMs(Math.max(run.scheduledAtMs, nowMs));
+  ledger.runs.plans.change(plan, 'cancel', withoutStart(run, because('cancelled', ledger.requester), endedAtMs));
+  redateCancellation(ledger.runs, run.plan, nowMs);
+  return true;
+}
+
+/** If the running attempt fails, `reviewPlans` completes the cancellation. */
+function cancelAfterAttempt(ledger: Ledger, plan: Plan, out: Change[]): void {
+  const { run, home } = plan;
+  const job = ledger.job(run.job);
+  if (job === undefined || run.result === 'succeeded' || !ledger.hasRules(release012Level)) return;
+  const marked = { ...run, plan: { ...run.plan, cancelledBy: ledger.requester } };
+  if (home === 'job') ledger.runs.put(marked);
+  ledger.runs.plans.change(plan, 'annotate', marked, home);
+  for (const work of waitingAttemptsOf(ledger, job.name, openRunsFor(ledger, job, run))) dropAttempt(ledger, work, out);
 }
 
 /** Returns the run itself while it is open, or else the runs of a rerun that repeat it. */
@@ -67,18 +95,13 @@ function openRunsFor(ledger: Ledger, job: JobRecord, run: PlannedRecord): readon
   if (own !== undefined) return [own];
   // The retries of a step go on after its rerun was stopped.
   if (ledger.reruns.all('rerun').every(({ endedAtMs }) => endedAtMs !== null)) return [];
-  const work = forPlan(run.scheduledAtMs, run.plan);
+  const work = workOfPlan(run);
   return ledger.runs.openRunsOf(job).filter(({ purpose }) => purpose !== undefined && isSameWork(purpose, work));
 }
 
 function waitingAttemptsOf(ledger: Ledger, job: JobName, runs: readonly Run[]): readonly UnplacedWork[] {
-  const waiting: UnplacedWork[] = [];
-  if (runs.length === 0) return waiting;
-  ledger.visitWork(job, (work) => {
-    if (runs.some(({ runStamp }) => runStamp === work.runStamp)) waiting.push(work);
-    return true;
-  });
-  return waiting;
+  if (runs.length === 0) return [];
+  return ledger.workOf(job).filter((work) => runs.some(({ runStamp }) => runStamp === work.runStamp));
 }
 
 function dropAttempt(ledger: Ledger, work: UnplacedWork, out: Change[]): void {
@@ -92,17 +115,23 @@ function dropAttempt(ledger: Ledger, work: UnplacedWork, out: Change[]): void {
 }
 
 /** A run that has failed is listed as not done, so a rerun would start it again. */
-function markCancelled(ledger: Ledger, { job: name, scheduledAtMs, plan }: PlannedRecord): void {
-  const { plans, reads } = ledger.runs;
-  const job = ledger.job(name);
-  const listed = job && findUnrepeated(reads, job, forPlan(scheduledAtMs, plan));
-  if (listed !== undefined) settle(ledger, name, [listed], because('dismissed', ledger.requester));
-  releaseFailure(ledger, name, scheduledAtMs);
-  const ended = findPlan(reads, name, plan.id);
-  if (ended === undefined) return;
-  plans.take(ended);
-  const settled = { ...ended.plan, settledMs: wallMsOf(ledger.lastStampNs) };
-  plans.setApart({ ...ended, plan: settled, reason: because('cancelled', ledger.requester) });
+export function markCancelled(ledger: Ledger, run: PlannedRecord, who: string): void {
+  const { reads } = ledger.runs;
+  const job = ledger.job(run.job);
+  const listed = job && findUnrepeated(reads, job, workOfPlan(run));
+  if (listed !== undefined) settle(ledger, run.job, [listed], because('dismissed', who));
+  releaseFailure(ledger, run.job, run.scheduledAtMs);
+  const ended = planOfKey(reads, run.job, run.plan.id);
+  if (ended !== undefined) storeCancelled(ledger, ended, who);
+}
+
+function storeCancelled(ledger: Ledger, ended: Plan, who: string): boolean {
+  const plan = { ...ended.run.plan, settledMs: settlingMs(ledger) };
+  return ledger.runs.plans.change(
+    ended,
+    'cancel',
+    asOwnRecord({ ...ended.run, plan, reason: because('cancelled', who) }),
+  );
 }
 
 /**

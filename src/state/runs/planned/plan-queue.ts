@@ -1,15 +1,18 @@
 import { assert } from '../../../common/assert.ts';
-import { type WallNs, wallMsOf } from '../../../common/units.ts';
+import { stamp, type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import { maxExecutions } from '../history/retention.ts';
 import { hasTooManyRuns, isFirstAttempt } from '../launch/launch-rules.ts';
 import { planKeyOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
-import type { Run, UnplacedWork } from '../records.ts';
-import { isPlanned, type PlannedRecord } from './plan-ledger.ts';
+import type { Run, RunRef, UnplacedWork } from '../records.ts';
+import { findSleeper, planOfRun, readOwn } from './find-plan.ts';
+import { parseListKey, planLists } from './plan-keys.ts';
+import { asOwnRecord, hasBegun, type Plan, type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
 
 /*
  * A job only has a limited number of open runs, but any number of planned runs can be due, or sleep before a retry. The
@@ -36,7 +39,7 @@ export function isQueueFull(ledger: Ledger, job: JobRecord): boolean {
 /** Called when any run of a job has ended, or has begun to sleep. */
 export function runLeftQueue(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallNs): void {
   const almostFull = runLimits.queuedExecutionsPerJob - 1;
-  if (openRuns >= almostFull) ledger.runs.plans.relieve(name, nowNs);
+  if (openRuns >= almostFull) ledger.runs.plans.relieved.set(name, nowNs);
 }
 
 /**
@@ -50,29 +53,35 @@ export function retryWaits(ledger: Ledger, retry: UnplacedWork, nowNs: WallNs, o
   const retried = ledger.runs.open(retry);
   if (retried !== undefined && planKeyOf(retried) !== undefined) ledger.reruns.releasePlace(retried, nowNs);
   const most = Math.max(1, Math.min(maxExecutions(job), limits.openSleepingRuns));
-  if (job.openRuns <= most || !isPlanned(sleeperOf(ledger, retry, nowNs))) return;
+  if (job.openRuns <= most || sleeperOf(ledger, retry, nowNs) === undefined) return;
   let surplus = ledger.countPendingRetries(job.name) - most;
   let left = SEARCHED_ATTEMPTS;
   ledger.visitWork(job.name, (work) => {
     // Notifications and events still need the attempts that have just failed.
     if (surplus <= 0 || work.stamp >= nowNs) return false;
-    const run = sleeperOf(ledger, work, nowNs);
-    if (isPlanned(run) && ledger.runs.plans.isAmongRuns(run)) {
-      setAside(ledger, run, work, out);
+    const plan = sleeperOf(ledger, work, nowNs);
+    if (plan !== undefined) {
+      setAside(ledger, plan, work, out);
       surplus -= 1;
     } else left -= 1;
     return left > 0;
   });
 }
 
-/** Returns the run of this work, if it does nothing else than wait for it, and for long. */
-function sleeperOf(ledger: Ledger, work: UnplacedWork, nowNs: WallNs): Run | undefined {
-  if (isFirstAttempt(work.reason) || work.dueAtMs - wallMsOf(nowNs) < limits.shortSleepMs) return undefined;
-  const run = ledger.runs.open(work);
-  return run?.pending === 1 && run.succeeded + run.failed === 0 && run.reopened === undefined ? run : undefined;
+function sleeperOf(ledger: Ledger, work: UnplacedWork, nowNs: WallNs): Plan | undefined {
+  const sleepsLong = !isFirstAttempt(work.reason) && work.dueAtMs - wallMsOf(nowNs) >= limits.shortSleepMs;
+  return sleepsLong ? planOnlyAwaiting(ledger, work) : undefined;
 }
 
-function setAside(ledger: Ledger, run: PlannedRecord, work: UnplacedWork, out: Change[]): void {
+/** Returns the planned run of this work, if it does nothing else than wait for it. */
+export function planOnlyAwaiting(ledger: Ledger, work: UnplacedWork): Plan | undefined {
+  const run = ledger.runs.open(work);
+  return run?.pending === 1 && run.succeeded + run.failed === 0 ? planOfRun(ledger.runs.reads, run) : undefined;
+}
+
+/** Gives an open run its own record again. */
+export function setAside(ledger: Ledger, plan: Plan, work: UnplacedWork, out: Change[]): void {
+  const { run } = plan;
   const { runs } = ledger;
   const job = ledger.job(run.job);
   if (job === undefined) return;
@@ -81,6 +90,18 @@ function setAside(ledger: Ledger, run: PlannedRecord, work: UnplacedWork, out: C
   runs.takeOpen(run);
   ledger.changeProgress(job, { openRuns: job.openRuns - 1, executionsKept: job.executionsKept - attempts.length });
   ledger.deleteWork(work);
+  if (isFirstAttempt(work.reason)) runs.plans.change(plan, 'wait', beforeEntrance(run));
+  else runs.plans.change(plan, 'retry', asSleeper(run, work));
+  out.push({ type: 'workSetAside', stamp: work.stamp });
+}
+
+const beforeEntrance = ({ purpose: _, ...run }: PlannedRecord): PlannedRecord => ({
+  ...run,
+  runStamp: stamp(0n),
+  pending: 0,
+});
+
+function asSleeper(run: PlannedRecord, work: UnplacedWork): PlannedRecord {
   const { stamp, attempt, node, repeats, dueAtMs } = work;
   const retry = {
     stamp,
@@ -89,24 +110,48 @@ function setAside(ledger: Ledger, run: PlannedRecord, work: UnplacedWork, out: C
     node,
     ...(repeats && { repeats }),
   } as const;
-  runs.plans.setApart({ ...run, plan: { ...run.plan, startsAtMs: dueAtMs, retry } });
-  out.push({ type: 'workSetAside', stamp });
+  return asOwnRecord({ ...run, plan: { ...run.plan, startsAtMs: dueAtMs, retry } });
 }
 
-/** Returns a sleeping run to the open runs of its job, with its waiting attempt. The caller has taken its own record. */
-export function reopenSleeper(ledger: Ledger, job: JobRecord, own: PlannedRecord, out: Change[]): UnplacedWork {
-  const { retry, isApart: _, ...plan } = own.plan;
-  assert(retry !== undefined, 'only a run that sleeps can be woken');
-  const { runStamp, scheduledAtMs, cause } = own;
-  const run = { ...own, plan };
+/** Returns a sleeping run to the open runs of its job, with its waiting attempt. */
+export function reopenSleeper(ledger: Ledger, own: Plan, out: Change[]): UnplacedWork {
+  const work = sleepingAttemptOf(own.run);
+  const job = ledger.job(own.run.job);
+  assert(work !== undefined && job !== undefined, 'only a sleeping run of an existing job can be woken');
+  const { retry: _retry, isApart: _isApart, state: _state, ...plan } = own.run.plan;
+  const { runStamp } = work;
+  const run = { ...own.run, plan };
   ledger.runs.put(run);
-  ledger.runs.plans.begun(run);
+  ledger.runs.plans.change(own, 'retry', run, 'job');
   const isOldest = job.openRuns === 0 || runStamp < job.oldestOpenRun;
   const counted = ledger.changeProgress(job, {
     openRuns: job.openRuns + 1,
     ...(isOldest && { oldestOpenRun: runStamp }),
   });
-  const work = { ...retry, job: job.name, runStamp, scheduledAtMs, cause, dueAtMs: plan.startsAtMs, waits: null };
   openUnplacedWork(ledger, work, counted, out);
   return work;
+}
+
+/** Returns an open run of any kind. A planned run that sleeps as its own record is opened first. */
+export function wakeRun(ledger: Ledger, ref: RunRef): Run | undefined {
+  const sleeper = findSleeper(ledger.runs.reads, ref.runStamp);
+  if (sleeper?.run.job === ref.job && ledger.hasRules(release012Level)) reopenSleeper(ledger, sleeper, []);
+  return ledger.runs.open(ref);
+}
+
+/** Visits the queued runs of a job that aren't open, oldest first, until `visit` returns false. */
+export function visitQueued({ runs: { reads } }: Ledger, jobId: string, visit: (plan: Plan) => boolean): void {
+  reads.scan('planIndex', planLists.waiting(jobId), (key) => {
+    const plan = readOwn(reads, parseListKey(key));
+    return plan === undefined || visit(plan);
+  });
+}
+
+export function handBackToScheduler(ledger: Ledger, jobId: string, limit: number): void {
+  let left = limit;
+  visitQueued(ledger, jobId, (plan) => {
+    ledger.runs.plans.change(plan, hasBegun(plan.run) ? 'retry' : 'plan', plan.run);
+    left -= 1;
+    return left > 0;
+  });
 }

@@ -558,3 +558,6 @@ export function isNotDone(reason: Reason): boolean {
 /** Whether a person has decided that the job needn't run. */
 export const isExcuse = (reason: Reason | undefined): boolean =>
   reason !== undefined && classOf(reason) === 'choice' && !isNotDone(reason);
+
+/** Returns the reason for work that remains to be done, whatever the class of the reason is. */
+export const owed = (reason: Reason): Reason => (isNotDone(reason) ? reason : { ...reason, isOwed: true });

@@ -3,6 +3,8 @@ import type { NodeName, WallMs } from '../../../common/units.ts';
 import { stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
+import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
@@ -13,8 +15,7 @@ import { dropBlockedCycle, dropManualResults, passOn } from '../chains/apply-aft
 import { passOnParts, withParentParts } from '../chains/parent-parts.ts';
 import type { DueTimes } from '../history/outcome-ranges.ts';
 import { belated, currentGapMs, isPart, isRepair, purposeOf, sourceOf, wholeOf } from '../launch/purposes.ts';
-import { planSettled } from '../planned/plan-ends.ts';
-import { timeKey } from '../planned/plan-ledger.ts';
+import { planSettled } from '../planned/plan-events.ts';
 import { isNotDone } from '../reasons/reason-rows.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import { because, reasonOfAbsence } from '../reasons/reasons.ts';
@@ -104,7 +105,7 @@ export function concludeRun(
   if (job === undefined || given === null) return [];
   const purpose = lost === undefined ? given : belated(given);
   const listed = findUnrepeated(ledger.runs.reads, job, purpose);
-  const ended: Ended = { job, run, purpose, listed, lost, nowMs, stop: stopOfStep(ledger, job, run) };
+  const ended: Ended = { job, run, purpose, listed, lost, nowMs, stop: stopOfOwedWork(ledger, job, run) };
   const outcome = conclude(ledger, ended);
   countReplacements(ledger, ended);
   const current = ledger.job(run.job);
@@ -117,12 +118,17 @@ export function concludeRun(
   return [...whole, ...parts.filter((part) => whole.every((start) => start.job !== part.job))];
 }
 
-/** Whoever stops a step of a chain usually does so because it hangs. The night still needs its work. */
-function stopOfStep(ledger: Ledger, job: JobRecord, { result, reason }: Run): WorkEnd['stop'] {
+/**
+ * Whoever stops a step of a chain usually does so because it hangs, and the night still needs its work. No later run takes
+ * the place of a delivery or a planned run either. Undefined for other runs, and for those that weren't stopped.
+ */
+function stopOfOwedWork(ledger: Ledger, job: JobRecord, { result, reason, purpose }: Run): WorkEnd['stop'] {
   const isStopped =
     result === 'stopped' ? reason?.code !== 'cancelled' : reason?.code === 'run_stopped' && result === 'skipped';
   if (!isStopped) return undefined;
-  if (job.parentJob === '' && childrenOf(ledger, job).length === 0) return undefined;
+  const isUnique =
+    purpose !== undefined && ['plan', 'delivery'].includes(sourceOf(purpose)) && ledger.hasRules(release012Level);
+  if (!isUnique && job.parentJob === '' && childrenOf(ledger, job).length === 0) return undefined;
   return result === 'stopped' ? 'running' : 'waiting';
 }
 
@@ -352,7 +358,7 @@ function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
     countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
   // If a lost run succeeds late, it has only corrected itself. A lost rerun has also repaired the run that failed first.
   if (taken === undefined || (taken.runStamp === run.runStamp && !isRepetition(run))) return;
-  planSettled(ledger, job.name, purpose, nowMs, run.runStamp);
+  planSettled(ledger.runs, job.name, purpose, nowMs, run.runStamp);
   if (!isRepetition(run) || isPart(purpose)) ledger.runs.history.markRepeated(job.name, taken.atMs);
   if (run.cause !== 'manual' || !awaitsAll(job)) return;
   dropBlockedCycle(ledger, job, purpose, nowMs);

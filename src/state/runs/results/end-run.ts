@@ -1,6 +1,6 @@
 import type { WallMs } from '../../../common/units.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { planEnded } from '../planned/plan-ends.ts';
+import { planEnded } from '../planned/plan-events.ts';
 import { reasonOfAbsence } from '../reasons/reasons.ts';
 import type { EndedRun, ExecutionRecord, Run } from '../records.ts';
 import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
@@ -9,7 +9,7 @@ import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: ExecutionRecord): EndedRun {
   const { runs } = ledger;
   const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open)), late), atMs);
-  planEnded(ledger, run);
+  planEnded(ledger.runs, run);
   runs.put(run);
   return run;
 }

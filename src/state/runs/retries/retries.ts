@@ -7,6 +7,7 @@ import type { FinishItem } from '../command-fields.ts';
 import { isForFormerJob } from '../launch/ephemeral-jobs.ts';
 import { boundToNode, isWorkDisabled, noRetry, retryPauses } from '../launch/launch-rules.ts';
 import { runLimits } from '../limits.ts';
+import { hasHadLastAttempt } from '../planned/plan-events.ts';
 import type { ExecutionRecord, UnplacedWork } from '../records.ts';
 import { retryAt, retryPauseMs } from './retry-pauses.ts';
 
@@ -32,6 +33,7 @@ export function nextAttempt(
     reason === 'rerun' ? repeatsLoss(job, ended) : ended.state.result === 'failed' && ended.attempt <= job.retries;
   if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
   if (job.ephemeral && isForFormerJob(ledger, job, ledger.runs.get(ended))) return null;
+  if (hasHadLastAttempt(ledger.runs, ledger.runs.get(ended))) return null;
   const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);
   if (dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
   return {

@@ -6,6 +6,8 @@ import { scanInSlices } from '../../machine/table-slices.ts';
 import type { RerunStep } from '../../reruns/records.ts';
 import { isRerunActive } from '../../reruns/reruns.ts';
 import { stepsPrefix } from '../../reruns/step-keys.ts';
+import { runLimits } from '../limits.ts';
+import { sleepingAttempts } from '../planned/plan-lists.ts';
 import type { ExecutionRecord, RunRef, UnplacedWork } from '../records.ts';
 
 /** Number of jobs whose running and waiting executions are read in one slice, which takes a few milliseconds. */
@@ -71,6 +73,22 @@ export function* readWaiting(state: Pick<StateReads, 'scan'>): TimeSliced<readon
     if (slice.length === WORK_PER_SLICE) yield;
   }
   return inOrder(work);
+}
+
+/** Adds the retries of planned runs that aren't open to the waiting attempts of some jobs, or of all. */
+export function* withSleepingRetries(
+  state: Pick<StateReads, 'get' | 'scan'>,
+  jobs: readonly (JobName | null)[],
+  open: readonly UnplacedWork[],
+): TimeSliced<readonly UnplacedWork[]> {
+  const work = new Map(open.map((one) => [one.stamp, one]));
+  for (const job of jobs)
+    for (const retry of sleepingAttempts(state, job)) {
+      if (work.size >= runLimits.listedLaunches) break;
+      work.set(retry.stamp, retry);
+      if (work.size % WORK_PER_SLICE === 0) yield;
+    }
+  return work.size === open.length ? open : inOrder([...work.values()]);
 }
 
 /** Returns the jobs for which active reruns have steps in one of these states. */

@@ -10,7 +10,9 @@ import { DayLedger } from '../days/day-ledger.ts';
 import { HistoryLedger } from '../history/history.ts';
 import { type StatsLedger, statsOfExecution, statsOfRun } from '../history/minute-stats.ts';
 import { replacesResult } from '../history/outcome-ranges.ts';
+import { planLeftJob } from '../planned/plan-events.ts';
 import { PlanLedger } from '../planned/plan-ledger.ts';
+import { hasBegun, isApart } from '../planned/planned-record.ts';
 import {
   absentRuns,
   type ExecutionRecord,
@@ -112,8 +114,8 @@ export const findAttempt = (
 const isSameRun = (a: RunRef, b: RunRef): boolean => a.runStamp === b.runStamp && a.job === b.job;
 
 /** The end of an attempt needs the same record as its start. In a burst of planned runs, retention follows within a second. */
-const isReadAgainSoon = ({ result, runStamp, plan }: Run): boolean =>
-  runStamp !== 0n && (plan === undefined ? result === null : plan.isApart !== true);
+const isReadAgainSoon = (run: Run): boolean =>
+  hasBegun(run) && (run.plan === undefined ? run.result === null : !isApart(run));
 
 const never = (): boolean => false;
 
@@ -178,7 +180,7 @@ export class RunLedger {
   /** Deletes a run that has no attempts. If it never started, another record explains why. */
   remove(run: Run, before: Run | undefined = this.get(run)): void {
     this.#runs.delete(keyOfRun(run.job, run.runStamp), before);
-    if (run.plan !== undefined) this.plans.leaveJob(run);
+    planLeftJob(this, run);
     if (!isRunResult(run.result)) return;
     if (replacesResult(run)) this.#countAbsence(run);
     this.history.add(run);

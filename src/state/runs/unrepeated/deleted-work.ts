@@ -1,13 +1,13 @@
 import { oncePerKey } from '../../../common/caches.ts';
-
 import { type JobName, jobName, type NodeName, type WallMs, wallMsOf } from '../../../common/units.ts';
 import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
 import { isSameWork, purposeOf } from '../launch/purposes.ts';
-import { timeKey } from '../planned/plan-ledger.ts';
+import { erasePlans } from '../planned/plans-of-job.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
 import type { UnrepeatedRun } from './records.ts';
@@ -78,6 +78,8 @@ export function forgetFinalDeletions(ledger: Ledger): void {
   if (deletions.length === 0) return;
   const canUndo = oncePerKey((ownerId: string) => ledger.changes.canUndoDeletion(ownerId));
   for (const [jobId, name] of deletions) {
+    const canUndoThis = (): boolean => canUndo(jobId.split('@', 1)[0] ?? '');
+    erasePlans(ledger, name, jobId, canUndoThis);
     // A job can own further jobs, whose names and IDs continue its own after `@`. They are deleted and restored with it.
     const kept = new Map<string, JobName>();
     for (const prefix of [`${name}\0`, `${name}@`])
@@ -87,7 +89,7 @@ export function forgetFinalDeletions(ledger: Ledger): void {
         return true;
       });
     // The job may have been restored since, or even deleted again.
-    if (kept.size === 0 || canUndo(jobId.split('@', 1)[0] ?? '')) continue;
+    if (kept.size === 0 || canUndoThis()) continue;
     for (const [id, job] of kept) {
       takePieces(ledger, job, id);
       forgetDeliveries(ledger, id);

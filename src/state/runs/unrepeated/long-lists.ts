@@ -1,7 +1,7 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
+import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { scanInSlices } from '../../machine/table-slices.ts';
-import { timeKey } from '../planned/plan-ledger.ts';
 import type { UnrepeatedRun } from './records.ts';
 import { eachRunOf, listsOfJob, unrepeatedRuns } from './unrepeated-reads.ts';
 

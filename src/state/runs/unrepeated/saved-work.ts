@@ -2,6 +2,7 @@ import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { Delivery } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll } from '../chains/after.ts';
@@ -9,7 +10,7 @@ import { markBlocked } from '../chains/blocked-runs.ts';
 import { OpenCycles } from '../chains/open-cycles.ts';
 import { putStep, readSteps } from '../chains/step-inputs.ts';
 import { readCycles } from '../chains/stored-cycles.ts';
-import { isPart, purposeOf } from '../launch/purposes.ts';
+import { isPart, planKeyOf, purposeOf } from '../launch/purposes.ts';
 import { rowsOf } from '../node-rows/row-reads.ts';
 import { type ExecutionRecord, type Run, startedRuns, type UnplacedWork } from '../records.ts';
 import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
@@ -17,7 +18,7 @@ import { attemptsOf } from '../storage/run-ledger.ts';
 import { unrepeatedOf } from './record-of-run.ts';
 import type { UnrepeatedRun } from './records.ts';
 import type { BackedUpWork } from './saved-records.ts';
-import { addUnrepeated, forgetUnrepeated, restoreCounted } from './unrepeated-ledger.ts';
+import { addUnrepeated, dropUnrepeated, restoreCounted } from './unrepeated-ledger.ts';
 import { storedRecords } from './unrepeated-reads.ts';
 
 /* The list of a job is data: backups and deletions save it, and bring it back as it was. */
@@ -132,7 +133,10 @@ export function restoreWork(
   for (const row of nodes) ledger.nodeRows.put(name, { ...row, alarms: [] });
   for (const step of steps) putStep(ledger, name, step);
   if (learned !== undefined) ledger.overlay.table('parentCycles').put(name, learned);
-  if (isFirst) forgetUnrepeated(ledger, name);
+  // A restore has already listed the planned runs that have become due since the backup.
+  const isKept = (listed: UnrepeatedRun): boolean =>
+    planKeyOf(listed) !== undefined && ledger.hasRules(release012Level);
+  if (isFirst) dropUnrepeated(ledger, name, isKept, Number.POSITIVE_INFINITY);
   for (const run of runs) addUnrepeated(ledger, { ...run, job: name });
   for (const { purpose, blockedBy } of runs.filter(({ state }) => state === 'blocked'))
     markBlocked(ledger, ledger.job(name) ?? job, purpose.forMs, blockedBy);

@@ -7,6 +7,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { forDueTime, isSameWork, sourceOf } from '../launch/purposes.ts';
+import { planListChanged } from '../planned/plan-events.ts';
 import type { WorkRef } from '../records.ts';
 import { type Expiring, expiryOf, mayExpire, NEVER_MS } from './expiry.ts';
 import type { UnrepeatedRun, UnrepeatedSummary } from './records.ts';
@@ -77,6 +78,7 @@ function write(ledger: Ledger, run: UnrepeatedRun, by: 1 | -1): void {
   else table.delete(key, run);
   changeSummary(ledger, job, (before) => withRecord(ledger, before, run, by));
   reviewDelivery(ledger, job, run.input);
+  planListChanged(ledger.runs, job, purpose);
 }
 
 function withRecord(ledger: Ledger, before: UnrepeatedSummary, run: UnrepeatedRun, by: 1 | -1): UnrepeatedSummary {

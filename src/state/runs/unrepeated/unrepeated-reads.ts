@@ -1,8 +1,8 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
+import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { eachPurposeOf, isSameWork, sourceOf } from '../launch/purposes.ts';
-import { timeKey } from '../planned/plan-ledger.ts';
 import type { WorkRef } from '../records.ts';
 import type { UnrepeatedRun } from './records.ts';
 

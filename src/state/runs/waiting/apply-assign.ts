@@ -20,6 +20,7 @@ import {
   keepsItsNodes,
   missingNodeReason,
 } from '../launch/launch-rules.ts';
+import { holdPlannedAttempt } from '../planned/plan-holds.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { ExecutionRecord, Target, UnplacedWork, WorkWait } from '../records.ts';
 import { queueFull, waitOf } from './capacity.ts';
@@ -41,6 +42,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       dropUnplaced(ledger, work, because('rolled_back'), command.nowNs, out);
       continue;
     }
+    if (holdPlannedAttempt(ledger, job, work)) continue;
     if (item.refusingHost !== undefined) {
       missForHost(ledger, work, item.refusingHost, command.nowNs, out);
       continue;

@@ -8,6 +8,7 @@ import { giveUpPart, postponePart, withdrawPart } from '../absences/absent-parts
 import type { AssignItem } from '../command-fields.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isPart, isRepair, purposeOf } from '../launch/purposes.ts';
+import { wasHeld } from '../planned/plan-holds.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run, Target, UnplacedWork } from '../records.ts';
 import { laterWorkIn } from '../unrepeated/later-work.ts';
@@ -55,7 +56,7 @@ function keepNeeded(
     else dropWork(ledger, work, null, nowNs, out);
     return null;
   }
-  if (job.latestOnly !== true) return targets;
+  if (job.latestOnly !== true || wasHeld(ledger.runs.reads, run)) return targets;
   const later = laterWorkIn(ledger, job, purposeOf(run), wallMsOf(nowNs));
   const overtaken = targets.map(({ node }) => node).filter((node) => later.hasStartedOn(node));
   if (overtaken.length === 0) return targets;

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
-import { PlannedStarts } from '../../../../actors/scheduler/planned-starts.ts';
 import { jobName, monoMs, wallMs } from '../../../../src/common/units.ts';
 import { Ledger } from '../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../src/state/machine/state-writes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
-import { findPlan, recordOfPlan } from '../../../../src/state/runs/planned/plan-ledger.ts';
+import { findPlan } from '../../../../src/state/runs/planned/find-plan.ts';
+import { recordOfPlan } from '../../../../src/state/runs/planned/planned-record.ts';
+import { PlannedStarts } from '../../../../src/state/runs/planned/planned-starts.ts';
 import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
 
 it('5,000 runs that are due at once all start once, although fewer may wait', { timeout: 180_000 }, () => {
@@ -16,7 +17,11 @@ it('5,000 runs that are due at once all start once, although fewer may wait', { 
   const ledger = new Ledger(state.reader);
   const jobId = state.reader.get('jobIds', job) ?? '';
   for (const id of ids)
-    ledger.runs.plans.add(recordOfPlan({ job, id, atMs: T0, input: null, by: '', failure: '' }, jobId));
+    ledger.runs.plans.change(
+      undefined,
+      'plan',
+      recordOfPlan({ job, id, atMs: T0, input: null, by: '', failure: '' }, jobId),
+    );
   state.store.publish(stateWrites(ledger.drain(), state.reader.appliedIndex()));
   state.restart();
 

@@ -9,7 +9,7 @@ import { needsConversion, singleKey } from '../../../../src/state/machine/keys.t
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { readOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
-import { findPlan } from '../../../../src/state/runs/planned/plan-ledger.ts';
+import { findPlan } from '../../../../src/state/runs/planned/find-plan.ts';
 import { StoreFull, type StoreWrite } from '../../../../src/store/port.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { type MemoryStore, MemoryStores } from '../../../support/fakes/memory-store.ts';

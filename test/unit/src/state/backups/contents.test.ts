@@ -4,7 +4,7 @@ import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures } from '../../../../../src/state/jobs/records.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { type Single, singles, type Table, tables } from '../../../../../src/state/machine/tables.ts';
-import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned/planned-runs.ts';
+import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned/plan-lists.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { registering } from '../../../../support/state/outbound.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';

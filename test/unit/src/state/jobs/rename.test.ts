@@ -6,7 +6,7 @@ import type { CommandResult } from '../../../../../src/state/machine/command-res
 import type { Command } from '../../../../../src/state/machine/commands.ts';
 import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
 import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
-import { upcomingPlans } from '../../../../../src/state/runs/planned/planned-runs.ts';
+import { upcomingPlans } from '../../../../../src/state/runs/planned/plan-lists.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const [a, b] = [jobName('a'), jobName('b')];

@@ -17,7 +17,7 @@ import {
   repeating,
 } from '../../../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import { recordOfPlan } from '../../../../../src/state/runs/planned/plan-ledger.ts';
+import { recordOfPlan } from '../../../../../src/state/runs/planned/planned-record.ts';
 import { because } from '../../../../../src/state/runs/reasons/reasons.ts';
 import type { Target } from '../../../../../src/state/runs/records.ts';
 import { countUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';

@@ -4,8 +4,9 @@ import type { CommandResult } from '../../../../../src/state/machine/command-res
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { reasonText } from '../../../../../src/state/runs/explanations/reason-texts.ts';
-import { findPlan, hasJob, recordOfPlan } from '../../../../../src/state/runs/planned/plan-ledger.ts';
-import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned/planned-runs.ts';
+import { findPlan, hasJob } from '../../../../../src/state/runs/planned/find-plan.ts';
+import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned/plan-lists.ts';
+import { recordOfPlan } from '../../../../../src/state/runs/planned/planned-record.ts';
 import type { PlannedRun } from '../../../../../src/state/runs/records.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -50,7 +51,8 @@ const MANY = 1_000;
 function storeRuns(count: number): void {
   const ledger = new Ledger(state.reader);
   const jobId = state.reader.get('jobIds', 'a') ?? '';
-  for (let index = 0; index < count; index += 1) ledger.runs.plans.add(recordOfPlan(run({ id: String(index) }), jobId));
+  for (let index = 0; index < count; index += 1)
+    ledger.runs.plans.change(undefined, 'plan', recordOfPlan(run({ id: String(index) }), jobId));
   state.store.publish(stateWrites(ledger.drain(), state.reader.appliedIndex()));
   state.restart();
 }

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { wallMs, wallMsOfInstant } from '../../../../../src/common/units.ts';
-import { upcomingPlans } from '../../../../../src/state/runs/planned/planned-runs.ts';
+import { upcomingPlans } from '../../../../../src/state/runs/planned/plan-lists.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { T0 } from '../../../../support/state/state-harness.ts';

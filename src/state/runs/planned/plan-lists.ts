@@ -1,17 +1,13 @@
-import type { JobName } from '../../../common/units.ts';
+import type { JobName, WallMs } from '../../../common/units.ts';
+import { wallMs } from '../../../common/units.ts';
+import { timeKey } from '../../machine/keys.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { runLimits } from '../limits.ts';
-import {
-  begunOfJob,
-  countKey,
-  findPlan,
-  type PlannedRecord,
-  parseListKey,
-  planLists,
-  plansOfJob,
-  readPlan,
-  timeKey,
-} from './plan-ledger.ts';
+import type { UnplacedWork } from '../records.ts';
+import { findPlan, hasJob, readPlan } from './find-plan.ts';
+import { begunOfJob, countKey, parseListKey, planLists, plansOfJob } from './plan-keys.ts';
+import { type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
+import type { PlanSweep } from './records.ts';
 
 const limits = {
   /** Number of planned runs that could not start and are listed. */
@@ -89,12 +85,47 @@ export function* countUpcoming(state: Reads, job: JobName | null): Generator<rea
   }
 }
 
-/** Yields, for each job whose queue is full, the planned run that has waited longest. */
-export function* longestWaiting(state: Reads): Generator<PlannedRecord> {
+/** Yields the jobs whose queues are full, with the time since which a run has waited. A hold doesn't count. */
+export function* longestWaiting(state: Reads): Generator<{ readonly job: JobName; readonly sinceMs: WallMs }> {
   for (const ref of firstOfEachJob(state, planLists.allWaiting)) {
     const run = readPlan(state, ref);
-    if (run !== undefined) yield run;
+    const releasedMs = state.get('planHolds', ref.jobId)?.releasedMs;
+    if (run === undefined || releasedMs === null || !hasJob(state, run)) continue;
+    yield { job: run.job, sinceMs: wallMs(Math.max(run.plan.startsAtMs, releasedMs ?? 0)) };
   }
+}
+
+/** Yields the retries that the table `work` doesn't have, of one job or of all. */
+export function* sleepingAttempts(state: Reads, job: JobName | null): Generator<UnplacedWork> {
+  const list = job === null ? planLists.allAsleep : planLists.asleepOf(state.get('jobIds', job) ?? '');
+  for (const key of keysOf(state, list, list)) {
+    const run = readPlan(state, parseListKey(key));
+    const work = run !== undefined && hasJob(state, run) ? sleepingAttemptOf(run) : undefined;
+    if (work !== undefined) yield work;
+  }
+}
+
+/** Yields an item for each run of a job that isn't open, but is due or sleeps before a retry. */
+export function* duePlans(state: Reads, job: JobName, nowMs: WallMs): Generator<'due' | 'asleep'> {
+  for (const { atMs } of upcomingRefs(state, job)) {
+    if (atMs > nowMs) break;
+    yield 'due';
+  }
+  const asleep = planLists.asleepOf(state.get('jobIds', job) ?? '');
+  for (const _ of keysOf(state, asleep, asleep)) yield 'asleep';
+}
+
+export const hasDuePlans = (state: Reads, job: JobName, nowMs: WallMs): boolean =>
+  duePlans(state, job, nowMs).next().done !== true;
+
+/** Returns the first sweeps that can go on, by the IDs of their jobs. That of a deleted job waits for the undo. */
+export function activeSweeps(state: Reads, limit: number): ReadonlyMap<string, PlanSweep> {
+  const sweeps = new Map<string, PlanSweep>();
+  state.scan('planSweeps', '', (jobId, sweep) => {
+    if (sweep.action === 'erase' || state.get('jobIds', sweep.job) === jobId) sweeps.set(jobId, sweep);
+    return sweeps.size < limit;
+  });
+  return sweeps;
 }
 
 /** Returns the first runs of a job whose keys begin with `prefix` and follow `after`, whatever their state is. */

@@ -1,0 +1,76 @@
+import { type WallMs, wallMsOf } from '../../../common/units.ts';
+import { release012Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { retentionAgeMs } from '../history/retention.ts';
+import { hasJob, readOwn } from './find-plan.ts';
+import type { PlanStores } from './plan-events.ts';
+import { checkDeletion } from './plan-holds.ts';
+import { begunKey, expiryLists, limits, listKey, parseBegun, parseListKey, planLists } from './plan-keys.ts';
+import { isEndedState } from './plan-state.ts';
+import { isCancelled, type Plan, type PlannedRecord, type PlanRef } from './planned-record.ts';
+
+/* The key and the result of a planned run stay for a while after it is settled. */
+
+const settledMsOf = ({ plan, endedAtMs }: PlannedRecord): number =>
+  Math.max(plan.settledMs ?? 0, plan.restoredMs ?? 0, endedAtMs);
+
+/** Whether the key may be used for another run, although the result of this one is still stored. */
+export const isKeyFree = ({ state, run }: Plan, nowMs: WallMs): boolean =>
+  state === 'settled' && nowMs >= settledMsOf(run) + limits.endedPlanMs;
+
+/** Returns the time from which a run that the current command settles expires. On an idle server, the last stamp can be days old. */
+export const settlingMs = (ledger: Ledger): WallMs =>
+  ledger.hasRules(release012Level) ? ledger.nowMs : wallMsOf(ledger.lastStampNs);
+
+/** Release 0.11 gives a cancelled run its planned time as its end, which can be years away. Lets it expire from now on. */
+export function redateCancellation({ plans, reads }: PlanStores, ref: PlanRef, nowMs: WallMs): void {
+  const own = readOwn(reads, ref);
+  if (own === undefined || !isCancelled(own.run) || own.run.endedAtMs <= nowMs) return;
+  plans.change(own, 'annotate', { ...own.run, plan: { ...own.run.plan, settledMs: nowMs } });
+  plans.awaitExpiry(listKey(planLists.cancelled, nowMs + limits.endedPlanMs, ref));
+}
+
+/** Checks up to `most` keys of each list whose time has come, and deletes those that nothing keeps. */
+export function removeExpiredPlans(ledger: Ledger, nowMs: WallMs, most: number): void {
+  const { plans } = ledger.runs;
+  if (nowMs < plans.firstExpiryMs) return;
+  plans.firstExpiryMs = Number.POSITIVE_INFINITY;
+  const index = ledger.overlay.table('planIndex');
+  for (const list of expiryLists) {
+    let left = most;
+    index.visit(list, (key) => {
+      const ref = parseListKey(key);
+      plans.firstExpiryMs = Math.min(plans.firstExpiryMs, ref.atMs);
+      if (ref.atMs > nowMs || (list === planLists.cancelled && !ledger.hasRules(release012Level))) return false;
+      index.delete(key);
+      expire(ledger, ref, nowMs);
+      left -= 1;
+      return left > 0;
+    });
+  }
+}
+
+function expire(ledger: Ledger, ref: PlanRef, nowMs: WallMs): void {
+  const { plans, reads } = ledger.runs;
+  const own = readOwn(reads, ref);
+  if (own === undefined) {
+    // Releases before 0.11 have left planned runs among those of their job after their end.
+    const begun = reads.get('planIndex', begunKey(ref));
+    if (begun !== undefined && isEndedState(parseBegun(begun).state))
+      ledger.overlay.table('planIndex').delete(begunKey(ref));
+    return;
+  }
+  if (!isEndedState(own.state)) return;
+  const untilMs = keptUntilMs(ledger, own, nowMs);
+  if (untilMs <= nowMs) plans.change(own, 'erase', own.run);
+  else plans.awaitExpiry(listKey(planLists.ended, untilMs, ref));
+  if (untilMs > nowMs && !hasJob(reads, own.run)) checkDeletion(ledger, own.run);
+}
+
+function keptUntilMs(ledger: Ledger, { state, run }: Plan, nowMs: WallMs): number {
+  const job = hasJob(ledger.runs.reads, run) ? ledger.job(run.job) : undefined;
+  const isCurrent = ledger.hasRules(release012Level);
+  if (state === 'not_done' && (job !== undefined || isCurrent)) return nowMs + limits.endedPlanMs;
+  const cancelledMs = isCurrent && isCancelled(run) ? run.plan.settledMs : undefined;
+  return (cancelledMs ?? settledMsOf(run)) + Math.max(limits.endedPlanMs, (job && retentionAgeMs(job)) ?? 0);
+}

@@ -1,0 +1,68 @@
+import type { ExecutionId, JobName, NodeName, Stamp, WallMs } from '../../../common/units.ts';
+import {
+  amount,
+  constant,
+  count,
+  later,
+  long,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  text,
+} from '../../../encoding/shapes.ts';
+import { reasonShape } from '../reasons/reasons.ts';
+import { planStates } from './plan-state.ts';
+
+/** What only a run has that a user has requested for a later time. */
+export const runPlan = record({
+  /** The client's `Idempotency-Key`, or a random text. */
+  id: text(),
+  /** The permanent ID of the job. The run must not start for a new job with the same name. */
+  jobId: text(),
+  /** When the leader starts the run. After it has slept before a retry, this is the time of that retry. */
+  startsAtMs: amount<WallMs>(),
+  /** The time as the client has written it. A text such as `90m` means another time when the request is repeated. */
+  timeText: later(text()),
+  /** Set if the run has begun, and this is its own record, and not the one among the runs of its job. */
+  isApart: later(constant(true)),
+  /** Only while the run sleeps as its own record: its next attempt, which is due at `startsAtMs`. */
+  retry: later(
+    record({
+      stamp: long<Stamp>(),
+      attempt: count(),
+      reason: oneOf('retry', 'rerun'),
+      node: nullable(text<NodeName>()),
+      repeats: later(text<ExecutionId>()),
+    }),
+  ),
+  /** When a rerun has done the work after a failure, or somebody has dismissed or cancelled it. */
+  settledMs: later(amount<WallMs>()),
+  /** The run of that rerun. */
+  doneBy: later(long<Stamp>()),
+  /** Only in a run's own record, and only if it differs from `usualStateOf`. */
+  state: later(oneOf(...planStates)),
+  /** Who has cancelled the run during an attempt, which is then its last one. */
+  cancelledBy: later(text()),
+  /** When a run that may be not done was restored from a backup. */
+  restoredMs: later(amount<WallMs>()),
+});
+export type RunPlan = Static<typeof runPlan>;
+
+/** Says that the planned runs of a job are held back, or until when they were. */
+export const planHold = record({ job: text<JobName>(), releasedMs: nullable(amount<WallMs>()) });
+
+/** The runs that end as not done: those that were due until the first time, and the retries until the second. */
+const givenUpRuns = record({ reason: reasonShape, dueUntilMs: amount(), retriesUntilMs: amount() });
+export type GivenUpRuns = Static<typeof givenUpRuns>;
+
+/** An action on any number of a job's planned runs, which takes several commands. */
+export const planSweep = record({
+  job: text<JobName>(),
+  /** `release`: the runs that aren't given up may start afterwards. */
+  action: oneOf('release', 'erase'),
+  /** Number of steps so far, by which the scheduler sees that its command was applied. */
+  steps: count(),
+  givesUp: later(givenUpRuns),
+});
+export type PlanSweep = Static<typeof planSweep>;

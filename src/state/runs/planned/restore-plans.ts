@@ -1,0 +1,71 @@
+import type { JobName, WallMs } from '../../../common/units.ts';
+import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import type { StoredTables } from '../../machine/stored-tables.ts';
+import { turnAwayPlan } from '../entrance/turn-away.ts';
+import { because } from '../reasons/reasons.ts';
+import type { Run } from '../records.ts';
+import { planOfKey } from './find-plan.ts';
+import { planListChanged, planTurnedAway } from './plan-events.ts';
+import { redateCancellation } from './plan-expiry.ts';
+import { plansOfJob } from './plan-keys.ts';
+import { hasBegun, isApart, isCancelled, isPlanned, type PlannedRecord, workOfPlan } from './planned-record.ts';
+
+/* Planned runs in backups. */
+
+/** Yields the planned runs of a job that aren't among its other runs. There can be a million of them. */
+export function* savedPlansOf(snapshot: StoredTables, job: JobName): Generator<PlannedRecord> {
+  for (const name of snapshot.names('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''))) {
+    const run = snapshot.get('runs', name);
+    if (isPlanned(run)) yield { ...run, job };
+  }
+}
+
+/** Whether a saved run hasn't ended, but must not start, because the old cluster may have started it after the backup. */
+export const hasPassedSinceBackup = (run: Run, nowMs: WallMs): boolean =>
+  isPlanned(run) && run.result === null && (hasBegun(run) || run.scheduledAtMs <= nowMs);
+
+/** Whether a restore has listed this saved run. Those that were open are part of the saved list instead. */
+export function isListedByRestore(reads: Pick<TableReader, 'get'>, saved: Run): boolean {
+  if (!isPlanned(saved) || saved.result !== null || (hasBegun(saved) && !isApart(saved))) return false;
+  const restored = planOfKey(reads, saved.job, saved.plan.id);
+  return restored?.state === 'not_done' && restored.run.reason?.code === 'passed_before_restore';
+}
+
+/** Restores a key, unless this cluster knows it. */
+export function restorePlan(ledger: Ledger, run: PlannedRecord, nowMs: WallMs, out: Change[]): void {
+  const { plans, reads } = ledger.runs;
+  const known = planOfKey(reads, run.job, run.plan.id);
+  // The record among the runs of the job comes first in a backup. Only the own one says whether the run is settled.
+  const isOutdated =
+    isApart(run) &&
+    known?.run.runStamp === run.runStamp &&
+    known.run.plan.settledMs === undefined &&
+    run.plan.settledMs !== undefined;
+  if (known !== undefined && !isOutdated) return;
+  if (isApart(run)) ledger.raiseLastStamp(run.plan.retry?.stamp ?? run.runStamp);
+  if (run.result !== null) {
+    // A run that is not done gets this state when the list of its job arrives, and must not expire until then.
+    plans.change(
+      known,
+      'settle',
+      mayBeListed(ledger, run) ? { ...run, plan: { ...run.plan, restoredMs: nowMs } } : run,
+    );
+    planListChanged(ledger.runs, run.job, workOfPlan(run));
+    redateCancellation(ledger.runs, run.plan, nowMs);
+  } else if (hasPassedSinceBackup(run, nowMs)) missPlan(ledger, { ...run, succeeded: 0, failed: 0 }, nowMs, out);
+  else plans.change(undefined, 'plan', run);
+}
+
+const mayBeListed = (ledger: Ledger, run: PlannedRecord): boolean =>
+  run.result !== 'succeeded' && !isCancelled(run) && ledger.hasRules(release012Level);
+
+function missPlan(ledger: Ledger, run: PlannedRecord, nowMs: WallMs, out: Change[]): void {
+  const reason = because('passed_before_restore');
+  if (ledger.hasRules(release012Level)) turnAwayPlan(ledger, run, reason, nowMs, out);
+  else if (run.plan.retry !== undefined && run.plan.startsAtMs > nowMs)
+    ledger.runs.plans.change(undefined, 'retry', run);
+  else planTurnedAway(ledger.runs, run, reason, nowMs);
+}

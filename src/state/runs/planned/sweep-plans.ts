@@ -1,0 +1,110 @@
+import { type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
+import type { Change } from '../../machine/changes.ts';
+import { type CommandResult, DONE } from '../../machine/command-results.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { openUnplacedWork } from '../attempts/open-attempt.ts';
+import { settleRun } from '../entrance/enter-run.ts';
+import { turnAwayPlan } from '../entrance/turn-away.ts';
+import { isFirstAttempt } from '../launch/launch-rules.ts';
+import type { UnplacedWork } from '../records.ts';
+import { dropWork } from '../waiting/drop-work.ts';
+import { firstKeys, readOwn } from './find-plan.ts';
+import { removeExpiredPlans } from './plan-expiry.ts';
+import { canHoldAttempt, holdPlans } from './plan-holds.ts';
+import { expiryKeyOf, parseListKey, planLists, renamedKey } from './plan-keys.ts';
+import { activeSweeps } from './plan-lists.ts';
+import { reopenSleeper } from './plan-queue.ts';
+import { isEndedState } from './plan-state.ts';
+import { hasBegun } from './planned-record.ts';
+import { orphansOf } from './plans-of-job.ts';
+import type { PlanSweep } from './records.ts';
+
+const limits = {
+  /** Number of planned runs that one command ends, erases or lets expire, so that it takes only some milliseconds. */
+  plansPerSweep: 200,
+} as const;
+
+/** Releasing a job starts runs, so it counts like ending this many. */
+const COST_OF_RELEASE = 4;
+
+/** The scheduler sends this command while there are sweeps, and when keys have expired on a server that is idle. */
+export function applySweepPlans(ledger: Ledger, { reachedMs }: { readonly reachedMs: WallMs }): CommandResult {
+  removeExpiredPlans(ledger, reachedMs, limits.plansPerSweep);
+  ledger.runs.plans.isSweeping = true;
+  return DONE;
+}
+
+/** Does the next step of the sweeps. A small one is complete within the command that has begun it. */
+export function continueSweeps(ledger: Ledger, nowNs: WallNs, out: Change[]): void {
+  const { plans } = ledger.runs;
+  if (!plans.isSweeping) return;
+  plans.isSweeping = false;
+  const sweeps = ledger.overlay.table('planSweeps');
+  let left: number = limits.plansPerSweep;
+  for (const [jobId, sweep] of activeSweeps(ledger.runs.reads, left / COST_OF_RELEASE)) {
+    const step = { jobId, sweep, most: left, nowNs };
+    left -= sweep.action === 'erase' ? erase(ledger, step) : giveUp(ledger, step, out);
+    if (left <= 0) {
+      sweeps.put(jobId, { ...sweep, steps: sweep.steps + 1 });
+      return;
+    }
+    sweeps.delete(jobId);
+    if (sweep.action === 'release') release(ledger, step, out);
+  }
+}
+
+interface Step {
+  readonly jobId: string;
+  readonly sweep: PlanSweep;
+  readonly most: number;
+  readonly nowNs: WallNs;
+}
+
+/** Returns the number of runs that it has erased. */
+function erase(ledger: Ledger, { jobId, most }: Step): number {
+  const index = ledger.overlay.table('planIndex');
+  const orphans = orphansOf(ledger, jobId, most);
+  for (const plan of orphans) {
+    ledger.runs.plans.change(plan, 'erase', plan.run);
+    if (isEndedState(plan.state)) index.delete(expiryKeyOf(plan.run));
+  }
+  if (orphans.length < most) index.delete(renamedKey(jobId));
+  return orphans.length;
+}
+
+/** Returns the number of runs that it has ended. */
+function giveUp(ledger: Ledger, { jobId, sweep: { job, givesUp }, most, nowNs }: Step, out: Change[]): number {
+  if (givesUp === undefined) return 0;
+  const { reads } = ledger.runs;
+  const { reason, dueUntilMs, retriesUntilMs } = givesUp;
+  const isGivenUp = (work: UnplacedWork): boolean =>
+    (isFirstAttempt(work.reason) ? work.scheduledAtMs <= dueUntilMs : work.dueAtMs <= retriesUntilMs) &&
+    canHoldAttempt(ledger, ledger.runs.open(work), work);
+  const firstIn = (list: string, untilMs: number) =>
+    firstKeys(reads, 'planIndex', list, most)
+      .map(parseListKey)
+      .filter(({ atMs }) => atMs <= untilMs);
+  const drop = (work: UnplacedWork): void => {
+    if (ledger.work(job, work.stamp) === undefined) return;
+    dropWork(ledger, work, isFirstAttempt(work.reason) ? reason : null, nowNs, out);
+    settleRun(ledger, work, nowNs, out);
+  };
+  const open = ledger.workOf(job).filter(isGivenUp).slice(0, most);
+  for (const work of open) drop(work);
+  const refs = [...firstIn(planLists.dueOf(jobId), dueUntilMs), ...firstIn(planLists.asleepOf(jobId), retriesUntilMs)];
+  const others = refs.slice(0, most - open.length).flatMap((ref) => readOwn(reads, ref) ?? []);
+  for (const plan of others) {
+    if (hasBegun(plan.run)) drop(reopenSleeper(ledger, plan, []));
+    else turnAwayPlan(ledger, plan.run, reason, wallMsOf(nowNs), out);
+  }
+  return open.length + others.length;
+}
+
+function release(ledger: Ledger, { jobId, sweep, nowNs }: Step, out: Change[]): void {
+  const job = ledger.job(sweep.job);
+  if (job === undefined || holdPlans(ledger, job)) return;
+  ledger.overlay.table('planHolds').put(jobId, { job: job.name, releasedMs: wallMsOf(nowNs) });
+  for (const { isHeld, ...work } of ledger.workOf(job.name))
+    if (isHeld) openUnplacedWork(ledger, { ...work, dueAtMs: wallMsOf(nowNs) }, job, out);
+  ledger.runs.plans.relieved.set(job.name, nowNs);
+}
