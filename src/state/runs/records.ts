@@ -420,6 +420,8 @@ export const rareRunFields = {
   reopened: later(record({ result: oneOf(...dueOutcomes), endedAtMs: amount<WallMs>(), succeeded: count() })),
   /** Set if the job was moved or deleted during the run: the job for which the run began. */
   beganFor: later(record({ jobId: text(), schedule: text(), timezone: text() })),
+  /** The catch-up window that the cluster's setting gave the run when it became due, if that is longer than a minute. */
+  windowMs: later(count()),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */

@@ -2,6 +2,7 @@ import { goDurationMs } from '../../encoding/go-text.ts';
 import { crontabKey } from '../crontabs/crontab-key.ts';
 import type { CatchupPolicy, JobRecord } from '../jobs/records.ts';
 import { because, type Reason } from '../runs/reasons/reasons.ts';
+import type { Run } from '../runs/records.ts';
 import type { CatchupWindow, DefaultTimezone } from '../settings/records.ts';
 import { defaultWindow, scheduleLimits } from './limits.ts';
 
@@ -45,6 +46,27 @@ export const lastWindowMs = (graceMs = 0): number => Math.max(LONGEST_DEFAULT_WI
 export const isFromCrontab = ({ metadata }: Pick<JobRecord, 'metadata'>): boolean =>
   metadata?.[crontabKey] !== undefined;
 
+const hasMinuteWindow = (job: JobRecord, defaults: DefaultTimezone | null): boolean =>
+  catchupWindowOf(defaults) === 'minute' || job.parentJob !== '' || isFromCrontab(job);
+
+/** Returns `windowMs` for the record of a run that becomes due. `gapMs` is infinite for the last due time. */
+export function windowOfRun(job: JobRecord, defaults: DefaultTimezone | null, gapMs: number): number | undefined {
+  if (!hasDefaultWindow(job.catchup) || hasMinuteWindow(job, defaults)) return undefined;
+  const windowMs = defaultWindowMs(gapMs);
+  return windowMs > scheduleLimits.catchupWindowMs ? windowMs : undefined;
+}
+
+/** Returns how late the attempts of a run may start. Runs that weren't scheduled have the window of their work. */
+export function lateLaunchesOfRun(
+  job: JobRecord | undefined,
+  run: Run | undefined,
+  defaults: DefaultTimezone | null,
+): LateLaunches {
+  if (job === undefined) return lateLaunches(null);
+  const late = lateLaunches(withDefaultWindow(job.catchup, job, defaults, run?.purpose?.gapMs ?? 0));
+  return run?.windowMs !== undefined && hasDefaultWindow(job.catchup) ? { ...late, windowMs: run.windowMs } : late;
+}
+
 /** Returns a job's policy for one due time, with the window of the cluster's setting if it has none. Null for the usual minute. */
 export function withDefaultWindow(
   own: CatchupPolicy | null,
@@ -53,7 +75,7 @@ export function withDefaultWindow(
   gapMs: number,
 ): CatchupPolicy | null {
   if (!hasDefaultWindow(own)) return own;
-  const isMinute = catchupWindowOf(defaults) === 'minute' || job.parentJob !== '' || isFromCrontab(job);
+  const isMinute = hasMinuteWindow(job, defaults);
   if (isMinute && own === null) return null;
   const windowMs = isMinute ? scheduleLimits.catchupWindowMs : defaultWindowMs(gapMs);
   return { policy: 'all', cap: scheduleLimits.catchupCap, ...own, window: `${windowMs / 1_000}s` };

@@ -123,6 +123,7 @@ export function catchUpOf(ledger: Ledger, job: JobRecord, run: EndedRun, nowNs: 
     purpose,
     startedBy,
     ignoresPauses: ignoresPauses(run),
+    windowMs: run.windowMs,
   } as const;
   return [{ origin: { type: 'absent_parts' }, run: request }];
 }

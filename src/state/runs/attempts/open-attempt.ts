@@ -9,7 +9,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { neededTags } from '../../nodes/targets.ts';
 import { hasNotificationFor } from '../../notifications/notify-policy.ts';
 import { withSeries } from '../../reruns/run-series.ts';
-import { lateLaunches, withDefaultWindow } from '../../schedules/catchup.ts';
+import { lateLaunchesOfRun } from '../../schedules/catchup.ts';
 import type { DefaultTimezone } from '../../settings/records.ts';
 import { dropSurplus, hasSurplusExecutions, isTurnToDrop, isTurnToSearch } from '../history/retention.ts';
 import { boundToNode, keepsSlot, placementOf, poolOf, retryPauses } from '../launch/launch-rules.ts';
@@ -123,7 +123,5 @@ export const dispatchedWork = (
   ...placementOf(job),
   ...poolOf(job),
   ...boundToNode(job, work, run),
-  late: lateLaunches(
-    job === undefined ? null : withDefaultWindow(job.catchup, job, defaults, run?.purpose?.gapMs ?? 0),
-  ),
+  late: lateLaunchesOfRun(job, run, defaults),
 });

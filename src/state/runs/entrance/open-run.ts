@@ -187,11 +187,23 @@ function storeRun(
   out: Change[],
 ): void {
   assert(pending > 0, 'a run must begin with an attempt');
-  const { cause, scheduledAtMs, input, startedBy, ignoresPauses, rerun, plan, series, waitedFor, absentNodes } = given;
+  const {
+    cause,
+    scheduledAtMs,
+    input,
+    startedBy,
+    ignoresPauses,
+    rerun,
+    plan,
+    series,
+    waitedFor,
+    absentNodes,
+    windowMs,
+  } = given;
   const nowMs = wallMsOf(given.nowNs);
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
   const purpose = choosePurpose(job, given, runStamp);
-  const details = { input, startedBy, purpose, ignoresPauses, rerun, plan, series, waitedFor, absentNodes };
+  const details = { input, startedBy, purpose, ignoresPauses, rerun, plan, series, waitedFor, absentNodes, windowMs };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : Object.assign(plain, Object.fromEntries(set));
   ledger.runs.add(run);

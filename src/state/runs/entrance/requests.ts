@@ -41,6 +41,7 @@ export interface NewRun {
   readonly waitedFor?: LateStartCause | undefined;
   /** See `Run`. */
   readonly absentNodes?: readonly NodeName[] | undefined;
+  readonly windowMs?: number | undefined;
 }
 
 /** Where a request for a run comes from. `isSkipped`: a user has skipped the next due time of the job. */

@@ -16,7 +16,7 @@ import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import { type Ledger, raiseHighWater } from '../../machine/ledger.ts';
 import { dropPassedRanges } from '../../schedules/apply-rewind.ts';
-import { missedReason, withDefaultWindow } from '../../schedules/catchup.ts';
+import { missedReason, windowOfRun, withDefaultWindow } from '../../schedules/catchup.ts';
 import { isBeforeInterval } from '../../schedules/interval-after-end.ts';
 import { undoRewind } from '../../schedules/long-rewinds.ts';
 import { currentSchedule } from '../../schedules/past-schedules.ts';
@@ -50,6 +50,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     out.push({ type: 'duePassed', job: name });
     return;
   }
+  const gapMs = item.next === null ? Number.POSITIVE_INFINITY : wallMsOfInstant(item.next) - scheduledAtMs;
   const waitedFor = isStartedLate(scheduledAtMs, nowNs) ? lateLaunchCause(item) : undefined;
   const run = {
     job: name,
@@ -58,6 +59,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     scheduledAtMs,
     nowNs,
     waitedFor,
+    windowMs: windowOfRun(job, ledger.timezone, gapMs),
   } as const;
   enterRun(ledger, { origin: { type: 'schedule', launch: item, isSkipped: stored.skipsNext }, run }, out);
   if (stored.skipsNext) putAndNotify(ledger, ledger.job(name) ?? job, 'updated', out);

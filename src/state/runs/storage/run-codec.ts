@@ -186,7 +186,13 @@ export function decodeRun(bytes: Uint8Array): Run {
 export type ScheduledResult = Pick<Run, 'scheduledAtMs' | 'waitedFor'> & { readonly result: DueOutcome };
 
 /** The fields in the tail of a run that say nothing about its outcome, apart from what it has waited for. */
-const plainTailFields: ReadonlySet<string> = new Set<keyof Run>(['waitedFor', 'ownFailures', 'more', 'purpose']);
+const plainTailFields: ReadonlySet<string> = new Set<keyof Run>([
+  'waitedFor',
+  'windowMs',
+  'ownFailures',
+  'more',
+  'purpose',
+]);
 
 /**
  * Reads only the result of an ordinary scheduled run, which takes a fraction of the time of `decodeRun`. Null for all
