@@ -1,5 +1,6 @@
 import { keepRecent } from '../common/caches.ts';
 import { wallMs } from '../common/units.ts';
+import { civilDay } from '../encoding/calendar.ts';
 import { noCalendars } from './calendars.ts';
 import type { Schedule } from './compiled-schedule.ts';
 import { cronExtensions } from './cron-extensions.ts';
@@ -29,22 +30,45 @@ export function countYearly(schedule: string): number {
   const known = counts.get(schedule);
   if (known !== undefined) return known;
   const compiled = compileSchedule({ schedule, timezone: '' }, options);
-  const count = compiled.ok ? countOf(compiled.schedule) : 0;
+  const count = compiled.ok ? countOf(compiled.schedule, referenceYear) : 0;
   keepRecent(counts, schedule, count, CACHED_SCHEDULES);
   return count;
 }
 
-function countOf(schedule: Schedule): number {
+/** Like `countYearly`, for a schedule that is only due on these days. It averages over the months from the first to the last one. */
+export function countYearlyOn(schedule: string, given: readonly number[]): number {
+  const days = [...new Set(given)].sort((a, b) => a - b);
+  const key = `${schedule}\0${days.join()}`;
+  const known = counts.get(key);
+  if (known !== undefined) return known;
+  const compiled = compileSchedule({ schedule, timezone: '' }, options);
+  const months = monthOf(days.at(-1) ?? 0) - monthOf(days[0] ?? 0) + 1;
+  const count = compiled.ok ? (12 * countOf(compiled.schedule, days)) / months : 0;
+  keepRecent(counts, key, count, CACHED_SCHEDULES);
+  return count;
+}
+
+function monthOf(day: number): number {
+  const { year, month } = civilDay(day, { year: 0, month: 0, day: 0 });
+  return 12 * year + month;
+}
+
+const yearFrom = (firstDay: number): readonly number[] => Array.from({ length: DAYS }, (_, at) => firstDay + at);
+const referenceYear = yearFrom(FIRST_DAY);
+
+/** `days` must be sorted. */
+function countOf(schedule: Schedule, days: readonly number[]): number {
   switch (schedule.type) {
     case 'every':
-      return (DAYS * 86_400) / schedule.periodSeconds;
+      return (days.length * 86_400) / schedule.periodSeconds;
     case 'cron':
-      return countCron(schedule);
+      return countCron(schedule, days);
     case 'union':
-      return schedule.schedules.reduce((sum, one) => sum + countOf(one), 0);
+      return schedule.schedules.reduce((sum, one) => sum + countOf(one, days), 0);
     case 'onDays': {
-      const days = Array.from({ length: DAYS }, (_, at) => (schedule.firstDay ?? FIRST_DAY) + at);
-      return (countOf(schedule.schedule) * days.filter((day) => schedule.nextDay(day) === day).length) / DAYS;
+      // Such a schedule may only begin after the reference year.
+      const dueDays = yearFrom(schedule.firstDay ?? FIRST_DAY).filter((day) => schedule.nextDay(day) === day);
+      return (countOf(schedule.schedule, days) * dueDays.length) / DAYS;
     }
     default:
       return 0;
@@ -52,13 +76,18 @@ function countOf(schedule: Schedule): number {
 }
 
 /** A cron expression has the same times on each of its days. */
-function countCron(schedule: Schedule): number {
+function countCron(schedule: Schedule, days: readonly number[]): number {
   const firstFrom = (atMs: number): number =>
     nextDueMs(schedule, wallMs(atMs - 1), wallMs(0)) ?? Number.POSITIVE_INFINITY;
-  const endOfDay = (atMs: number): number => (Math.floor(atMs / DAY_MS) + 1) * DAY_MS;
-  const [firstMs, endMs] = [firstFrom(FIRST_DAY * DAY_MS), (FIRST_DAY + DAYS) * DAY_MS];
-  let [days, timesOfDay] = [0, 0];
-  for (let atMs = firstMs; atMs < endMs; atMs = firstFrom(endOfDay(atMs))) days += 1;
-  for (let atMs = firstMs; atMs < Math.min(endMs, endOfDay(firstMs)); atMs = firstFrom(atMs + 1)) timesOfDay += 1;
-  return days * timesOfDay;
+  const dueDays: number[] = [];
+  let nextMs = Number.NEGATIVE_INFINITY;
+  for (const day of days) {
+    if (nextMs < day * DAY_MS) nextMs = firstFrom(day * DAY_MS);
+    if (nextMs < (day + 1) * DAY_MS) dueDays.push(day);
+  }
+  const [first] = dueDays;
+  if (first === undefined) return 0;
+  let timesOfDay = 0;
+  for (let atMs = firstFrom(first * DAY_MS); atMs < (first + 1) * DAY_MS; atMs = firstFrom(atMs + 1)) timesOfDay += 1;
+  return dueDays.length * timesOfDay;
 }

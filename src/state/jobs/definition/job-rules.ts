@@ -70,6 +70,8 @@ export interface JobRules {
    * Returns the parser's error message, without the prefix `can't parse job schedule: `. Null if the schedule is valid.
    */
   scheduleError(timing: Pick<Timing, 'name' | 'schedule' | 'timezone'>, wording?: Wording): string | null;
+  /** Returns the days of a calendar as numbers of days since 1970-01-01. */
+  calendarDays(name: string): ReadonlySet<number>;
   /** The time zone of jobs that don't specify one. */
   defaultTimezone(): string;
   /** The rule of jobs without `clock_change`. */

@@ -1,8 +1,8 @@
 import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
 import { shortGoDuration } from '../../../encoding/go-text.ts';
 import { maxNodesOf, UNLIMITED } from '../../nodes/targets.ts';
-import { awaitsAll, offsetOf, parentsOf } from '../../runs/chains/after.ts';
-import { leaderAmong, rhythmsIn } from '../../runs/chains/leaders.ts';
+import { awaitsAll, parentsOf } from '../../runs/chains/after.ts';
+import { leaderAmong, offsetsFromLeader, rhythmsIn } from '../../runs/chains/leaders.ts';
 import { localTimeOfRun, previousDueMs } from '../../runs/placeholders/fill-run-dates.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import type { SubmittedJob } from '../records.ts';
@@ -38,12 +38,15 @@ export const chainNotes = (job: SubmittedJob, isNew: boolean, context: ChainCont
   ...(isNew && context.isFleet ? sharedRunNotes(job, context) : []),
 ];
 
+const rhythmsOf = (context: ChainContext) => rhythmsIn(context, (name) => context.rules.calendarDays(name));
+
 /** Shows the next due times that belong together. */
 function pairNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
   const { rules, nowMs } = context;
   const parents = parentsOf(job);
-  const rhythms = parents.map(rhythmsIn(context));
+  const rhythms = parents.map(rhythmsOf(context));
   const leader = leaderAmong(rhythms) ?? -1;
+  const offsetsMs = offsetsFromLeader(job, rhythms);
   const leading = rhythms[leader]?.root;
   const after = (root: SubmittedJob, atMs: number): WallMs | undefined => {
     const [dueMs] = rules.dueTimes(root, nowMs, wallMs(atMs));
@@ -56,18 +59,19 @@ function pairNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote
   const partners = parents.flatMap((parent, position) => {
     const root = rhythms[position]?.root;
     if (root === undefined || root === leading) return [];
-    const wantedMs = wallMs(leaderMs + offsetOf(job, parent));
+    const wantedMs = wallMs(leaderMs + (offsetsMs[position] ?? 0));
     const around = [
       previousDueMs(rules, { ...root, anchorMs: nowMs }, wantedMs) ?? [],
       after(root, wantedMs - 1) ?? [],
     ].flat();
     const [closest, other] = around.sort((a, b) => Math.abs(a - wantedMs) - Math.abs(b - wantedMs));
-    return closest === undefined ? [] : { parent, root, closest, other };
+    return closest === undefined ? [] : { parent, root, closest, other, hasOffset: wantedMs !== leaderMs };
   });
   if (partners.length === 0) return [];
   const pair = partners.map(({ parent, root, closest }) => `${parent} of ${at(root, closest)}`).join(' and ');
-  const choices = partners.flatMap(({ parent, root, closest, other }) => {
-    const isOpen = job.after?.offsets?.[parent] === undefined && Math.abs(closest - leaderMs) > DOUBTFUL_MS;
+  const choices = partners.flatMap(({ parent, root, closest, other, hasOffset }) => {
+    const isOpen =
+      !hasOffset && job.after?.offsets?.[parent] === undefined && Math.abs(closest - leaderMs) > DOUBTFUL_MS;
     if (!isOpen || other === undefined) return [];
     const offsets = (dueMs: number): string => `offsets: {${parent}: ${shortGoDuration(dueMs - leaderMs)}}`;
     return note(
@@ -76,9 +80,9 @@ function pairNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote
   });
   const own = parents[leader] ?? '';
   const ignored =
-    offsetOf(job, own) === 0
+    offsetsMs[leader] === 0
       ? []
-      : [note(`the offset of ${own} has no effect, because that job leads: give the others an offset`)];
+      : [note(`the offset of ${own} has no effect, because that job leads, and all others have an offset too`)];
   return [note(`its next cycle combines ${own} of ${at(leading, leaderMs)} with ${pair}`), ...choices, ...ignored];
 }
 
@@ -99,7 +103,7 @@ function rootsOf(context: ChainContext, name: string): readonly SubmittedJob[] {
 function joinWarnings(job: SubmittedJob, isNew: boolean, context: ChainContext): readonly ChainNote[] {
   const roots = [...new Set(parentsOf(job).flatMap((parent) => rootsOf(context, parent)))];
   const delivered = roots.find(({ trigger }) => trigger !== null);
-  const scheduled = roots.find((root) => root !== delivered && rhythmsIn(context)(root.name) !== null);
+  const scheduled = roots.find((root) => root !== delivered && rhythmsOf(context)(root.name) !== null);
   const texts = [
     delivered &&
       scheduled &&

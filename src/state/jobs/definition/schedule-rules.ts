@@ -53,6 +53,10 @@ export class ScheduleRules implements JobRules {
     return wording === 'plain' ? (compiled.explanation ?? compiled.error) : compiled.error;
   }
 
+  calendarDays(name: string): ReadonlySet<number> {
+    return this.#calendars.days(name);
+  }
+
   defaultTimezone(): string {
     const found = this.#zones.find('');
     return found.ok ? found.zone.name : 'UTC';

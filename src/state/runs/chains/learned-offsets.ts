@@ -36,7 +36,7 @@ export function storeLearnedOffsets(ledger: Ledger, save: (job: JobRecord) => vo
 
 function offsetsOf(jobs: Jobs, job: JobRecord, learned: ParentCycle): [parent: string, offset: string][] {
   const parents = parentsOf(job);
-  const rhythms = parents.map(rhythmsIn(jobs));
+  const rhythms = parents.map(rhythmsIn(jobs, null));
   const leader = leaderAmong(rhythms) ?? -1;
   const leaderMs = learnedDueMs(jobs, learned, parents[leader] ?? '');
   const counts = rhythms.map((rhythm) => countYearly(rhythm?.root.schedule ?? ''));

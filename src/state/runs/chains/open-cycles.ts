@@ -1,9 +1,10 @@
 import { type JobName, jobName, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import { currentGapMs, isBelated, isSameWork } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
-import { defaultWithin, isPoll, offsetOf, parentsOf } from './after.ts';
-import { leaderAmong, rhythmsIn } from './leaders.ts';
+import { defaultWithin, isPoll, parentsOf } from './after.ts';
+import { leaderAmong, offsetsFromLeader, rhythmsIn, storedCalendarDays, writtenOffsets } from './leaders.ts';
 import { pairsOf } from './pairs.ts';
 import type { Cycle, ParentResult } from './records.ts';
 import { endWithoutResult } from './repeated-results.ts';
@@ -18,8 +19,11 @@ const isDisabled = (line: readonly JobRecord[] = []): boolean => line.some(({ di
  */
 export class OpenCycles extends StoredCycles {
   readonly #names = parentsOf(this.job).map(jobName);
-  readonly #rhythms = this.#names.map(rhythmsIn(this.ledger));
-  readonly #offsetsMs = this.#names.map((name, at) => (this.#rhythms[at] ? offsetOf(this.job, name) : null));
+  readonly #hasCurrentRules = this.ledger.hasRules(release012Level);
+  readonly #rhythms = this.#names.map(
+    rhythmsIn(this.ledger, this.#hasCurrentRules ? storedCalendarDays(this.ledger.runs.reads) : null),
+  );
+  readonly #offsetsMs = (this.#hasCurrentRules ? offsetsFromLeader : writtenOffsets)(this.job, this.#rhythms);
   readonly #ancestorIds = this.lines.map((line) => new Set(line.map(({ name }) => this.ledger.idOf(name))));
   readonly #pairs = pairsOf({ ancestorIds: this.#ancestorIds }, this.#offsetsMs, leaderAmong(this.#rhythms));
   readonly #hasDate = ({ results }: Cycle): boolean => results.some(this.#pairs.isDated);
@@ -48,6 +52,17 @@ export class OpenCycles extends StoredCycles {
     if (this.#pairs.isDated(result)) this.#keepDated(result, entered);
     else if (!entered.some(this.isSpare)) this.#keepLatest(result, entered.length > 0);
     return entered;
+  }
+
+  /** Called when another parent may have become the leader. A result that has already started the job begins no second cycle. */
+  dropServedLeads(): void {
+    const hasServed = ({ parent, purpose }: ParentResult): boolean =>
+      stepsWithInput(this.ledger.runs.reads, this.job, this.ledger.idOf(this.#names[parent] ?? jobName('')), purpose)
+        .length > 0;
+    this.drop(
+      (cycle) =>
+        !isDecided(cycle) && cycle.results.some((one) => this.#pairs.leads(one) && (cycle.isUsed || hasServed(one))),
+    );
   }
 
   /** Without an ancestor or a due time that decides, a result goes to the current cycle. */

@@ -95,6 +95,32 @@ describe('a join', () => {
     ]);
   });
 
+  function monthlyClose(level?: number, offsets?: object): NightWorld {
+    const world = new NightWorld(START, level);
+    world.ask('PUT', '/v1/calendars/month-end', { days: ['2027-02-26', '2027-03-31', '2027-04-30', '2027-05-31'] });
+    world.save('o', { schedule: '0 0 1 * * 1-5' });
+    world.save('p', { ...daily(offsets ? '15:00' : '01:30'), calendars: { only: ['month-end'] } });
+    return world.save('r', { after: { jobs: ['o', 'p'], within: '18h', offsets } });
+  }
+
+  it('runs once a month if a calendar limits a parent to the ends of months', () => {
+    const world = monthlyClose();
+    expect(of('r', world.until('2027-05-10T00:00Z'))).toEqual([
+      'r 03-31 01:00 o=03-31 01:00 p=03-31 01:30',
+      'r 04-30 01:00 o=04-30 01:00 p=04-30 01:30',
+    ]);
+    expect(world.notDone()).toEqual([]);
+  });
+
+  it('keeps its pairs, and repeats no cycle, if the upgrade gives it another leader', () => {
+    const world = monthlyClose(release011Level, { p: '14h' });
+    expect(of('r', world.until('2027-03-31T16:00Z'))).toEqual(['r 03-31 01:00 o=03-31 01:00 p=03-31 15:00']);
+    const falselyListed = world.notDone();
+    world.state.adoptRules();
+    expect(of('r', world.until('2027-05-10T00:00Z'))).toEqual(['r 04-30 01:00 o=04-30 01:00 p=04-30 15:00']);
+    expect(falselyListed).toEqual(expect.arrayContaining([...world.notDone()]));
+  });
+
   it('gives two cycles that share a result their own dates', () => {
     const world = new NightWorld(START)
       .save('o', daily('10,11:00'))

@@ -4,6 +4,7 @@ import { type JobRules, validateJob } from '../../../../../src/state/jobs/defini
 
 /** Rules that accept one valid value of each kind. */
 const rules: JobRules = {
+  calendarDays: () => new Set(),
   scheduleError: ({ schedule }) => (schedule === '@daily' ? null : 'bad spec'),
   defaultClockChange: () => 'wall_clock',
   affectingClockChange: () => null,
