@@ -62,6 +62,7 @@ import { runReportRoutes } from './runs/report/routes.ts';
 import { runDetailRoutes } from './runs/run-details.ts';
 import { runRoutes } from './runs/runs.ts';
 import { statsRoutes } from './runs/stats.ts';
+import { stopRoutes } from './runs/stop-job.ts';
 import { queueRoutes } from './runs/wait-queues.ts';
 import { whyRoutes } from './runs/why/routes.ts';
 import { agendaRoutes } from './schedules/agenda-routes.ts';
@@ -131,6 +132,7 @@ export const routes: readonly Route[] = [
   ...busyRoutes,
   ...plannedRunRoutes,
   ...executionRoutes,
+  ...stopRoutes,
   ...comparisonRoutes,
   ...crontabRoutes,
   ...outputRoutes,

@@ -208,7 +208,7 @@ export function findExecution(services: Pick<Services, 'state'>, path: Execution
 const refuseExecution = ({ job, execution }: ExecutionPath): never =>
   refuse('execution_not_found', `job ${job} has no attempt ${execution}`);
 
-const stoppedSchema = either(executionSchema, waitingExecutionSchema);
+export const stoppedSchema = either(executionSchema, waitingExecutionSchema);
 
 /**
  * If the path contains the ID of a run that can't be stopped like a single execution, returns an attempt that still

@@ -3,25 +3,17 @@ import { memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { runLimits } from '../../state/runs/limits.ts';
 import type { AnyExecution } from '../client/answer-types.ts';
-import { type ApiClient, codeOf, objectIn, objectsIn, objectsOf, refusalOf, withApi } from '../client/api-client.ts';
+import { objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
 import { addLogsCommand } from '../outputs/logs.ts';
 import { addSearchCommand } from '../outputs/search.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
-import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import type { CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, shownDuration } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
-import {
-  executionPath,
-  executionsOf,
-  httpStatusText,
-  idOf,
-  isRunning,
-  jobPath,
-  nestedText,
-  stopText,
-} from './execution-requests.ts';
+import { httpStatusText, isRunning, jobPath, nestedText, stopText } from './execution-requests.ts';
+import { addStopCommand } from './stop.ts';
 
 interface ListOptions extends ApiOptions {
   readonly failed?: true;
@@ -192,83 +184,6 @@ function attemptRow(attempt: AnyExecution, nowMs: number, time: TimeFormat): rea
 function whyCell(execution: AnyExecution): string {
   const parts = [nestedText(execution, 'next_attempt', 'text'), httpStatusText(execution), reasonOf(execution)];
   return stopText(execution) || parts.filter((part) => part !== '').join(': ');
-}
-
-interface StopOptions extends ApiOptions {
-  readonly all?: true;
-  readonly wait?: true;
-}
-
-export function addStopCommand(parent: Command, host: CliHost): void {
-  const stop = parent
-    .command('stop <job> [attempt]')
-    .description(
-      'Stop an attempt and all of its processes, or a run that waits. The id is optional if there is only one',
-    )
-    .usage('<job> [attempt] [options]')
-    .option('--all', 'Stop all running attempts of the job or, if there are none, all waiting runs')
-    .option('--wait', 'Wait until all processes have ended');
-  addApiOptions(stop).action((job: string, execution: string | undefined, options: StopOptions) =>
-    stopExecutions(job, execution, options, host),
-  );
-}
-
-async function stopExecutions(
-  job: string,
-  execution: string | undefined,
-  options: StopOptions,
-  host: CliHost,
-): Promise<void> {
-  const { api, all, wait, json } = options;
-  if (all && execution !== undefined)
-    throw new CliError(
-      "--all stops every running attempt of the job, so it can't be combined with the id of an attempt",
-    );
-  await withApi(api, host, async (client) => {
-    const ids = execution !== undefined ? [execution] : await activeIds(client, job, all === true);
-    const stopped = await Promise.all(ids.map((id) => stopOne(client, job, id, options)));
-    for (const { id, answer, hadEnded } of stopped) {
-      if (!json) host.output.out(stopMessage(visible(id), hadEnded, wait === true));
-      else if (!hadEnded) host.output.out(`${answer.text}\n`);
-    }
-  });
-}
-
-function stopMessage(id: string, hadEnded: boolean, wait: boolean): string {
-  if (hadEnded) return `${id} had already ended\n`;
-  return wait ? `${id} was stopped\n` : `Stopping ${id}\n`;
-}
-
-/** Returns the running executions of a job or, if there are none, its waiting runs. */
-async function activeIds(client: ApiClient, job: string, all: boolean): Promise<readonly string[]> {
-  const running = (await executionsOf(client, job)).filter((one) => isRunning(one) || 'running_at' in one).map(idOf);
-  const ids = running.length > 0 ? running : await waitingRuns(client, job);
-  if (ids.length === 0) throw new CliError(`job ${visible(job)} has no running attempts`, exitCodes.notFound);
-  if (ids.length > 1 && !all) {
-    const list = ids.map((id) => `  ${visible(id)}`).join('\n');
-    const what = running.length > 0 ? 'running attempts' : 'waiting runs';
-    throw new CliError(
-      `job ${visible(job)} has ${ids.length} ${what}. Pass the id of one, or use --all to stop all of them\n${list}`,
-    );
-  }
-  return ids;
-}
-
-async function waitingRuns(client: ApiClient, job: string): Promise<readonly string[]> {
-  const path = `v1/executions?state=waiting&job=${encodeURIComponent(job)}` as const;
-  const waiting = objectsIn(await client.ask({ method: 'GET', path, about: `job ${visible(job)}` }));
-  // A run that no server has launched yet has no ID, and can't be stopped.
-  return [...new Set(waiting.map((run) => textOf(run, 'run')).filter((run) => run !== ''))];
-}
-
-/** Stops an execution. If it has already ended, this is an error, except with `--all`. */
-async function stopOne(client: ApiClient, job: string, id: string, { wait, all }: StopOptions) {
-  const about = `attempt ${visible(id)} of job ${visible(job)}`;
-  const path = executionPath(job, id, wait ? '/stop?wait' : '/stop');
-  const answer = await client.send({ method: 'POST', path, about, ...(wait ? { timeoutMs: 0 } : {}) });
-  const hadEnded = all === true && codeOf(answer) === 'execution_ended';
-  if (answer.status >= 300 && !hadEnded) throw refusalOf(answer, about);
-  return { id, answer, hadEnded };
 }
 
 export function addExecutionsCommand(program: Command, host: CliHost): void {

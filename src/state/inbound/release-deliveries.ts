@@ -6,7 +6,10 @@ import type { Ledger } from '../machine/ledger.ts';
 import { childrenOf } from '../runs/chains/after.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
 import { type Fate, type NewRun, startedByParents, startedByWebhook } from '../runs/entrance/requests.ts';
+import { turnAway } from '../runs/entrance/turn-away.ts';
 import { isExclusive } from '../runs/launch/launch-rules.ts';
+import { owed } from '../runs/reasons/reason-rows.ts';
+import type { Reason } from '../runs/reasons/reasons.ts';
 import { deliveryOf, endHold, noteReleasedRun, oldestDeliveries, totalsOf } from './deliveries.ts';
 import { dropSupersededDeliveries } from './held-deliveries.ts';
 import type { Delivery } from './records.ts';
@@ -50,16 +53,34 @@ export function releaseOldest(ledger: Ledger, job: JobName, nowNs: WallNs, out: 
     ledger.quarantine(job, 'more waiting deliveries are counted than stored');
     return { type: 'waits', for: 'disabled' };
   }
-  const run =
-    oldest.cycle === undefined
-      ? runOfDelivery(job, oldest, oldest.held, nowNs)
-      : runOfCycle(ledger, job, oldest.cycle, nowNs);
+  const run = runOfHeld(ledger, job, oldest, oldest.held, nowNs);
   const fate = enterRun(ledger, { origin: { type: 'held_delivery' }, run }, out);
   assert(fate.type !== 'queued', 'a held delivery waits for its turn without a run');
   const left = deliveryOf(ledger, job, { params: {}, delivery: oldest.id });
   if (fate.type !== 'waits' && left?.state === 'held') endHold(ledger, job, left);
   return fate;
 }
+
+/** Lists all held deliveries of a job as not done. */
+export function giveUpDeliveries(ledger: Ledger, job: JobName, reason: Reason, nowNs: WallNs, out: Change[]): void {
+  for (const delivery of oldestDeliveries(ledger.runs.reads, job, 'held', Number.POSITIVE_INFINITY)) {
+    if (delivery.held === undefined) continue;
+    const run = runOfHeld(ledger, job, delivery, delivery.held, nowNs);
+    turnAway(ledger, { origin: { type: 'held_delivery' }, run }, owed(reason), out);
+    endHold(ledger, job, delivery);
+  }
+}
+
+const runOfHeld = (
+  ledger: Ledger,
+  job: JobName,
+  delivery: Delivery,
+  held: NonNullable<Delivery['held']>,
+  nowNs: WallNs,
+): NewRun =>
+  delivery.cycle === undefined
+    ? runOfDelivery(job, delivery, held, nowNs)
+    : runOfCycle(ledger, job, delivery.cycle, nowNs);
 
 function runOfCycle(ledger: Ledger, job: JobName, cycle: NonNullable<Delivery['cycle']>, nowNs: WallNs): NewRun {
   const follows = cycle.follows.map((parent) => ({ ...parent, job: ledger.currentName(parent.job) }));

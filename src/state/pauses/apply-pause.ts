@@ -1,18 +1,30 @@
-import { type JobName, type WallMs, type WallNs, wallMs, wallMsOf, wallMsOfInstant } from '../../common/units.ts';
+import {
+  type JobName,
+  stamp,
+  type WallMs,
+  type WallNs,
+  wallMs,
+  wallMsOf,
+  wallMsOfInstant,
+} from '../../common/units.ts';
 import { releaseDeliveries } from '../inbound/release-deliveries.ts';
+import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { beginRerun } from '../reruns/apply-rerun.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { resumeParts } from '../runs/absences/absent-parts.ts';
+import { passOn } from '../runs/chains/apply-after.ts';
 import { settleRun } from '../runs/entrance/enter-run.ts';
 import { forDueTime } from '../runs/launch/purposes.ts';
 import { releasePlansOfPause } from '../runs/planned/plan-holds.ts';
+import { because } from '../runs/reasons/reasons.ts';
+import type { WorkRef } from '../runs/records.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { forgetEndedPauses, keepLaterRun } from './earlier-runs.ts';
 import { NO_NOTE, type PausedJob, type SchedulePause } from './records.ts';
-import { workAfterPause } from './run-after-pause.ts';
+import { cancelRunAfterPause, workAfterPause } from './run-after-pause.ts';
 import { skipWaitingRuns } from './waiting-runs.ts';
 
 export const limits = {
@@ -101,3 +113,26 @@ function resumeJob(
  */
 const isAboutToStart = (nextMs: WallMs, { untilMs }: SchedulePause, nowMs: WallMs): boolean =>
   nextMs >= untilMs && nextMs <= nowMs && nextMs > nowMs - scheduleLimits.catchupWindowMs;
+
+/** Skips the run that waits for the end of a pause, if it is for this work. */
+export function skipRunAfterPause(
+  ledger: Ledger,
+  name: JobName,
+  work: WorkRef,
+  nowMs: WallMs,
+  out: Change[],
+): CommandResult {
+  const stored = ledger.job(name);
+  if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
+  const skipped = cancelRunAfterPause(ledger, name, work);
+  if (skipped === undefined)
+    return refused('no_run_after_pause', `the pause has just ended, or ${name} was due again: check its runs`);
+  // The user may have done the work in another way, so a rerun of the skipped runs must leave it out.
+  const range = { firstMs: skipped.dueMs, lastMs: skipped.dueMs, count: 1 };
+  ledger.runs.history.markSettled(name, range, because('skipped_by_user'));
+  // As after a dismissal, the children are listed, so that the user can start them for this cycle.
+  const purpose = skipped.purpose ?? forDueTime(skipped.dueMs);
+  passOn(ledger, stored, { purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs: nowMs }, out);
+  putAndNotify(ledger, ledger.job(name) ?? stored, 'updated', out);
+  return DONE;
+}

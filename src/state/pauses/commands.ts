@@ -1,5 +1,4 @@
-import type { WallMs, WallNs } from '../../common/units.ts';
-import { type JobName, stamp } from '../../common/units.ts';
+import type { JobName, WallMs, WallNs } from '../../common/units.ts';
 import { amount, count, flag, long, record, text } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { withInstances } from '../jobs/instances/instance-reads.ts';
@@ -10,13 +9,9 @@ import { job } from '../machine/command-fields.ts';
 import { DONE, refused } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { passOn } from '../runs/chains/apply-after.ts';
-import { forDueTime } from '../runs/launch/purposes.ts';
-import { because } from '../runs/reasons/reasons.ts';
 import { withNewRow } from '../runs/results/job-health.ts';
-import { applyPauseSchedules, applyResumeSchedules } from './apply-pause.ts';
+import { applyPauseSchedules, applyResumeSchedules, skipRunAfterPause } from './apply-pause.ts';
 import { pauseLevel, schedulePause } from './records.ts';
-import { cancelRunAfterPause } from './run-after-pause.ts';
 
 export function jobsOfPause(ledger: Ledger, id: string): AuditedJobs {
   const pause = ledger.pauses.get(id);
@@ -83,20 +78,6 @@ export const pauseCommands = {
     fields: record({ name: job, forMs: amount<WallMs>(), id: text(), nowMs: amount<WallMs>() }),
     purpose: 'change',
     audit: ({ name }) => ({ action: 'next_run_skipped', about: name }),
-    apply(ledger, { name, forMs, id, nowMs }, out) {
-      const stored = ledger.job(name);
-      if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
-      const skipped = cancelRunAfterPause(ledger, name, { forMs, id });
-      if (skipped === undefined)
-        return refused('no_run_after_pause', `the pause has just ended, or ${name} was due again: check its runs`);
-      // The user may have done the work in another way, so a rerun of the skipped runs must leave it out.
-      const range = { firstMs: skipped.dueMs, lastMs: skipped.dueMs, count: 1 };
-      ledger.runs.history.markSettled(name, range, because('skipped_by_user'));
-      // As after a dismissal, the children are listed, so that the user can start them for this cycle.
-      const purpose = skipped.purpose ?? forDueTime(skipped.dueMs);
-      passOn(ledger, stored, { purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs: nowMs }, out);
-      putAndNotify(ledger, ledger.job(name) ?? stored, 'updated', out);
-      return DONE;
-    },
+    apply: (ledger, { name, forMs, id, nowMs }, out) => skipRunAfterPause(ledger, name, { forMs, id }, nowMs, out),
   }),
 };

@@ -140,6 +140,26 @@ export function applyStopBackfill(ledger: Ledger, name: JobName, out: Change[]):
   return DONE;
 }
 
+/** Cancels the steps of these jobs that haven't begun, in all reruns. Other jobs keep theirs. */
+export function stopStepsOf(ledger: Ledger, jobs: ReadonlySet<JobName>, nowNs: WallNs, out: Change[]): void {
+  const { reruns } = ledger;
+  const ending = {
+    state: 'cancelled',
+    endedAtMs: wallMsOf(nowNs),
+    reason: because('run_stopped', ledger.requester),
+  } as const;
+  for (const { rerun, isShared } of reruns.activeAmong(jobs)) {
+    if (!isShared) {
+      stop(ledger, rerun, nowNs, out);
+      continue;
+    }
+    const steps = [...reruns.waitingSteps(rerun)].filter(([, { planned }]) => jobs.has(planned.job));
+    for (const [at, step] of steps) reruns.putStep(rerun, at, { ...step, ...ending });
+    reruns.put({ ...rerun, cancelled: rerun.cancelled + steps.length });
+  }
+  for (const job of jobs) reruns.jobChanged(job, nowNs);
+}
+
 function stop(ledger: Ledger, rerun: Rerun, nowNs: WallNs, out: Change[]): void {
   const { reruns } = ledger;
   const stoppedAtMs = wallMsOf(nowNs);

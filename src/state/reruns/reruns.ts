@@ -97,6 +97,13 @@ export class RerunLedger {
     return reruns.find(({ kind }) => kind === 'rerun');
   }
 
+  /** Returns the active reruns with steps of these jobs. `isShared`: other jobs have steps in it too. */
+  activeAmong(jobs: ReadonlySet<JobName>): readonly { readonly rerun: Rerun; readonly isShared: boolean }[] {
+    const own = new Set([...jobs].flatMap((job) => this.#active.get(job) ?? []));
+    const shared = new Set([...this.#active].flatMap(([job, ids]) => (jobs.has(job) ? [] : ids)));
+    return [...own].flatMap((id) => this.get(id) ?? []).map((rerun) => ({ rerun, isShared: shared.has(rerun.id) }));
+  }
+
   step(rerun: Rerun, step: number): RerunStep | undefined {
     return this.#steps.get(stepKey(rerun, step));
   }

@@ -7,6 +7,7 @@ import { oldestLevel, release012Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyStop, applyStopRun } from './actions/apply-stop.ts';
+import { applyStopJob, stopJobFields } from './actions/stop-job.ts';
 import { applyProgress } from './attempts/apply-progress.ts';
 import { applyFinish } from './attempts/end-attempt.ts';
 import { levelOfDetails } from './attempts/execution-result.ts';
@@ -138,6 +139,14 @@ export const runCommands = {
     purpose: 'end',
     audit: ({ job }) => ({ action: 'execution_stopped', about: job }),
     apply: applyStopRun,
+  }),
+  stopJob: command({
+    code: 215,
+    fields: stopJobFields,
+    level: release012Level,
+    purpose: 'end',
+    audit: ({ name }) => ({ action: 'execution_stopped', about: name }),
+    apply: applyStopJob,
   }),
   /** Removes work from the list of what is not done. */
   dismiss: command({

@@ -1,20 +1,23 @@
-import { executionId } from '../../../common/units.ts';
+import { executionId, type WallNs } from '../../../common/units.ts';
 import { stopExecution } from '../../jobs/apply-job.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { recordDroppedWork } from '../absences/absences.ts';
 import type { Stop, StopRun } from '../command-fields.ts';
 import { settleRun } from '../entrance/enter-run.ts';
+import { isFirstAttempt } from '../launch/launch-rules.ts';
+import { wakeRun } from '../planned/plan-queue.ts';
 import { because } from '../reasons/reasons.ts';
-import { isRunningAgain, withStop } from '../results/run-results.ts';
+import type { ExecutionRecord, Run, UnplacedWork } from '../records.ts';
+import { isStoppable, withStop } from '../results/run-results.ts';
 import {
   dropIfWaiting,
   dropWaiting,
   dropWork,
   markRetryCancelled,
   nextAttemptOf,
-  waitingWorkOf,
   withMissed,
 } from '../waiting/drop-work.ts';
 
@@ -28,23 +31,34 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
   if (record === undefined && ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
   const id = executionId(stamp, node);
   if (record === undefined) return refused('execution_not_found', `job ${job} has no attempt ${id}`);
-  if (record.state.result === 'running') {
-    stopExecution(ledger, record, 'request', out);
-    return DONE;
-  }
-  const next = nextAttemptOf(ledger, record);
-  if (isRunningAgain(record)) {
-    stopExecution(ledger, record, 'request', out);
-    if (next === null) return DONE;
-  }
-  if (next === null) return refused('execution_ended', `attempt ${id} has ended, and nothing follows it`);
-  if (!isRunningAgain(record)) markRetryCancelled(ledger, record, 'request');
-  ledger.runs.change(record, (run) => withStop(run, 'request'));
+  const next = record.state.result === 'running' ? null : nextAttemptOf(ledger, record);
+  const isStopped = stopAttempt(ledger, record, next, command.nowNs, out);
+  return isStopped ? DONE : refused('execution_ended', `attempt ${id} has ended, and nothing follows it`);
+}
+
+/** `next`: the retry that waits. Returns false if there is nothing to stop. */
+function stopAttempt(
+  ledger: Ledger,
+  record: ExecutionRecord,
+  next: UnplacedWork | null,
+  nowNs: WallNs,
+  out: Change[],
+): boolean {
+  const { job, stamp, node, runStamp } = record;
+  const isRunning = isStoppable(record);
+  if (isRunning) stopExecution(ledger, record, 'request', out);
+  if (next === null) return isRunning;
+  if (!isRunning) markRetryCancelled(ledger, record, 'request');
   // The dispatcher needs this too, because other executions of the job may have waited for the capacity of the retry.
-  out.push({ type: 'executionStopping', id, job, runStamp: record.runStamp, reason: 'request' });
-  dropWork(ledger, next, null, command.nowNs, out);
-  settleRun(ledger, next, command.nowNs, out);
-  return DONE;
+  out.push({ type: 'executionStopping', id: executionId(stamp, node), job, runStamp, reason: 'request' });
+  dropRetry(ledger, next, nowNs, out);
+  return true;
+}
+
+function dropRetry(ledger: Ledger, retry: UnplacedWork, nowNs: WallNs, out: Change[]): void {
+  ledger.runs.change(retry, (run) => withStop(run, 'request'));
+  dropWork(ledger, retry, null, nowNs, out);
+  settleRun(ledger, retry, nowNs, out);
 }
 
 /**
@@ -53,10 +67,22 @@ export function applyStop(ledger: Ledger, command: Stop, out: Change[]): Command
  */
 export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, out: Change[]): CommandResult {
   if (ledger.job(job) === undefined) return refused('job_not_found', `there is no job ${job}`);
-  const run = ledger.runs.open({ job, runStamp });
+  const run = wakeRun(ledger, { job, runStamp });
   if (run === undefined) return refused('execution_ended', 'the run has already ended');
+  stopRun(
+    ledger,
+    run,
+    ledger.workOf(job).filter((work) => work.runStamp === runStamp),
+    nowNs,
+    out,
+  );
+  return DONE;
+}
+
+/** `work`: all waiting attempts of the run. */
+export function stopRun(ledger: Ledger, run: Run, work: readonly UnplacedWork[], nowNs: WallNs, out: Change[]): void {
   const executions = ledger.runs.executionsOf(run);
-  const waiting = waitingWorkOf(ledger, job, runStamp);
+  const waiting = work.filter(({ reason }) => isFirstAttempt(reason));
   const [first] = waiting;
   if (first !== undefined) {
     if (dropIfWaiting(ledger, run, waiting))
@@ -64,7 +90,13 @@ export function applyStopRun(ledger: Ledger, { job, runStamp, nowNs }: StopRun, 
     else dropWaiting(ledger, withMissed(withStop(run, 'request'), waiting), waiting);
     settleRun(ledger, run, nowNs, out);
   }
-  // Those that have ended and are not retried are refused, which has no effect.
-  for (const { stamp, node } of executions) applyStop(ledger, { job, stamp, node, nowNs }, out);
-  return DONE;
+  const retries = new Map(work.map((one) => [one.repeats, one]));
+  for (const { job, stamp, node } of executions) {
+    const record = ledger.runs.execution(job, stamp, node);
+    if (record !== undefined) stopAttempt(ledger, record, retries.get(executionId(stamp, node)) ?? null, nowNs, out);
+  }
+  // The attempt that a retry repeats may no longer be stored.
+  for (const retry of work)
+    if (ledger.work(retry.job, retry.stamp) !== undefined && ledger.hasRules(release012Level))
+      dropRetry(ledger, retry, nowNs, out);
 }

@@ -166,3 +166,12 @@ export function failedPlans(state: Pick<StateReads, 'get' | 'lastKeys'>): readon
   const keys = state.lastKeys('planIndex', planLists.failed, limits.listedFailedPlans);
   return keys.flatMap((key) => readPlan(state, parseListKey(key)) ?? []).reverse();
 }
+
+/** Yields the jobs with runs that haven't begun, or that sleep as their own records. A job can occur twice. */
+export function* jobsWithPlans(state: Reads): Generator<JobName> {
+  for (const list of [planLists.allOfJobs, planLists.allAsleep])
+    for (const ref of firstOfEachJob(state, list)) {
+      const run = readPlan(state, ref);
+      if (run !== undefined) yield run.job;
+    }
+}

@@ -34,7 +34,7 @@ export type ReasonSubject =
 
 interface ReasonRow {
   readonly class: ReasonClass;
-  /** The cause of the problem if the work is not done. Null if a failure has caused that, and already has a problem. */
+  /** The cause of the problem if the work is not done. Null if a person has chosen that, or if a failure already has a problem. */
   readonly problem: 'no_server' | 'no_node' | 'absent_node' | 'quarantine' | 'obstacle' | null;
   /** The event for recipients if the run opens no problem. */
   readonly notification: 'not_run' | null;
@@ -232,7 +232,7 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
   },
   run_stopped: {
     class: 'withdrawal',
-    problem: 'obstacle',
+    problem: null,
     notification: null,
     subject: 'run',
     text: (who) => `stopped${byUser(who)} before it had started`,

@@ -30,6 +30,9 @@ export function knownResultOf({ state }: Pick<ExecutionRecord, 'state'>): EndSta
 export const isRunningAgain = ({ state }: Pick<ExecutionRecord, 'state'>): boolean =>
   state.type === 'lost' && state.runningAtMs !== undefined;
 
+export const isStoppable = (attempt: Pick<ExecutionRecord, 'state'>): boolean =>
+  attempt.state.result === 'running' || isRunningAgain(attempt);
+
 /**
  * Sets the result of a run that has nothing left to do. No other code decides how a run has ended: the status of the
  * job, its children, notifications and all views read the result from the record.

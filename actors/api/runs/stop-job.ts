@@ -1,0 +1,249 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { executionId, type JobName, jobName, wallNsOf } from '../../../src/common/units.ts';
+import { count, flag, listOf, objectOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { release012Level } from '../../../src/state/machine/command-levels.ts';
+import type { Command } from '../../../src/state/machine/commands.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import type { StopItem } from '../../../src/state/runs/actions/stop-job.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
+import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
+import { isSweepPending } from '../../../src/state/runs/planned/plan-holds.ts';
+import { hasDuePlans } from '../../../src/state/runs/planned/plan-lists.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { isRunningAgain, isStoppable } from '../../../src/state/runs/results/run-results.ts';
+import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
+import { JOBS_PER_SLICE, withSleepingRetries } from '../../../src/state/runs/storage/active-runs.ts';
+import { writeCodes } from '../server/documentation.ts';
+import { describeError } from '../server/errors.ts';
+import type { Done } from '../server/outcomes.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { type Reply, route } from '../server/route.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
+import { datesFrom, executionJson, NO_OUTPUT, waitingJson } from './execution-json.ts';
+import { limits as executionLimits, stoppedSchema } from './executions.ts';
+import { readRemainingWork, remainingSchema } from './remaining-work.ts';
+
+const severalRuns = describeError(
+  'several_runs',
+  409,
+  'Several attempts are running, or several runs wait: name one run, or stop all.',
+);
+
+/** How often a request checks whether all that it has stopped has ended, in ms. */
+const CHECK_INTERVAL_MS = 50;
+/** Number of IDs that the error for several runs names. */
+const NAMED_RUNS = 100;
+
+const wish = objectOf({
+  run: optional({ ...text, description: 'Only the run with this id.' }),
+  all: optional({
+    ...flag,
+    description: 'Required if several attempts are running, or if none is and several runs wait.',
+  }),
+  waiting: optional({
+    ...flag,
+    description:
+      'With `all`: also stop each run, retry, delivery and step of a rerun that waits. Runs that are planned for later stay.',
+  }),
+});
+type Wish = ValueOf<typeof wish>;
+
+const stopResult = objectOf({
+  found: { ...flag, description: 'False if the request has selected nothing. With `waiting`, it is always true.' },
+  stopped: {
+    ...listOf(stoppedSchema),
+    description: `The attempts that were stopped, and up to ${runLimits.listedLaunches} of the runs that waited.`,
+  },
+  elsewhere: {
+    ...count,
+    description:
+      'Number of these attempts that no node runs, such as those of a heartbeat. Carillon only stops waiting for them.',
+  },
+  remaining: remainingSchema,
+});
+
+type Stopping = Pick<Services, 'state' | 'rules' | 'writes' | 'nowMs' | 'after'>;
+
+/** What a request stops of a job, or of one of its instances. */
+interface Selection {
+  readonly item: StopItem;
+  readonly attempts: readonly ExecutionRecord[];
+  /** One attempt of each selected run that isn't running. */
+  readonly waiting: readonly UnplacedWork[];
+}
+
+function* select({ state, nowMs }: Stopping, job: JobName, { run, all, waiting }: Wish): TimeSliced<Selection | null> {
+  const runStamp = run === undefined ? null : stampOfRunId(run);
+  const attempts = (
+    runStamp === null ? state.executions(job) : (state.run({ job, runStamp })?.executions ?? [])
+  ).filter(isStoppable);
+  const running = new Set(attempts.map((attempt) => attempt.runStamp));
+  if (running.size > 0 && !waiting)
+    return { item: { job, scope: 'given', runStamps: [...running] }, attempts, waiting: [] };
+  const work =
+    runStamp === null
+      ? yield* withSleepingRetries(state, [job], state.waitingWork(job))
+      : waitingAttemptsOfRun(state, { job, runStamp });
+  const byRun = new Map(work.filter((one) => !running.has(one.runStamp)).map((one) => [one.runStamp, one]));
+  const found = { attempts, waiting: [...byRun.values()] };
+  if (waiting) return { ...found, item: { job, scope: 'due', runStamps: [...running] } };
+  if (all && (byRun.size > 0 || hasDuePlans(state, job, nowMs())))
+    return { ...found, item: { job, scope: 'runs', runStamps: [] } };
+  return byRun.size === 0 ? null : { ...found, item: { job, scope: 'given', runStamps: [...byRun.keys()] } };
+}
+
+function* selectEach(services: Stopping, jobs: readonly JobName[], given: Wish): TimeSliced<readonly Selection[]> {
+  const selections: Selection[] = [];
+  for (const [at, job] of jobs.entries()) {
+    const selection = yield* select(services, job, given);
+    if (selection !== null) selections.push(selection);
+    if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+  }
+  return selections;
+}
+
+function refuseSeveral(name: JobName, selections: readonly Selection[]): void {
+  const running = selections.flatMap(({ attempts }) => attempts.map(({ stamp, node }) => executionId(stamp, node)));
+  const ids =
+    running.length > 0 ? running : selections.flatMap(({ waiting }) => waiting.map(({ runStamp }) => runId(runStamp)));
+  const what = running.length > 0 ? 'running attempts' : 'waiting runs';
+  if (ids.length > 1)
+    refuse(severalRuns, `job ${name} has ${ids.length} ${what}: ${ids.slice(0, NAMED_RUNS).join(' ')}`);
+}
+
+/** During an upgrade, each run needs its own command. Those that wait come first, so that they don't take the free places. */
+function commandsFor(
+  { state, nowMs }: Stopping,
+  name: JobName,
+  selections: readonly Selection[],
+  { waiting }: Wish,
+): readonly Command[] {
+  const nowNs = wallNsOf(nowMs());
+  if (waiting || (state.single('ruleLevel') ?? 0) >= release012Level)
+    return [{ type: 'stopJob', nowNs, name, items: selections.map(({ item }) => item) }];
+  const attempts = selections.flatMap((selection) => selection.attempts);
+  const runs = new Map(
+    [...selections.flatMap((selection) => selection.waiting), ...attempts].map(({ job, runStamp }) => [runStamp, job]),
+  );
+  const withoutRun = attempts.filter((attempt) => isRunningAgain(attempt) || state.job(attempt.job) === undefined);
+  return [
+    ...[...runs].flatMap(([runStamp, job]) =>
+      state.job(job) === undefined ? [] : ({ type: 'stopRun', nowNs, job, runStamp } as const),
+    ),
+    ...withoutRun.map(({ job, stamp, node }) => ({ type: 'stop', nowNs, job, stamp, node }) as const),
+  ];
+}
+
+function proposeStops(writes: Stopping['writes'], commands: Iterator<Command>, done: Done<null>): void {
+  const next = commands.next();
+  if (next.done === true) done({ ok: true, value: null });
+  else
+    writes.propose(next.value, (outcome) => {
+      if (outcome.ok || outcome.failure.code === 'execution_ended') proposeStops(writes, commands, done);
+      else done(outcome);
+    });
+}
+
+/** Returns the attempts that the command has stopped. Some may have begun or ended since they were selected. */
+function stoppedAttempts(state: StateReads, { item, attempts }: Selection): readonly ExecutionRecord[] {
+  const isOwn = ({ runStamp }: ExecutionRecord): boolean => item.scope !== 'given' || item.runStamps.includes(runStamp);
+  const all = [
+    ...attempts.map((attempt) => currentOf(state, attempt)),
+    ...state.openExecutions(item.job).filter(isOwn),
+  ];
+  const stopped = all.filter(({ stop }) => stop !== null);
+  return [...new Map(stopped.map((attempt) => [executionId(attempt.stamp, attempt.node), attempt])).values()];
+}
+
+const storedOf = (state: StateReads, { job, stamp, node }: ExecutionRecord) =>
+  state.execution(job, executionId(stamp, node));
+
+/** The attempts of a deleted job are removed when they end. */
+const currentOf = (state: StateReads, attempt: ExecutionRecord): ExecutionRecord => storedOf(state, attempt) ?? attempt;
+
+function* describeStop(
+  services: Stopping,
+  jobs: readonly JobName[],
+  attempts: readonly ExecutionRecord[],
+  selections: readonly Selection[],
+): TimeSliced<ValueOf<typeof stopResult>> {
+  const { state } = services;
+  const withDates = datesFrom(services);
+  const stopped: ValueOf<typeof stoppedSchema>[] = [];
+  let leftBytes: number = executionLimits.listedOutputBytes;
+  for (const attempt of attempts.map((one) => currentOf(state, one))) {
+    leftBytes -= attempt.outputBytes;
+    stopped.push(executionJson(withDates(attempt), leftBytes < 0 ? NO_OUTPUT : state.output(attempt)));
+    if (stopped.length % JOBS_PER_SLICE === 0) yield;
+  }
+  for (const work of selections.flatMap(({ waiting }) => waiting)) {
+    const run = state.run(work);
+    // A run that has started in the meantime is among the attempts.
+    if (run !== undefined && (run.result === null || run.stop === undefined)) continue;
+    stopped.push(waitingJson(services, work, state.job(work.job)?.owner ?? ''));
+    if (stopped.length % JOBS_PER_SLICE === 0) yield;
+  }
+  const elsewhere = selections
+    .flatMap((selection) => selection.attempts)
+    .filter((attempt) => attempt.state.type === 'awaited').length;
+  return { found: selections.length > 0, stopped, elsewhere, remaining: yield* readRemainingWork(services, jobs) };
+}
+
+const stopJob = route('POST /v1/jobs/:job/stop', {
+  id: 'stopJob',
+  tag: 'executions',
+  summary:
+    'Stop the runs of a job that are running or, if there are none, those that wait. Their remaining nodes and retries do not start.',
+  access: 'runner of the job',
+  isQueryStrict: true,
+  query: { wait: { ...flag, description: 'Respond only when the attempts have ended.' } },
+  body: wish,
+  invalid: 'run_invalid',
+  answers: { 200: ['What was stopped, and what the job still does.', stopResult] },
+  errors: ['query_invalid', 'job_not_found', severalRuns, 'servers_too_old', ...writeCodes],
+  handle({ path, query, body, call }, services: Stopping) {
+    const { state, writes, after } = services;
+    if (body.waiting && !body.all) reject('waiting', '`waiting` requires `all`');
+    if (body.run !== undefined && (body.all || stampOfRunId(body.run) === null))
+      reject('run', '`run` must be the id of a run, and cannot be combined with `all`');
+    // The attempts of a deleted job may still be running.
+    const hasAttempts = isJobOrInstanceName(path.job) && state.openExecutions(jobName(path.job)).length > 0;
+    const name = hasAttempts ? jobName(path.job) : findJobOrInstance(services, path.job).name;
+    const jobs = withInstances(state, name);
+    let isAborted = false;
+    call.onAborted(() => {
+      isAborted = true;
+    });
+    const report =
+      (selections: readonly Selection[]): Reply<ValueOf<typeof stopResult>> =>
+      ({ answer }) => {
+        const attempts = selections.flatMap((selection) => stoppedAttempts(state, selection));
+        const isAwaited = (attempt: ExecutionRecord): boolean =>
+          query.wait === true && storedOf(state, attempt)?.state.result === 'running';
+        const check = (): void => {
+          if (isAborted) return;
+          if (attempts.some(isAwaited) || selections.some(({ item }) => isSweepPending(state, item.job)))
+            after(CHECK_INTERVAL_MS, check);
+          else runInSlices(describeStop(services, jobs, attempts, selections), after, answer);
+        };
+        check();
+      };
+    const stop = (selections: readonly Selection[]): Reply<ValueOf<typeof stopResult>> => {
+      if (selections.length === 0) return report(selections);
+      if (!body.all && body.run === undefined) refuseSeveral(name, selections);
+      const commands = commandsFor(services, name, selections, body);
+      return ({ whenDone }) =>
+        proposeStops(
+          writes,
+          commands.values(),
+          whenDone(() => report(selections)),
+        );
+    };
+    return ({ reply }) =>
+      runInSlices(selectEach(services, jobs, body), after, (selections) => reply(() => stop(selections)));
+  },
+});
+
+export const stopRoutes = [stopJob];
