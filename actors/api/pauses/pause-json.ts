@@ -1,5 +1,15 @@
 import { instantOfMs, type WallMs } from '../../../src/common/units.ts';
-import { count, flag, objectOf, oneOf, optional, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import {
+  count,
+  flag,
+  listOf,
+  objectOf,
+  oneOf,
+  optional,
+  text,
+  time,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { describeSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
@@ -20,6 +30,12 @@ export const resumeRule = {
     '`run-once`: each job that was due during the pause runs once when the pause ends. `skip`: these jobs wait for their next due time.',
 };
 
+export const holdPlanned = {
+  ...flag,
+  description:
+    'Whether planned runs and their retries wait too. Afterwards they all start or, with `skip`, are listed as not done.',
+};
+
 export const pauseSchema = objectOf({
   id: text,
   jobs: { ...text, description: 'Description of the selected jobs, such as `all jobs` or `jobs of billing`.' },
@@ -29,6 +45,16 @@ export const pauseSchema = objectOf({
   reason: pauseReason,
   by: { ...text, description: 'Name of the token that created the pause.' },
   on_resume: resumeRule,
+  hold_planned: optional(holdPlanned),
+  planned_runs: optional({
+    ...count,
+    description:
+      'Only when a pause is created: the number of planned runs of its jobs that have yet to start or to be retried. Omitted if it is 0.',
+  }),
+  still_paused_by: optional({
+    ...listOf(text),
+    description: 'Only when a pause is ended: the ids of other pauses that select some of its jobs.',
+  }),
   ended: { ...flag, description: 'True if the pause has ended, and its jobs are just being resumed.' },
   waiting_deliveries: optional({ ...count, description: 'Number of webhook deliveries that wait for its end.' }),
   handed_over: optional({
@@ -40,7 +66,7 @@ export const pauseSchema = objectOf({
 
 /** Formats a pause for the API. With `rules`, times are in the default time zone, otherwise in UTC. */
 export function pauseJson(
-  { id, selector, fromMs, untilMs, reason, by, onResume, isEnded }: SchedulePause,
+  { id, selector, fromMs, untilMs, reason, by, onResume, isEnded, holdsPlanned }: SchedulePause,
   rules?: Pick<JobRules, 'defaultTimezone' | 'offsetSeconds'>,
 ): ValueOf<typeof pauseSchema> {
   const timeOf = (atMs: WallMs): string => {
@@ -56,6 +82,7 @@ export function pauseJson(
     reason,
     by,
     on_resume: onResume,
+    ...(holdsPlanned && { hold_planned: true }),
     ended: isEnded,
   };
 }

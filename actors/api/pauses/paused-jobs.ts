@@ -1,7 +1,15 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
-import type { JobName } from '../../../src/common/units.ts';
+import type { JobName, Stamp } from '../../../src/common/units.ts';
+import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { scanInSlices } from '../../../src/state/machine/table-slices.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { jobsWithPlans } from '../../../src/state/runs/planned/plan-lists.ts';
+import { isPlanned } from '../../../src/state/runs/planned/planned-record.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
+import { countPlans } from '../runs/remaining-work.ts';
 
 /** Reading this many records takes a few milliseconds. */
 const RECORDS_PER_SLICE = 500;
@@ -37,4 +45,43 @@ export function* countHeldDeliveries(
     if (at % RECORDS_PER_SLICE === RECORDS_PER_SLICE - 1) yield;
   }
   return count;
+}
+
+/** Counts the planned runs of a pause's jobs that have yet to start, or to be retried. */
+export function* countPlannedRuns(state: StateReads, { selector, fromMs }: SchedulePause): TimeSliced<number> {
+  const isSelected = oncePerKey((name: JobName) => {
+    const job = state.job(name);
+    return job !== undefined && selectsJob(selector, job);
+  });
+  const open = new Set<Stamp>();
+  for (const slice of scanInSlices(state, 'work', '', RECORDS_PER_SLICE)) {
+    for (const { job, runStamp, cause } of slice)
+      if (cause === 'manual' && isSelected(job) && isPlanned(state.get('runs', keyOfRun(job, runStamp))))
+        open.add(runStamp);
+    if (slice.length === RECORDS_PER_SLICE) yield;
+  }
+  let count = open.size;
+  const seen = new Set<JobName>();
+  for (const job of jobsWithPlans(state)) {
+    if (seen.has(job)) continue;
+    seen.add(job);
+    if (seen.size % JOBS_PER_SLICE === 0) yield;
+    if (!isSelected(job)) continue;
+    const { waiting, later } = yield* countPlans(state, job, fromMs);
+    count += waiting + later;
+  }
+  return count;
+}
+
+/** Returns the IDs of the other pauses that select some jobs of this one. */
+export function* findOverlappingPauses(state: StateReads, pause: SchedulePause): TimeSliced<readonly string[]> {
+  const others = state.list('schedulePauses').filter(({ id, isEnded }) => id !== pause.id && !isEnded);
+  const found = new Set<string>();
+  for (const jobs of others.length === 0 ? [] : scanInSlices(state, 'jobs', '', RECORDS_PER_SLICE)) {
+    const own = jobs.filter((job) => selectsJob(pause.selector, job));
+    for (const { id, selector } of others) if (own.some((job) => selectsJob(selector, job))) found.add(id);
+    if (found.size === others.length) break;
+    if (jobs.length === RECORDS_PER_SLICE) yield;
+  }
+  return [...found];
 }

@@ -17,8 +17,8 @@ import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
-import { pauseJson, pauseReason, pauseSchema, resumeRule } from './pause-json.ts';
-import { countHeldDeliveries } from './paused-jobs.ts';
+import { holdPlanned, pauseJson, pauseReason, pauseSchema, resumeRule } from './pause-json.ts';
+import { countHeldDeliveries, countPlannedRuns, findOverlappingPauses } from './paused-jobs.ts';
 
 const pauseInvalid = describeError('pause_invalid', 400, 'The pause is invalid: see the message.');
 
@@ -116,13 +116,21 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
     },
     reason: optional(pauseReason),
     on_resume: { ...resumeRule, default: 'run-once' },
+    hold_planned: optional(holdPlanned),
   }),
   invalid: pauseInvalid,
   answers: { 201: ['The pause.', pauseSchema] },
   errors: ['limit_reached', 'servers_too_old', ...writeCodes],
   handle(
-    { body: { selector = everyJob, until, reason = '', on_resume: onResume }, caller },
-    { state, nowMs, rules, uuid, writes }: Pick<Services, 'state' | 'nowMs' | 'rules' | 'uuid' | 'writes'>,
+    { body: { selector = everyJob, until, reason = '', on_resume: onResume, hold_planned: holdsPlanned }, caller },
+    {
+      state,
+      nowMs,
+      rules,
+      uuid,
+      writes,
+      after,
+    }: Pick<Services, 'after' | 'state' | 'nowMs' | 'rules' | 'uuid' | 'writes'>,
   ) {
     const fromMs = nowMs();
     const untilMs =
@@ -135,11 +143,23 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
     const id = uuid().slice(0, 8);
     const limited = limitSelector(selector, caller, 'operator');
     const by = caller?.name ?? '';
-    const pause: SchedulePause = { id, selector: limited, reason, onResume, by, fromMs, untilMs, isEnded: false };
-    return propose(writes, { type: 'pauseSchedules', pause }, () => ({
-      ...pauseJson(pause, rules),
-      handed_over: countHandedOver(state, pause) || undefined,
-    }));
+    const pause: SchedulePause = {
+      id,
+      selector: limited,
+      reason,
+      onResume,
+      by,
+      fromMs,
+      untilMs,
+      isEnded: false,
+      ...(holdsPlanned && { holdsPlanned }),
+    };
+    return propose(writes, { type: 'pauseSchedules', pause }, () => ({ answer }) => {
+      const shown = { ...pauseJson(pause, rules), handed_over: countHandedOver(state, pause) || undefined };
+      runInSlices(countPlannedRuns(state, pause), after, (planned) =>
+        answer({ ...shown, planned_runs: planned || undefined }),
+      );
+    });
   },
 });
 
@@ -149,7 +169,10 @@ const resumeSchedules = route('DELETE /v1/schedule-pauses/:pause', {
   access: 'operator of their jobs',
   answers: { 200: ['The pause.', pauseSchema] },
   errors: ['pause_not_found', 'not_allowed', 'servers_too_old', ...writeCodes],
-  handle({ path, caller }, { nowMs, rules, state, writes }: Pick<Services, 'nowMs' | 'rules' | 'state' | 'writes'>) {
+  handle(
+    { path, caller },
+    { nowMs, rules, state, writes, after }: Pick<Services, 'after' | 'nowMs' | 'rules' | 'state' | 'writes'>,
+  ) {
     const pause = state.list('schedulePauses').find(({ id }) => id === path.pause) ?? refuse('pause_not_found');
     if (!maySelect(caller, 'operator', pause.selector)) {
       const prefixes = prefixesFor(caller, 'operator').join(' or ');
@@ -157,8 +180,17 @@ const resumeSchedules = route('DELETE /v1/schedule-pauses/:pause', {
       refuse('not_allowed', message);
     }
     const untilMs = wallMs(Math.min(pause.untilMs, nowMs()));
-    return propose(writes, { type: 'resumeSchedules', id: pause.id, nowNs: wallNsOf(untilMs), jobs: 0 }, () =>
-      pauseJson({ ...pause, untilMs, isEnded: true }, rules),
+    return propose(
+      writes,
+      { type: 'resumeSchedules', id: pause.id, nowNs: wallNsOf(untilMs), jobs: 0 },
+      () =>
+        ({ answer }) =>
+          runInSlices(findOverlappingPauses(state, pause), after, (ids) =>
+            answer({
+              ...pauseJson({ ...pause, untilMs, isEnded: true }, rules),
+              still_paused_by: ids.length > 0 ? ids : undefined,
+            }),
+          ),
     );
   },
 });

@@ -1,9 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
+import { jobName } from '../../common/units.ts';
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type Permissions, prefixesFor } from '../../state/access/sessions.ts';
-import type { Listed } from '../client/answer-types.ts';
+import { belongsToJob } from '../../state/jobs/instances/names.ts';
+import { describeSelector, selectsJob } from '../../state/jobs/job-selector.ts';
+import type { ActivePause } from '../../state/jobs/left-pauses.ts';
+import type { AnyJob, Listed } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
 import {
   type ApiOptions,
@@ -19,6 +23,7 @@ import { isPaused } from '../schedules/next.ts';
 import { someNames } from '../show/groups.ts';
 import { type Column, shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
+import { readActivePauses, selectableJob } from './paused-jobs.ts';
 
 const columns: readonly Column[] = ['ID', 'JOBS', 'UNTIL', 'ON RESUME', 'BY', 'REASON'];
 
@@ -31,6 +36,7 @@ interface PauseOptions extends SelectedOptions {
   readonly until?: string;
   readonly reason?: string;
   readonly onResume?: string;
+  readonly holdPlanned?: true;
 }
 
 export function addPauseCommands(program: Command, host: CliHost): void {
@@ -39,6 +45,10 @@ export function addPauseCommands(program: Command, host: CliHost): void {
     .description('Pause the schedule of one job, of some jobs or of all jobs, until a given time')
     .usage('[job] --until <time> [options]')
     .option('--until <time>', 'When the pause ends: 2h, 06:00 in the time zone of the cluster, or 2026-12-24T06:00:00Z')
+    .option(
+      '--hold-planned',
+      'Also hold back planned runs and their retries. Afterwards they all start or, with --on-resume skip, are not done',
+    )
     .option('--reason <text>', 'Reason for the pause, shown to other users')
     .option(
       '--on-resume <rule>',
@@ -60,7 +70,7 @@ export function addPauseCommands(program: Command, host: CliHost): void {
 }
 
 async function begin(job: string | undefined, options: PauseOptions, host: CliHost): Promise<void> {
-  const { api, json, until, reason, onResume } = options;
+  const { api, json, until, reason, onResume, holdPlanned } = options;
   // The option can't be declared as required, because Commander would then also require it for `pause list`.
   if (until === undefined) {
     const advice =
@@ -68,7 +78,13 @@ async function begin(job: string | undefined, options: PauseOptions, host: CliHo
     throw new CliError(`pause: --until is required, such as --until 2h or --until 06:00${advice}`);
   }
   const names = job === undefined ? {} : { names: [job] };
-  const body = JSON.stringify({ selector: { ...selectorOf(options), ...names }, until, reason, on_resume: onResume });
+  const body = JSON.stringify({
+    selector: { ...selectorOf(options), ...names },
+    until,
+    reason,
+    on_resume: onResume,
+    hold_planned: holdPlanned,
+  });
   await withApi(api, host, async (client) => {
     // A pause may also select jobs that don't exist yet, but a wrong name is probably a mistake.
     if (job !== undefined) await client.ask({ method: 'GET', path: jobPath(job), about: `job ${visible(job)}` });
@@ -83,6 +99,7 @@ async function begin(job: string | undefined, options: PauseOptions, host: CliHo
       json
         ? `${answer.text}\n`
         : `Paused ${describe(pause)} until ${shownTime(textOf(pause, 'until'))}. Jobs that are due in the meantime ${then}.\n` +
+            describePlannedRuns(pause) +
             handedOver +
             `To end the pause earlier: carillon resume ${visible(textOf(pause, 'id'))}\n`,
     );
@@ -90,45 +107,86 @@ async function begin(job: string | undefined, options: PauseOptions, host: CliHo
   });
 }
 
+function describePlannedRuns({
+  hold_planned: isHeld,
+  planned_runs: count,
+  on_resume: rule,
+}: Listed<'GET /v1/schedule-pauses'>): string {
+  if (isHeld)
+    return `Planned runs wait, and ${rule === 'skip' ? 'are listed as not done' : 'start'} when the pause ends.\n`;
+  return count === undefined
+    ? ''
+    : `${quantity(count, 'planned run')} will still start when due. To hold planned runs too, pause with --hold-planned.\n`;
+}
+
 const describe = (pause: Listed<'GET /v1/schedule-pauses'>): string => visible(textOf(pause, 'jobs'));
 
 const rowOf = (pause: Listed<'GET /v1/schedule-pauses'>) => [
   textOf(pause, 'id'),
-  textOf(pause, 'jobs'),
+  textOf(pause, 'jobs') + (pause.hold_planned ? ', with planned runs' : ''),
   pause.ended === true ? 'now' : shownTime(textOf(pause, 'until')),
   ...(['on_resume', 'by', 'reason'] as const).map((key) => textOf(pause, key)),
 ];
 
-/** Ends the pause of this job or with this ID. Without either, ends all pauses that were created with the same options. */
+/** Ends the pauses of this job or the one with this ID. Without either, ends all pauses that were created with the same options. */
 async function end(target: string | undefined, options: SelectedOptions, host: CliHost): Promise<void> {
   const { api, json } = options;
   await withApi(api, host, async (client) => {
-    if (target !== undefined && (await resumeJob(target, client))) {
-      host.output.out(json ? `${JSON.stringify({ name: target })}\n` : `Resumed ${visible(target)}\n`);
+    const job = target === undefined ? undefined : await findJob(target, client);
+    const holdsJob = (pause: ActivePause): boolean => job !== undefined && affectsJob(pause, job);
+    if (target !== undefined && job !== undefined && (await resumeJob(target, job, client))) {
+      host.output.out(
+        json
+          ? `${JSON.stringify({ name: target })}\n`
+          : resumeLine(visible(target), await describePauses(client, holdsJob)),
+      );
       return;
     }
     const ids = target === undefined ? await pausesWith(options, client) : await pausesOf(target, client);
     if (ids.length === 0)
       throw new CliError("resume: no pause has these options; 'carillon pause list' shows all", exitCodes.notFound);
-    const resumed = new Set<string>();
-    for (const each of ids) {
-      const path = `v1/schedule-pauses/${encodeURIComponent(each)}` as const;
-      const about = `the pause ${visible(each)}`;
-      const starting = await describeStartingJobs(each, client);
-      const ended = await client.send({ method: 'DELETE', path, about });
-      if (codeOf(ended) === 'pause_not_found')
-        throw new CliError(
-          `resume: there is no pause for only the job ${visible(each)}, and none with this ID; 'carillon pause list' shows all`,
-          exitCodes.notFound,
-        );
-      if (ended.status !== 200) throw refusalOf(ended, about);
-      const jobs = describe(objectIn(ended));
+    for (const id of ids) {
+      const starting = await describeStartingJobs(id, client);
+      const ended = await endPause(id, client, holdsJob);
+      const pause = objectIn(ended);
+      const others = pause.still_paused_by;
       if (json) host.output.out(`${ended.text}\n`);
-      else if (!resumed.has(jobs)) host.output.out(`Resumed ${jobs}\n`);
+      else if (id === ids.at(-1))
+        host.output.out(
+          resumeLine(describe(pause), others ? await describePauses(client, (other) => others.includes(other.id)) : ''),
+        );
       host.output.error(starting);
-      resumed.add(jobs);
     }
   });
+}
+
+async function endPause(id: string, client: ApiClient, holdsJob: (pause: ActivePause) => boolean) {
+  const about = `the pause ${visible(id)}`;
+  const ended = await client.send({ method: 'DELETE', path: `v1/schedule-pauses/${encodeURIComponent(id)}`, about });
+  if (ended.status === 200) return ended;
+  if (codeOf(ended) !== 'pause_not_found') throw refusalOf(ended, about);
+  const missing = `resume: there is no pause for only the job ${visible(id)}, and none with this ID; 'carillon pause list' shows all`;
+  throw new CliError(`${missing}\n${await describePauses(client, holdsJob)}`.trimEnd(), exitCodes.notFound);
+}
+
+/** Whether a pause selects the job, or one of its instances. */
+const affectsJob = ({ selector }: ActivePause, job: JsonObject): boolean =>
+  selectsJob(selector, selectableJob(job)) ||
+  selector.names.some((name) => belongsToJob(jobName(name), textOf(job, 'name')));
+
+const resumeLine = (jobs: string, otherPauses: string): string =>
+  otherPauses === '' ? `Resumed ${jobs}\n` : `Ended one pause of ${jobs}.\n${otherPauses}`;
+
+async function describePauses(client: ApiClient, isMeant: (pause: ActivePause) => boolean): Promise<string> {
+  const pauses = (await readActivePauses(client)).filter(isMeant);
+  const lineOf = ({ id, selector, until }: ActivePause): string =>
+    `Still paused by the pause of ${visible(describeSelector(selector))} until ${shownTime(until)}. To end it: carillon resume ${visible(id)}\n`;
+  return pauses.map(lineOf).join('');
+}
+
+async function findJob(name: string, client: ApiClient) {
+  const found = await client.send({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` });
+  return found.status === 200 ? objectIn(found) : undefined;
 }
 
 /** Names the jobs that start when a pause ends. Empty if there are none, or if the pause doesn't exist. */
@@ -141,11 +199,8 @@ async function describeStartingJobs(id: string, client: ApiClient): Promise<stri
 }
 
 /** Undoes `jobs skip`, and continues a schedule that is paused because of failed runs. Returns false if neither applies. */
-async function resumeJob(name: string, client: ApiClient): Promise<boolean> {
+async function resumeJob(name: string, job: AnyJob, client: ApiClient): Promise<boolean> {
   const about = `job ${visible(name)}`;
-  const found = await client.send({ method: 'GET', path: jobPath(name), about });
-  if (found.status !== 200) return false;
-  const job = objectIn(found);
   if (job.skips_next === true) await client.ask({ method: 'DELETE', path: jobPath(name, '/skip'), about });
   if (isPaused(job)) await client.ask({ method: 'POST', path: jobPath(name, '/resume'), about });
   return job.skips_next === true || isPaused(job);
