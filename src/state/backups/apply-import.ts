@@ -103,7 +103,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs, []);
   }
   for (const item of command.items) {
-    if (item.type === 'work') importWork(ledger, item, command.nowMs);
+    if (item.type === 'work') importWork(ledger, item, command.nowMs, out);
     else if (item.type === 'run' && isNewTrouble(item.run)) importRun(ledger, command.nowMs, item.run, out);
     else if (item.type === 'delivery') importDelivery(ledger, item);
     else if (item.type === 'gap') importGap(ledger, item, command.nowMs, out);
@@ -285,7 +285,9 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run, out: Change[]): vo
   if (stored.result === null || stored.plan !== undefined) return;
   const { attempts, more } = stored;
   // A run that was unfinished when the backup was made has the result of its executions, which count as lost.
-  const run = given.result === null ? stored : { ...fields, attempts, ...(more && { more }) };
+  const purpose = ledger.hasRules(release012Level) ? fields.purpose : undefined;
+  const run =
+    given.result === null ? { ...stored, ...(purpose && { purpose }) } : { ...fields, attempts, ...(more && { more }) };
   const isNewPlan = saved !== undefined && planOfKey(runs.reads, given.job, saved.id) === undefined;
   runs.put(isNewPlan ? { ...run, plan: saved } : run);
   if (isNewPlan) restorePlan(ledger, asOwnRecord({ ...run, plan: saved }), nowMs, out);

@@ -14,8 +14,8 @@ import type { BackedUpDelivery, RestoreGap } from './records.ts';
 
 /* Restores what a job still has to do. None of it starts by itself, because the original cluster may have done it. */
 
-export function importWork(ledger: Ledger, work: BackedUpWork, nowMs: WallMs): void {
-  restoreWork(ledger, work, nowMs);
+export function importWork(ledger: Ledger, work: BackedUpWork, nowMs: WallMs, out: Change[]): void {
+  restoreWork(ledger, work, nowMs, out);
   const job = ledger.job(work.job);
   if (job?.perNode === true && work.nodes !== undefined) {
     // The job has no runs of its own that could show its error.

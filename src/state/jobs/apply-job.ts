@@ -143,7 +143,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
   if (stored === undefined && command.url !== undefined) restoreUrl(ledger, job.name, command.url);
   const isUndone = stored === undefined && isRestored;
-  const hasList = isUndone && restoreWorkOfDeleted(ledger, job.name, command.nowMs);
+  const hasList = isUndone && restoreWorkOfDeleted(ledger, job.name, command.nowMs, out);
   if (isUndone && job.perNode !== true) deriveFromPastRuns(ledger, job.name, command.nowMs, hasList);
   if (isUndone || (stored === undefined && isInstanceName(job.name))) unparkPlans(ledger, job.name, command.nowMs);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];

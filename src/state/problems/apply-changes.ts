@@ -7,6 +7,7 @@ import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { activePauses } from '../pauses/pause-rules.ts';
 import { isPart } from '../runs/launch/purposes.ts';
+import { findPlan } from '../runs/planned/find-plan.ts';
 import { reasonRows } from '../runs/reasons/reason-rows.ts';
 import { because, type Reason } from '../runs/reasons/reasons.ts';
 import type { LateStartCause, RunNote } from '../runs/records.ts';
@@ -126,10 +127,10 @@ function recordEnd(
   const run = runs.get(change) ?? { ...newRun(name, runStamp, nowMs, 'manual', 0), result, endedAtMs: nowMs };
   // A node may start a run much later than the leader has assigned it.
   if (!isCorrection) recordLateStart(ledger, run, nowMs);
-  // A stop ends thousands of sleeping retries, of which only the latest ones still have their attempts, and so their errors.
-  const addsNothing = change.planKey !== undefined && run.purpose === undefined && problems.ofJob(name).length > 0;
   const isNewFailure =
-    isFailedResult(result) && !addsNothing && (!isCorrection || isOverturned === true || hasNewError === true);
+    isFailedResult(result) &&
+    !isStoppedPlan(ledger, change) &&
+    (!isCorrection || isOverturned === true || hasNewError === true);
   if (isInstanceName(name)) {
     const instance = ledger.job(name);
     if (instance !== undefined && !isAbandoned(instance, run)) recordEndOfInstance(ledger, run, isNewFailure, nowMs);
@@ -162,6 +163,15 @@ function recordEnd(
     recordTrouble(problems, job, troubleOnNodes(ledger, name, { ...run, result }), nowMs);
   if (result === 'replaced') recordReplacement(ledger, run, nowMs);
   return recoveries[0]?.problem;
+}
+
+/** Whoever stops or cancels the retries of planned runs knows that they have failed, and needs no alert for them. */
+function isStoppedPlan(
+  { runs }: Ledger,
+  { job, runStamp, planKey }: Extract<Change, { type: 'launchEnded' }>,
+): boolean {
+  const run = planKey === undefined ? undefined : (runs.get({ job, runStamp }) ?? findPlan(runs.reads, job, planKey));
+  return run?.runStamp === runStamp && run.stop === 'request';
 }
 
 /** A pause can't stop a job that runs elsewhere. Its failures are recorded, and only reported if it fails again after the pause. */

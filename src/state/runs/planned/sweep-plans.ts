@@ -7,6 +7,7 @@ import { settleRun } from '../entrance/enter-run.ts';
 import { turnAwayPlan } from '../entrance/turn-away.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import type { UnplacedWork } from '../records.ts';
+import { withStop } from '../results/run-results.ts';
 import { dropWork } from '../waiting/drop-work.ts';
 import { firstKeys, readOwn } from './find-plan.ts';
 import { removeExpiredPlans } from './plan-expiry.ts';
@@ -86,6 +87,7 @@ function giveUp(ledger: Ledger, { jobId, sweep: { job, givesUp }, most, nowNs }:
       .filter(({ atMs }) => atMs <= untilMs);
   const drop = (work: UnplacedWork): void => {
     if (ledger.work(job, work.stamp) === undefined) return;
+    if (reason.code === 'run_stopped') ledger.runs.change(work, (run) => withStop(run, 'request'));
     dropWork(ledger, work, isFirstAttempt(work.reason) ? reason : null, nowNs, out);
     settleRun(ledger, work, nowNs, out);
   };

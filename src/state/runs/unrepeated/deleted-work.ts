@@ -3,6 +3,7 @@ import { type JobName, jobName, type NodeName, type WallMs, wallMsOf } from '../
 import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
@@ -65,9 +66,9 @@ export function noteSuccessOfDeleted(ledger: Ledger, run: Run, node: NodeName): 
 }
 
 /** Called when a deletion is undone. Returns false if no list was kept. */
-export function restoreWorkOfDeleted(ledger: Ledger, name: JobName, nowMs: WallMs): boolean {
+export function restoreWorkOfDeleted(ledger: Ledger, name: JobName, nowMs: WallMs, out: Change[]): boolean {
   const pieces = takePieces(ledger, name, ledger.idOf(name));
-  for (const piece of pieces) restoreWork(ledger, piece, nowMs);
+  for (const piece of pieces) restoreWork(ledger, piece, nowMs, out);
   reviewDeliveries(ledger, name);
   return pieces.some(({ isFirst }) => isFirst);
 }

@@ -2,6 +2,7 @@ import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { Delivery } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
 import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -12,8 +13,10 @@ import { putStep, readSteps } from '../chains/step-inputs.ts';
 import { readCycles } from '../chains/stored-cycles.ts';
 import { isPart, planKeyOf, purposeOf } from '../launch/purposes.ts';
 import { rowsOf } from '../node-rows/row-reads.ts';
+import { findPlan } from '../planned/find-plan.ts';
+import { isCancelled } from '../planned/planned-record.ts';
 import { type ExecutionRecord, type Run, startedRuns, type UnplacedWork } from '../records.ts';
-import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
+import { hasSucceeded, isRunResult, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/run-ledger.ts';
 import { unrepeatedOf } from './record-of-run.ts';
 import type { UnrepeatedRun } from './records.ts';
@@ -126,6 +129,7 @@ export function restoreWork(
   ledger: Ledger,
   { job: name, isFirst, runs, cycles, summary, nodes = [], steps = [], learned }: BackedUpWork,
   nowMs: WallMs,
+  out: Change[],
 ): void {
   const job = ledger.job(name);
   if (job === undefined) return;
@@ -137,7 +141,10 @@ export function restoreWork(
   const isKept = (listed: UnrepeatedRun): boolean =>
     planKeyOf(listed) !== undefined && ledger.hasRules(release012Level);
   if (isFirst) dropUnrepeated(ledger, name, isKept, Number.POSITIVE_INFINITY);
-  for (const run of runs) addUnrepeated(ledger, { ...run, job: name });
+  for (const run of runs) {
+    reportInterruptedPlan(ledger, name, run, out);
+    addUnrepeated(ledger, { ...run, job: name });
+  }
   for (const { purpose, blockedBy } of runs.filter(({ state }) => state === 'blocked'))
     markBlocked(ledger, ledger.job(name) ?? job, purpose.forMs, blockedBy);
   if (summary !== undefined) restoreCounted(ledger, name, summary);
@@ -145,4 +152,20 @@ export function restoreWork(
   const waiting = new OpenCycles(ledger, job);
   for (const cycle of cycles) waiting.put(cycle);
   waiting.save(nowMs);
+}
+
+/** Nobody has been told yet of a planned run that had started, and that only the backup or the deletion has interrupted. */
+function reportInterruptedPlan(ledger: Ledger, job: JobName, listed: UnrepeatedRun, out: Change[]): void {
+  const { reason, atMs } = listed;
+  const planKey = planKeyOf(listed);
+  const isInterrupted = reason?.code === 'open_in_backup' || reason?.code === 'job_deleted_during_run';
+  if (planKey === undefined || !isInterrupted || !ledger.hasRules(release012Level)) return;
+  const run = findPlan(ledger.runs.reads, job, planKey);
+  if (run === undefined || !isRunResult(run.result) || isCancelled(run)) return;
+  const note = { job, kind: 'missed', result: 'missed', fromMs: atMs, toMs: atMs, count: 1 } as const;
+  out.push({
+    type: 'launchNoted',
+    note: { ...note, reason: { ...reason, request: 'plan', requestedMs: atMs } },
+    planKey,
+  });
 }
