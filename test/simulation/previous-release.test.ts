@@ -4,6 +4,7 @@ import { oldestLevel } from '../../src/state/machine/command-levels.ts';
 import { decodeEntry, splitEntry } from '../../src/state/machine/log-entries.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { backupBytes } from '../support/state/backups.ts';
+import { PlanHistory } from '../support/state/plan-history.ts';
 import { StateHarness } from '../support/state/state-harness.ts';
 import { drawScenario } from './model/generator.ts';
 import { savedScenarios } from './model/scenario.ts';
@@ -32,6 +33,7 @@ const first = Number(process.env.SIM_SEED ?? 1);
 const count = Number(process.env.SIM_SEEDS ?? 3);
 const saved = program === '' ? [] : [...savedScenarios()];
 const RANDOM_LOGS_PER_SEED = 100;
+const PLAN_LOGS_PER_SEED = 30;
 const SCENARIOS_PER_SEED = 10;
 const RANDOM_ENTRIES = 250;
 
@@ -55,11 +57,15 @@ function entriesOf(storm: Storm | FleetStorm): Entries {
   return withAdoptionFirst(storm.entries);
 }
 
+const planLog = (seed: number): Entries => new PlanHistory(seed, oldestLevel).play(2 * RANDOM_ENTRIES).entries;
+
 const storms: Readonly<Record<string, (seed: number) => readonly Entries[]>> = {
   'random commands': (seed) =>
     Array.from({ length: RANDOM_LOGS_PER_SEED }, (_, at) =>
       randomLog(seed * RANDOM_LOGS_PER_SEED + at, oldestLevel, RANDOM_ENTRIES),
     ),
+  'planned runs': (seed) =>
+    Array.from({ length: PLAN_LOGS_PER_SEED }, (_, at) => planLog(seed * PLAN_LOGS_PER_SEED + at)),
   'one node': (seed) => [entriesOf(new Storm(seed))],
   'a cluster': (seed) => [entriesOf(new FleetStorm(seed))],
   pauses: (seed) => [stormOfPauses(seed)],

@@ -14,7 +14,7 @@ import { hasDuePlans } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { isRunningAgain, isStoppable } from '../../../src/state/runs/results/run-results.ts';
 import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
-import { JOBS_PER_SLICE, withSleepingRetries } from '../../../src/state/runs/storage/active-runs.ts';
+import { JOBS_PER_SLICE, latestFirst, withSleepingRetries } from '../../../src/state/runs/storage/active-runs.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import type { Done } from '../server/outcomes.ts';
@@ -76,9 +76,8 @@ interface Selection {
 
 function* select({ state, nowMs }: Stopping, job: JobName, { run, all, waiting }: Wish): TimeSliced<Selection | null> {
   const runStamp = run === undefined ? null : stampOfRunId(run);
-  const attempts = (
-    runStamp === null ? state.executions(job) : (state.run({ job, runStamp })?.executions ?? [])
-  ).filter(isStoppable);
+  const stored = runStamp === null ? state.executions(job) : (state.run({ job, runStamp })?.executions ?? []);
+  const attempts = latestFirst(stored.filter(isStoppable));
   const running = new Set(attempts.map((attempt) => attempt.runStamp));
   if (running.size > 0 && !waiting)
     return { item: { job, scope: 'given', runStamps: [...running] }, attempts, waiting: [] };

@@ -30,7 +30,7 @@ import { partKey } from '../problems/problem-reads.ts';
 import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isRunKey } from '../runs/launch/run-keys.ts';
-import { savedPlansOf } from '../runs/planned/restore-plans.ts';
+import { savedPlansOf } from '../runs/planned/plan-lists.ts';
 import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } from '../runs/records.ts';
 import { decodeRun, encodeRun, executionCodec } from '../runs/storage/run-codec.ts';
 import { isEarlier } from '../runs/storage/run-ledger.ts';

@@ -1,10 +1,13 @@
-import { type Stamp, type WallNs, wallMsOf } from '../../common/units.ts';
+import { type Stamp, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
 import { awaitEndOfHold, holdCycle, holdDelivery, isDeliveredCycle } from '../inbound/held-deliveries.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { recordDroppedWork } from '../runs/absences/absences.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
 import { forDueTime, isPart } from '../runs/launch/purposes.ts';
+import { owed } from '../runs/reasons/reason-rows.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { ParentEnd, Run, UnplacedWork } from '../runs/records.ts';
 import { dropIfWaiting, waitingWorkOf } from '../runs/waiting/drop-work.ts';
@@ -73,6 +76,17 @@ function skipWaiting(
   if (ignoresPauses(run) || isPart(run.purpose) || !dropIfWaiting(ledger, run, waiting)) return false;
   ledger.reruns.setReason(run, because('paused_again'));
   const { scheduledAtMs, runStamp, input, purpose = forDueTime(scheduledAtMs) } = run;
+  const isDelivered = input?.delivery !== undefined || isDeliveredCycle(run);
+  const [first] = waiting;
+  if (
+    isDelivered &&
+    first !== undefined &&
+    pauses.every(({ onResume }) => onResume === 'skip') &&
+    ledger.hasRules(release012Level)
+  ) {
+    recordDroppedWork(ledger, first, owed(because('paused', pauses[0]?.reason ?? '')), wallNsOf(ledger.nowMs), out);
+    return true;
+  }
   if (input?.delivery !== undefined) {
     holdDelivery(ledger, job.name, { purpose, input });
     awaitEndOfHold(ledger, job.name, pauses, out);

@@ -10,6 +10,8 @@ import {
   wallNsOf,
 } from '../../../src/common/units.ts';
 import { nextDueMs } from '../../../src/schedule/schedule.ts';
+import { release011Level } from '../../../src/state/machine/command-levels.ts';
+import { storedCalendarDays } from '../../../src/state/runs/chains/leaders.ts';
 import { ParentRuns } from '../../../src/state/runs/chains/parent-runs.ts';
 import { dateOfRun, fillRunDates } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
@@ -83,6 +85,16 @@ export class NightWorld {
 
   pass = (minutes: number): readonly string[] => this.until(this.state.nowMs + minutes * MINUTE_MS);
 
+  /** Upgrades from release 0.10, which has learned these due times of the parents from the first cycle of a join. */
+  upgradeWithPairs(join: string, times: Readonly<Record<string, string>>): void {
+    const learned = Object.entries(times).map(([job, time]) => ({
+      job: jobName(job),
+      dueMs: wallMs(Date.parse(`2027-03-02T${time}Z`)),
+    }));
+    this.state.useRules(release011Level - 1, ({ overlay }) => overlay.table('parentCycles').put(join, learned));
+    this.state.adoptRules();
+  }
+
   /** Plans and starts a rerun. Returns the plan, or the error. */
   rerun(wish: object) {
     const [status, plan] = this.ask('POST', '/v1/reruns/plan', wish);
@@ -101,7 +113,8 @@ export class NightWorld {
     const { state } = this;
     return state.reader.jobsAfter('', 100).flatMap((job) => {
       if (job.parentJob !== '' || job.disabled) return [];
-      const of = { schedule: compiled(job.schedule, { timezone: job.timezone }), anchorMs: job.anchorMs };
+      const calendars = job.calendars && { calendars: { ...job.calendars, days: storedCalendarDays(state.reader) } };
+      const of = { schedule: compiled(job.schedule, { timezone: job.timezone, ...calendars }), anchorMs: job.anchorMs };
       const after = (atMs: number): WallMs | null => nextDueMs(of.schedule, wallMs(atMs), of.anchorMs);
       const atMs = after(Math.max(job.highWaterMs, job.effectiveFromMs));
       if (atMs === null) return [];

@@ -1,6 +1,7 @@
 import { epoch, monoMs, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { PlannedStarts } from '../../../src/state/runs/planned/planned-starts.ts';
+import { SweepSteps } from '../../../src/state/runs/planned/sweep-steps.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { finishItem } from '../state/state-harness.ts';
 import { ApiHarness, textOf } from './api-harness.ts';
@@ -36,7 +37,9 @@ export class ReminderWorld {
   start(ms: number): readonly ExecutionRecord[] {
     const { state } = this;
     state.nowMs = wallMs(state.nowMs + ms);
-    const takeDue = () => new PlannedStarts(state.reader).takeDue(state.nowMs, monoMs(0), state.nowMs);
+    const times = [state.nowMs, monoMs(0), state.nowMs] as const;
+    const takeDue = () =>
+      new PlannedStarts(state.reader).takeDue(...times) ?? new SweepSteps(state.reader).takeDue(...times);
     for (let command = takeDue(); command !== null; command = takeDue()) state.apply(command);
     const targets = [{ node: nodeName('n0'), epoch: epoch(1) }];
     const due = state.reader.list('work').filter(({ dueAtMs }) => dueAtMs <= state.nowMs);

@@ -8,6 +8,7 @@ import {
   wallMsOf,
 } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { correctedState } from '../attempts/attempt-state.ts';
 import type { FinishItem } from '../command-fields.ts';
@@ -136,6 +137,7 @@ export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: F
   if (before === undefined || before.result === null) return;
   const run = withResult({ ...countLateSuccess(before, lost), job }, before.endedAtMs);
   noteSuccessOfDeleted(ledger, run, lost.node);
+  if (ledger.hasRules(release012Level)) planEnded(ledger.runs, run);
   runs.put(lostRunKey(runStamp), run);
   ledger.runs.days.takeBack({ ...before, job });
   ledger.runs.history.correct(run);

@@ -28,11 +28,14 @@ export function continuePlans(ledger: Ledger, out: Change[], first: number): voi
 export function reviewPlans(ledger: Ledger): void {
   const { plans, reads } = ledger.runs;
   if (plans.unreviewed.size === 0) return;
-  for (const { job: name, id } of plans.unreviewed.values()) {
+  for (const { job: name, id, work } of plans.unreviewed.values()) {
     // The list of a deleted job is saved, so its runs keep their states.
     const job = ledger.job(name);
     const plan = job && planOfKey(reads, name, id);
-    if (job !== undefined && plan !== undefined) review(ledger, job, plan);
+    if (job === undefined || plan === undefined) continue;
+    if (plan.run.scheduledAtMs === work.forMs) review(ledger, job, plan);
+    // The key was planned again during a rerun, and its new run takes the place of this work.
+    else if (ledger.hasRules(release012Level)) takeUnrepeated(ledger, name, work);
   }
   plans.unreviewed.clear();
 }

@@ -76,7 +76,7 @@ export function planLeftJob({ plans, reads }: PlanStores, run: Run): void {
 /** Called when work enters or leaves the list. `reviewPlans` looks at its run when the command has made all its changes. */
 export function planListChanged({ plans }: PlanStores, job: JobName, purpose: RunPurpose): void {
   const id = planKeyOf({ purpose });
-  if (id !== undefined) plans.unreviewed.set(`${job}\0${id}`, { job, id });
+  if (id !== undefined) plans.unreviewed.set(`${job}\0${id}\0${purpose.forMs}`, { job, id, work: purpose });
 }
 
 /** Called when listed work is no longer needed. `doneBy`: the run that has done it, if any. */

@@ -1,6 +1,6 @@
 import type { JobName, WallNs } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
-import type { Run } from '../records.ts';
+import type { Run, WorkRef } from '../records.ts';
 import { countKey, entriesOfPlan, expiryKeyOf, parseListKey, planKey, planLists } from './plan-keys.ts';
 import { isEndedState, type PlanEvent, planTransitions } from './plan-state.ts';
 import { hasBegun, type Plan, type PlannedRecord, usualStateOf } from './planned-record.ts';
@@ -13,7 +13,7 @@ export class PlanLedger {
   /** The jobs whose queues may have ceased to be full in the current command. */
   readonly relieved = new Map<JobName, WallNs>();
   /** The keys whose runs or entries in the list of work that is not done have changed in the current command. */
-  readonly unreviewed = new Map<string, { readonly job: JobName; readonly id: string }>();
+  readonly unreviewed = new Map<string, { readonly job: JobName; readonly id: string; readonly work: WorkRef }>();
   /** Whether the current command does a step of the sweeps. */
   isSweeping = false;
   /** No key expires before this time, so that most commands needn't search for one. It isn't stored. */

@@ -2,11 +2,12 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
+import type { StoredTables } from '../../machine/stored-tables.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
 import { findPlan, hasJob, readPlan } from './find-plan.ts';
 import { begunOfJob, countKey, parseListKey, planLists, plansOfJob } from './plan-keys.ts';
-import { type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
+import { isPlanned, type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
 import type { PlanSweep } from './records.ts';
 
 const limits = {
@@ -174,4 +175,12 @@ export function* jobsWithPlans(state: Reads): Generator<JobName> {
       const run = readPlan(state, ref);
       if (run !== undefined) yield run.job;
     }
+}
+
+/** Yields the planned runs of a job that aren't among its other runs. There can be a million of them. */
+export function* savedPlansOf(snapshot: StoredTables, job: JobName): Generator<PlannedRecord> {
+  for (const name of snapshot.names('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''))) {
+    const run = snapshot.get('runs', name);
+    if (isPlanned(run)) yield { ...run, job };
+  }
 }

@@ -1,27 +1,17 @@
-import type { JobName, WallMs } from '../../../common/units.ts';
+import type { WallMs } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import type { StoredTables } from '../../machine/stored-tables.ts';
 import { turnAwayPlan } from '../entrance/turn-away.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
 import { planOfKey } from './find-plan.ts';
 import { planListChanged, planTurnedAway } from './plan-events.ts';
 import { redateCancellation } from './plan-expiry.ts';
-import { plansOfJob } from './plan-keys.ts';
 import { hasBegun, isApart, isCancelled, isPlanned, type PlannedRecord, workOfPlan } from './planned-record.ts';
 
 /* Planned runs in backups. */
-
-/** Yields the planned runs of a job that aren't among its other runs. There can be a million of them. */
-export function* savedPlansOf(snapshot: StoredTables, job: JobName): Generator<PlannedRecord> {
-  for (const name of snapshot.names('runs', plansOfJob(snapshot.get('jobIds', job) ?? ''))) {
-    const run = snapshot.get('runs', name);
-    if (isPlanned(run)) yield { ...run, job };
-  }
-}
 
 /** Whether a saved run hasn't ended, but must not start, because the old cluster may have started it after the backup. */
 export const hasPassedSinceBackup = (run: Run, nowMs: WallMs): boolean =>

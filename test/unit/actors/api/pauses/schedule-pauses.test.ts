@@ -71,7 +71,11 @@ describe('pauses of schedules', () => {
     ],
     ['until', { until: '2020-01-01T00:00:00Z' }, 'until must be in the future'],
     ['on_resume', { until: '06:00', on_resume: 'all' }, 'on_resume must be one of run-once, skip'],
-    ['owner', { until: '06:00', owner: 'ops' }, 'unknown key "owner": expected selector, until, reason, on_resume'],
+    [
+      'owner',
+      { until: '06:00', owner: 'ops' },
+      'unknown key "owner": expected selector, until, reason, on_resume, hold_planned',
+    ],
     ['selector.owner', { until: '06:00', selector: { owner: 7 } }, 'selector.owner must be a string'],
     ['reason', { until: '06:00', reason: 'x'.repeat(201) }, 'reason must be a string with at most 200 characters'],
   ])('are rejected because of an invalid %s', (field, body, message) => {

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { jobName, wallMs } from '../../../../../src/common/units.ts';
 import { release011Level } from '../../../../../src/state/machine/command-levels.ts';
 import { NightWorld } from '../../../../support/api/night-world.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
@@ -44,20 +43,10 @@ describe('a join', () => {
     expect([of('r', world.until('2027-03-03T12:00Z')), world.notDone()]).toEqual([expect.arrayContaining([pair]), []]);
   });
 
-  /** Upgrades from release 0.10, which has learned these due times from the first cycle of r. */
-  function upgrade({ state }: NightWorld, times: Readonly<Record<string, string>>): void {
-    const learned = Object.entries(times).map(([job, time]) => ({
-      job: jobName(job),
-      dueMs: wallMs(Date.parse(`2027-03-02T${time}Z`)),
-    }));
-    state.useRules(release011Level - 1, ({ overlay }) => overlay.table('parentCycles').put('r', learned));
-    state.adoptRules();
-  }
-
   it('keeps the pairs that release 0.10 has learned, until the schedule of a parent changes', () => {
     const world = new NightWorld(START).save('o', daily('06:00')).save('p', daily('20:00'));
     world.save('r', { after: { jobs: ['o', 'p'], within: '18h' } });
-    upgrade(world, { o: '06:00', p: '20:00' });
+    world.upgradeWithPairs('r', { o: '06:00', p: '20:00' });
     world.until('2027-03-03T12:00Z');
     world.save('r', { retries: 1 });
     expect(world.state.job('r').after?.offsets).toEqual({ p: '14h' });
@@ -72,7 +61,7 @@ describe('a join', () => {
   it('keeps such pairs after a restore, when it is saved without offsets', () => {
     const after = { jobs: ['o', 'p'], within: '18h' };
     const world = new NightWorld(START).save('o', daily('06:00')).save('p', daily('20:00')).save('r', { after });
-    upgrade(world, { o: '06:00', p: '20:00' });
+    world.upgradeWithPairs('r', { o: '06:00', p: '20:00' });
     world.until('2027-03-03T12:00Z');
     const restored = new NightWorld('2027-03-03T13:00:00Z');
     restoreBytes(restored.state, backupBytes(world.state), (command) => restored.state.apply(command));
@@ -86,7 +75,7 @@ describe('a join', () => {
       .save('r', follows('o', 'p'));
     world.behaviour = (job, date) => ({ fails: job === 'o' && date.startsWith('03-02') });
     world.until('2027-03-03T01:10Z');
-    upgrade(world, { o: '01:00', p: '01:30' });
+    world.upgradeWithPairs('r', { o: '01:00', p: '01:30' });
     world.behaviour = () => undefined;
     world.rerun({ not_repeated: true });
     expect([of('r', world.pass(60)), world.state.job('r').after?.offsets]).toEqual([

@@ -197,9 +197,10 @@ describe('a service that plans runs with its own keys, and only has the role run
   });
 
   it('finds a run for a day after its end, and can then use the key again', () => {
-    for (const key of ['order-1', 'order-2']) plan(key);
-    ask('DELETE', `${path}/order-2`);
+    plan('order-1');
     pass(HOUR);
+    plan('order-2');
+    ask('DELETE', `${path}/order-2`);
     pass(24 * HOUR - 1);
     for (const _ of [1, 2]) runManually();
     expect([read('order-1'), read('order-2')]).toMatchObject([

@@ -4,6 +4,7 @@ import { changeEvent, messageOf } from '../../../../../actors/api/server/events/
 import { jobName, logIndex, wallMs } from '../../../../../src/common/units.ts';
 import { decodeChanges, encodeChanges } from '../../../../../src/state/machine/change-messages.ts';
 import { resolvePlaceholders } from '../../../../../src/state/runs/placeholders/run-placeholders.ts';
+import { planOfKey } from '../../../../../src/state/runs/planned/find-plan.ts';
 import { errorsOf, openApi } from '../../../../support/api/openapi.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
@@ -83,12 +84,15 @@ describe('a run that sleeps as its own record', () => {
     expect(world.state.job('remind').unrepeated).toMatchObject({ listed: 2 });
   });
 
-  it('is retried after a restore', () => {
+  it('is not done after a restore, like one that is open', () => {
     const [world, restored] = [afterFailure(['a', 'b'], sleeping), new ReminderWorld()];
     restored.state.nowMs = world.state.nowMs;
     restoreBytes(restored.state, backupBytes(world.state), (command) => restored.state.apply(command));
     restored.pass(HOUR_MS);
-    expect(restored.delivered).toEqual(['a']);
+    expect([restored.delivered, planOfKey(restored.state.reader, jobName('remind'), 'a')?.state]).toEqual([
+      [],
+      'not_done',
+    ]);
   });
 
   it("doesn't get more time than run_timeout allows", () => {
@@ -142,11 +146,11 @@ describe('the key of a planned run', () => {
       }
     };
     passDays(40);
-    expect(world.put('a')).toMatchObject([200, { result: 'failed' }]);
+    expect([world.put('a')[0], world.read('a').result]).toEqual([409, 'failed']);
     world.rerun();
     world.pass(1);
     world.pass(DAY_MS - 1_000);
-    expect(world.put('a')).toMatchObject([200, { result: 'succeeded' }]);
+    expect([world.put('a')[0], world.read('a').result]).toEqual([409, 'succeeded']);
     world.put('b');
     passDays(21);
     expect([world.read('a').result, world.put('b')[1].state]).toEqual(['succeeded', 'planned']);

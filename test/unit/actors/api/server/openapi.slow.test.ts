@@ -980,6 +980,15 @@ const executionCases: Case[] = [
     },
     code: 'overloaded',
   },
+  { ask: 'POST /v1/jobs/runs/stop', body: '{"all":true}' },
+  { ask: 'POST /v1/jobs/runs/stop?wait=%', body: '{}', code: 'query_invalid' },
+  { ask: 'POST /v1/jobs/runs/stop', body: '{"waiting":true}', code: 'run_invalid' },
+  { ask: 'POST /v1/jobs/none/stop', body: '{}', code: 'job_not_found' },
+  { ask: 'POST /v1/jobs/runs/stop', body: '{}', given: (api) => api.state.run('runs'), code: 'several_runs' },
+  ...failing('POST /v1/jobs/runs/stop', ['servers_too_old', ...writes]).map((one) => ({
+    ...one,
+    body: '{"all":true}',
+  })),
   { ask: 'POST /v1/jobs/runs/executions/RUNS/stop' },
   {
     ask: 'POST /v1/jobs/ended/executions/ENDED/stop?wait',

@@ -83,11 +83,10 @@ it('apply shows the pair of a new join, with both choices if they are far apart'
 });
 
 it('offsets from an upgrade are no difference from the file', async () => {
-  const world = new NightWorld(START, 12);
+  const world = new NightWorld(START);
   const { apply, diff } = await applying(world);
   await apply(farApart);
-  world.until('2027-03-03T12:00Z');
-  world.state.adoptRules();
+  world.upgradeWithPairs('r', { o: '06:00', p: '20:00' });
   expect(world.state.job('r').after?.offsets).toEqual({ p: '14h' });
   expect(await diff(farApart)).toMatchObject({ exitCode: 0 });
 });

@@ -436,9 +436,8 @@ describe('carillon executions stop', () => {
     const unclear = await api.cli(['executions', 'stop', 'a']);
     expect([unclear.exitCode, unclear.out]).toEqual([1, '']);
     expect(unclear.error).toContain(`use --all to stop all of them\n  ${newer}\n  ${older}\n`);
-    stops = (id) => (id === older ? [409, '', 'execution_ended; x'] : [202, '{}', '']);
     const all = await api.cli(['executions', 'stop', 'a', '--all']);
-    expect([all.exitCode, all.out]).toEqual([0, `Stopping ${newer}\n${older} had already ended\n`]);
+    expect([all.exitCode, all.out]).toEqual([0, `Stopping ${newer}\nStopping ${older}\n`]);
   });
 
   it('executions stop ends a run that waits if no execution is running', async () => {

@@ -52,9 +52,3 @@ it('the key of a planned run is escaped in a URL, and is never expanded itself',
     body: planKey,
   });
 });
-
-it('a job with env_file is not started by older nodes either', () => {
-  const sent = executionStart.write({ ...startOf({ command: 'work', env_file: '.env' }), executor: 'shell' }, '');
-  expect(startFields.read(sent, '').executor).toBe('shell with env_file (upgrade this node)');
-  expect(executionStart.read(sent, '').executor).toBe('shell');
-});

@@ -157,29 +157,21 @@ describe('a planned run', () => {
     expect(reasons()).toEqual([expect.stringMatching(/^run by hand, planned for 2024-01-15T11:20:30Z: /)]);
   });
 
-  it('is cancelled with its job, and does not start for a new job with the same name', () => {
+  it('does not start for a new job with the name of its deleted one', () => {
     plan();
-    const later = run({ id: 'r2', atMs: wallMs(T0 + 2 * HOUR) });
-    plan(later);
-    state.apply({ type: 'deleteJob', name: a });
-    expect(planned().map((each) => hasJob(state.reader, each))).toEqual([false, false]);
-    start(run());
-    expect(notRun()).toEqual(['a r1: the job was deleted']);
+    state.apply({ type: 'deleteJob', name: a, by: { who: 'ann', from: '', atMs: state.nowMs }, keepsFormer: true });
     state.setJob('a', { schedule: '@manually', params: [day] });
-    expect(planned().map((each) => hasJob(state.reader, each))).toEqual([false]);
-    start(later);
-    expect([state.reader.waitingWork(a), planned()]).toEqual([[], []]);
-    expect(notRun()).toEqual(['a r1: the job was deleted', 'a r2: the job was deleted']);
+    start(run());
+    expect([state.reader.waitingWork(a), planned().map((each) => hasJob(state.reader, each))]).toEqual([[], [false]]);
   });
 
-  it('remains listed if its job is ephemeral and was deleted after a success', () => {
+  it('is erased if its job is ephemeral and was deleted after a success', () => {
     state.setJob('a', { schedule: '@manually', params: [day], ephemeral: true });
     plan();
     state.run('a');
     for (const record of state.running('a')) state.finish(record, 'success');
-    expect([state.reader.job(a), planned().map((each) => hasJob(state.reader, each))]).toEqual([undefined, [false]]);
-    start(run());
-    expect([planned(), failures()]).toEqual([[], ['the job was deleted']]);
+    state.apply({ type: 'sweepPlans', nowMs: state.nowMs, reachedMs: state.nowMs });
+    expect([planned(), failures()]).toEqual([[], []]);
   });
 
   it('is restored if the deletion of its job is undone', () => {
@@ -206,7 +198,7 @@ describe('a planned run', () => {
       expect(state.job('a')).toMatchObject({ openRuns: 0, notesKept: 1 });
     });
 
-    it('is listed with the reason if its job is deleted', () => {
+    it('waits for an undo if its job is deleted', () => {
       assign(['n0']);
       state.setJob('b', { schedule: '@manually' });
       const other = run({ job: jobName('b'), input: null });
@@ -214,7 +206,7 @@ describe('a planned run', () => {
       start(other);
       for (const name of ['a', 'b']) state.apply({ type: 'deleteJob', name: jobName(name), running: 'kept' });
       for (const record of state.running('a')) state.finish(record, 'success');
-      expect(notRun()).toEqual(['b r1: the job was deleted']);
+      expect([notRun(), planned().map(({ job }) => job)]).toEqual([[], ['b']]);
     });
 
     it('is not listed as failed if it has started on at least one node', () => {
