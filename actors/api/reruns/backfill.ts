@@ -1,4 +1,5 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
+import { runToCompletion } from '../../../src/common/time-slices.ts';
 import {
   compareInstants,
   instantOfMs,
@@ -26,7 +27,7 @@ import { formatInstant, readTime, type ZonedInstant } from '../../../src/encodin
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
-import { findPastRuns, gapAfter, gapBefore } from '../../../src/state/reruns/past-runs.ts';
+import { findPastRuns, gapAfter, gapBefore, openWorkIn } from '../../../src/state/reruns/past-runs.ts';
 import { resultsByDay } from '../../../src/state/runs/days/results-by-day.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
@@ -153,7 +154,8 @@ function rangeIn(
 /** Returns the due times that no server or no node could start, according to the schedule that was in force then. */
 function missedTimes({ state, rules }: Reads, job: JobRecord, period: Range): readonly WallMs[] {
   const request = { ...period, causes: ['missed'], selector: everyJob, skipsRecovered: false } as const;
-  const runs = findPastRuns({ state, rules, onUnknownTimes: () => undefined }, job, request);
+  const sources = { state, rules, openWorkOf: openWorkIn(state), onUnknownTimes: () => undefined };
+  const runs = runToCompletion(findPastRuns(sources, job, request));
   return runs.map(({ scheduledAtMs }) => scheduledAtMs);
 }
 

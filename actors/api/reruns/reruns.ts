@@ -91,7 +91,8 @@ const wishMembers = {
       }),
     ),
     maxItems: rerunLimits.stepsPerCommand,
-    description: 'List of the runs to repeat, instead of a selection. Jobs that are running are left out.',
+    description:
+      'List of the runs to repeat, instead of a selection. Jobs that are running are left out, except for planned runs.',
     example: '[{"job":"backup","scheduled_at":"2026-12-24T01:00:00Z"}]',
   }),
   not_repeated: optional({

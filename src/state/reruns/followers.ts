@@ -30,13 +30,19 @@ export const followsSuccess = ({ disabled, after }: JobRecord): boolean => !disa
 export function followersIn(state: Reads): (parent: JobRecord, work: WorkRef) => readonly Follower[] {
   const textOf = (job: string, { forMs, id }: WorkRef): string => `${job} ${forMs} ${id}`;
   const blockedRuns = oncePerKey((child: JobName) => {
-    const runs = unrepeatedRuns(state, child);
-    return new Map(runs.flatMap((run) => (run.blockedBy ?? []).map(({ job, work }) => [textOf(job, work), run])));
+    // The result of a daily parent can block several cycles of a join.
+    const byBlocker = new Map<string, readonly UnrepeatedRun[]>();
+    for (const run of unrepeatedRuns(state, child))
+      for (const key of (run.blockedBy ?? []).map(({ job, work }) => textOf(job, work)))
+        byBlocker.set(key, [...(byBlocker.get(key) ?? []), run]);
+    return byBlocker;
   });
+  const childrenToStart = oncePerKey((parent: JobRecord) => childrenOf(state, parent).filter(followsSuccess));
   return (parent, work) =>
-    childrenOf(state, parent)
-      .filter(followsSuccess)
-      .map((job) => ({ job, blocked: blockedRuns(job.name).get(textOf(parent.name, work)) }));
+    childrenToStart(parent).flatMap((job) => {
+      const runs = blockedRuns(job.name).get(textOf(parent.name, work)) ?? [undefined];
+      return runs.map((blocked) => ({ job, blocked }));
+    });
 }
 
 /** Returns a warning if a job with several parents can't start for a blocked cycle, even if the rerun succeeds. */

@@ -1,3 +1,5 @@
+import { oncePerKey } from '../../common/caches.ts';
+import type { TimeSliced } from '../../common/time-slices.ts';
 import { instantOfMs, type JobName, type Stamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { hasFixedDueTimes } from '../../schedule/kinds.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
@@ -6,14 +8,15 @@ import type { StateReads } from '../machine/state-reader.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
-import { forDueTime, forRequest, isSameWork, repairing, repeating } from '../runs/launch/purposes.ts';
+import { forDueTime, forRequest, purposeOf, repairing, repeating } from '../runs/launch/purposes.ts';
 import { previousDueMs } from '../runs/placeholders/fill-run-dates.ts';
 import { isBlocked, isLeftByPause } from '../runs/reasons/reasons.ts';
 import type { DueOutcome, Run, RunPurpose } from '../runs/records.ts';
 import { isFailedResult } from '../runs/results/run-results.ts';
-import { isRepetition, isRequestedRun, isTrialRun, type StoredRun } from '../runs/runs.ts';
+import { isRepetition, isRequestedRun, type StoredRun } from '../runs/runs.ts';
+import { unrepeatedParts } from '../runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
-import { mayBeCounted, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
+import { mayBeCounted } from '../runs/unrepeated/unrepeated-reads.ts';
 import { rerunLimits } from './limits.ts';
 import { readCyclesByTime } from './past-cycles.ts';
 import type { PlannedStep, RerunCause, RerunRequest } from './records.ts';
@@ -21,10 +24,21 @@ import { workKey } from './triggered-work.ts';
 
 export interface PastRunSources {
   readonly state: OutcomeReads & Pick<StateReads, 'runs' | 'openRuns' | 'job'>;
+  readonly openWorkOf: ReturnType<typeof openWorkIn>;
   readonly rules: Pick<JobRules, 'preview' | 'dueTimes'>;
   /** Called if the due times in a period can't be determined, because the schedule has changed since then. */
   readonly onUnknownTimes: (job: JobName, period: MissedPeriod) => void;
 }
+
+/**
+ * Returns a function that finds the unfinished runs of a job, by `workKey`. It reads them only once, because a plan asks
+ * for each of thousands of failed runs.
+ */
+export const openWorkIn = (state: Pick<StateReads, 'openRuns'>) =>
+  oncePerKey((job: JobName): ReadonlyMap<string, Run> => {
+    const keyOf = (run: Run): string => workKey(job, purposeOf(run) ?? forRequest(run.scheduledAtMs, run.runStamp));
+    return new Map(state.openRuns(job).map((run) => [keyOf(run), run]));
+  });
 
 /** Due times that were missed during an outage. Only their number and the first and last one are known. */
 export interface MissedPeriod {
@@ -72,14 +86,44 @@ interface Found {
   readonly own: readonly StoredRun[];
 }
 
-/** Returns the runs of a job in this period that had one of the requested results, in the order of their due times. */
-export function findPastRuns(sources: PastRunSources, job: PastJob, request: RerunRequest): readonly PastRun[] {
-  const isInPeriod = ({ atMs }: UnrepeatedRun): boolean => request.fromMs <= atMs && atMs <= request.toMs;
-  const listed = job.unrepeated === null ? [] : unrepeatedRuns(sources.state, job.name).filter(isInPeriod);
+/** Number of records to read or convert in one time slice, which takes a few milliseconds. */
+const RUNS_PER_SLICE = 500;
+
+type Period = Pick<RerunRequest, 'fromMs' | 'toMs'>;
+
+/** Returns the runs of a job in this period that are listed as not done. */
+export function* readListed(
+  state: PastRunSources['state'],
+  job: PastJob,
+  { fromMs, toMs }: Period,
+): TimeSliced<readonly UnrepeatedRun[]> {
+  if (job.unrepeated === null) return [];
+  const listed: UnrepeatedRun[] = [];
+  for (const part of unrepeatedParts(state, job.name)) {
+    listed.push(...part.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs));
+    if (part.length >= RUNS_PER_SLICE) yield;
+  }
+  return listed;
+}
+
+/**
+ * Returns the runs of a job in this period that had one of the requested results, in the order of their due times.
+ * `known`: the result of `readListed`, if the caller has it.
+ */
+export function* findPastRuns(
+  sources: PastRunSources,
+  job: PastJob,
+  request: RerunRequest,
+  known?: readonly UnrepeatedRun[],
+): TimeSliced<readonly PastRun[]> {
+  const listed = known ?? (yield* readListed(sources.state, job, request));
   const wantsSkipped = request.causes.includes('skipped');
-  const runs = listed
-    .map((run) => pastRunOf(sources, job, run, request))
-    .filter((run) => request.causes.includes(run.cause) || (wantsSkipped && isLeftByPause(run.listed?.reason)));
+  const runs: PastRun[] = [];
+  for (const [at, one] of listed.entries()) {
+    const run = pastRunOf(sources, job, one, request);
+    if (request.causes.includes(run.cause) || (wantsSkipped && isLeftByPause(one.reason))) runs.push(run);
+    if (at % RUNS_PER_SLICE === RUNS_PER_SLICE - 1) yield;
+  }
   const listedTimes = new Set(listed.map(({ atMs }) => atMs));
   const cycles = findPausedCycles(sources, job, request).filter(({ scheduledAtMs }) => !listedTimes.has(scheduledAtMs));
   const unlisted = [...findInHistory(sources, job, request, listed), ...cycles];
@@ -122,9 +166,7 @@ export function pastRunOf(
   { skipsRecovered }: Pick<RerunRequest, 'skipsRecovered'>,
 ): PastRun {
   const { atMs, state, purpose, input, runStamp, follows, blockedBy, recordedMs, wasDone, nodes } = run;
-  const isOwn = (open: Run): boolean =>
-    isSameWork(open.purpose ?? forDueTime(open.scheduledAtMs), purpose) && !isTrialRun(open);
-  const isRunning = job.openRuns > 0 && sources.state.openRuns(job.name).some(isOwn);
+  const isRunning = job.openRuns > 0 && sources.openWorkOf(job.name).has(workKey(job.name, purpose));
   // Only the node on which the work has failed afterwards has to do it again.
   const [node] = wasDone && state !== 'missed' && nodes?.length === 1 ? nodes : [];
   const own = node === undefined ? input : { params: {}, ...input, node };
@@ -186,9 +228,10 @@ function findInHistory(
   const known = new Set<WallMs | Stamp>(
     listed.map(({ purpose, atMs, runStamp, follows }) => (purpose.id === '' || follows ? atMs : (runStamp ?? atMs))),
   );
+  const byStamp = new Map<Stamp | undefined, StoredRun>(runs.map((run) => [run.runStamp, run]));
   const found = new Map<WallMs | Stamp, Found>();
   for (const range of ranges) {
-    const named = runs.find(({ runStamp }) => runStamp === range.runStamp);
+    const named = byStamp.get(range.runStamp);
     const runStamp = named === undefined || isRequestedRun(named) ? range.runStamp : undefined;
     for (const atMs of timesOfRange(sources, job, range, request)) {
       // Another range may contain the final result of this due time.

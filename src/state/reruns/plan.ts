@@ -16,6 +16,7 @@ import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { checkRequestedRun } from '../runs/launch/check-run.ts';
+import { isEarlierWork, planKeyOf, purposeOf } from '../runs/launch/purposes.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
@@ -25,10 +26,19 @@ import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
 import { findManualSuccess } from '../runs/unrepeated/manual-success.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
+import { scheduleLimits } from '../schedules/limits.ts';
 import { findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
 import { rerunLimits } from './limits.ts';
 import { orderSteps } from './order.ts';
-import { findPastRuns, type MissedPeriod, type PastRun, type PastRunSources, pastRunOf } from './past-runs.ts';
+import {
+  findPastRuns,
+  type MissedPeriod,
+  openWorkIn,
+  type PastRun,
+  type PastRunSources,
+  pastRunOf,
+  readListed,
+} from './past-runs.ts';
 import { type PlannedStep, type RerunRequest, rerunCauses } from './records.ts';
 import { isRerunActive } from './reruns.ts';
 import { stepsPrefix } from './step-keys.ts';
@@ -39,7 +49,7 @@ const limits = {
   rerunInputBytes: 1 << 20,
 } as const;
 
-export interface PlanSources extends Omit<PastRunSources, 'onUnknownTimes'> {
+export interface PlanSources extends Omit<PastRunSources, 'onUnknownTimes' | 'openWorkOf'> {
   readonly state: PastRunSources['state'] & Pick<StateReads, 'job' | 'allNamesAfter' | 'jobChanges' | 'single'>;
   readonly nowMs: WallMs;
 }
@@ -89,12 +99,12 @@ export function* planRerun(
     for (const name of names) {
       const job = mayRun(planner, name) ? given.state.job(name) : undefined;
       if (job === undefined || !selectsJob(request.selector, job) || !mayHaveRuns(job, request)) continue;
-      draft.add(job, request);
+      yield* draft.add(job, yield* findPastRuns(draft.sources, job, request));
       if (draft.size > rerunLimits.rerunSteps) return tooMany;
     }
     yield;
   }
-  addDeletedJobs(draft.leftOut, draft.sources, request, planner);
+  yield* addDeletedJobs(draft.leftOut, draft.sources, request, planner);
   return yield* draft.complete();
 }
 
@@ -108,22 +118,51 @@ export interface ChosenRun {
   readonly id?: string | undefined;
 }
 
-/** Plans a rerun of runs that the user has chosen. Jobs that are running are left out. */
+/** Plans a rerun of runs that the user has chosen. */
 export function* planChosenRuns(
   given: PlanSources,
   chosen: readonly ChosenRun[],
   planner: Planner,
 ): TimeSliced<RerunPlan | string> {
   const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), 'chosen');
-  for (const [at, { job: name, atMs, id }] of chosen.entries()) {
+  for (const [name, runs] of byJob(chosen)) {
     const job = mayRun(planner, name) ? given.state.job(name) : undefined;
-    const request = { fromMs: atMs, toMs: atMs, causes: rerunCauses, selector: everyJob, skipsRecovered: false };
-    if (job === undefined) draft.leftOut.add(name, atMs, notFound);
-    else if (job.openRuns > 0) draft.leftOut.add(name, atMs, 'is not repeated, because the job is running');
-    else if (draft.add(job, request, id) === 0) draft.leftOut.add(name, atMs, "can't be repeated: it is not stored");
-    if (at % CHOSEN_PER_SLICE === CHOSEN_PER_SLICE - 1) yield;
+    if (job === undefined) for (const { atMs } of runs) draft.leftOut.add(name, atMs, notFound);
+    else yield* addChosenRuns(draft, job, runs);
+    yield;
   }
   return yield* draft.complete();
+}
+
+/** A job that is running may already repair its failure. But each planned run is separate work, such as one customer's. */
+function* addChosenRuns(draft: PlanDraft, job: JobRecord, chosen: readonly ChosenRun[]): TimeSliced<void> {
+  const { sources, leftOut } = draft;
+  const times = chosen.map(({ atMs }) => atMs);
+  const period = { fromMs: wallMs(Math.min(...times)), toMs: wallMs(Math.max(...times)) };
+  const listed = yield* readListed(sources.state, job, period);
+  const isRunning = [...sources.openWorkOf(job.name).values()].some((run) => planKeyOf(run) === undefined);
+  for (const [at, one] of chosen.entries()) {
+    const found = yield* findChosenRun(sources, job, one, listed);
+    const runs = found.filter((run) => !isRunning || planKeyOf(run) !== undefined);
+    const why = isRunning ? 'is not repeated, because the job is running' : "can't be repeated: it is not stored";
+    if (runs.length === 0 || runs.length < found.length) leftOut.add(job.name, one.atMs, why);
+    yield* draft.add(job, runs);
+    if (at % CHOSEN_PER_SLICE === CHOSEN_PER_SLICE - 1) yield;
+  }
+}
+
+function* findChosenRun(
+  sources: PastRunSources,
+  job: JobRecord,
+  { atMs, id }: ChosenRun,
+  listed: readonly UnrepeatedRun[],
+): TimeSliced<readonly PastRun[]> {
+  const request = { fromMs: atMs, toMs: atMs, causes: rerunCauses, selector: everyJob, skipsRecovered: false };
+  const atThatTime = listed.filter((run) => run.atMs === atMs);
+  const withId = atThatTime.filter(({ purpose }) => purpose.id === id);
+  if (withId.length > 0) return withId.map((run) => pastRunOf(sources, job, run, request));
+  const runs = yield* findPastRuns(sources, job, request, atThatTime);
+  return runs.filter(({ purpose }) => (id ?? purpose.id) === purpose.id);
 }
 
 /** Number of listed runs to plan in one time slice. A job without selected runs counts as one. */
@@ -138,7 +177,10 @@ export function* planUnrepeated(
   const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), 'listed');
   let inSlice = 0;
   for (const runs of runsByJob) {
-    for (const run of runs) if (mayRun(planner, run.job)) draft.addListed(run.job, run);
+    for (const [at, run] of runs.entries()) {
+      if (mayRun(planner, run.job)) draft.addListed(run.job, run);
+      if (at % LISTED_PER_SLICE === LISTED_PER_SLICE - 1) yield;
+    }
     if (draft.size > rerunLimits.rerunSteps) return tooMany;
     inSlice += Math.max(1, runs.length);
     if (inSlice < LISTED_PER_SLICE) continue;
@@ -209,6 +251,8 @@ class PlanDraft {
   /** Warnings about runs that are no steps. A job gets each kind only once. */
   readonly #childNotes = new Map<string, RerunPlan['notes']>();
   readonly #outcomesOf = oncePerKey((job: JobName) => new StoredOutcomes(this.sources.state, job, this.sources.rules));
+  readonly #latestStartOf = oncePerKey((job: JobName) => findLatestStart(this.sources, job));
+  readonly #listedJobOf = oncePerKey((name: JobName) => this.#jobs.get(name) ?? this.sources.state.job(name) ?? null);
   readonly #seen = new Set<string>();
   /** The jobs of the steps. Reading them again would take seconds in a large plan. */
   readonly #jobs = new Map<JobName, JobRecord>();
@@ -219,26 +263,28 @@ class PlanDraft {
     this.#owners = owners;
     this.#selection = selection;
     this.#followersOf = followersIn(given.state);
-    this.sources = { ...given, onUnknownTimes: (job, period) => this.leftOut.addPeriod(job, period) };
+    this.sources = {
+      ...given,
+      openWorkOf: openWorkIn(given.state),
+      onUnknownTimes: (job, period) => this.leftOut.addPeriod(job, period),
+    };
   }
 
   get size(): number {
     return this.#steps.length;
   }
 
-  /**
-   * Adds the requested runs of a job to the plan, or records why they are left out. Returns the number of runs,
-   * including those that are left out.
-   */
-  add(job: JobRecord, request: RerunRequest, id?: string): number {
-    const runs = findPastRuns(this.sources, job, request).filter(({ purpose }) => (id ?? purpose.id) === purpose.id);
-    for (const run of runs) this.#addRun(job, run);
-    return runs.length;
+  /** Adds runs of a job to the plan, or records why they are left out. */
+  *add(job: JobRecord, runs: readonly PastRun[]): TimeSliced<void> {
+    for (const [at, run] of runs.entries()) {
+      this.#addRun(job, run);
+      if (at % LISTED_PER_SLICE === LISTED_PER_SLICE - 1) yield;
+    }
   }
 
   addListed(name: JobName, run: UnrepeatedRun): void {
-    const job = this.#jobs.get(name) ?? this.sources.state.job(name);
-    if (job === undefined) return;
+    const job = this.#listedJobOf(name);
+    if (job === null) return;
     if (mayRun(this.#planner, name)) this.#addRun(job, pastRunOf(this.sources, job, run, { skipsRecovered: false }));
     else this.leftOut.add(name, run.atMs, notFound);
   }
@@ -301,14 +347,15 @@ class PlanDraft {
   }
 
   #isOvertaken(job: JobRecord, { purpose, listed }: PastRun): boolean {
-    if (job.latestOnly !== true) return false;
+    if (job.latestOnly !== true || purpose.isBackfill === true) return false;
+    if (listed?.nodes === undefined) return isEarlierWork(purpose, this.#latestStartOf(job.name));
     const { state, nowMs } = this.sources;
     const isForEachNode = needsEachNode(
       { job: (name) => state.job(name), untagged: state.single('counters')?.untagged ?? null },
       job,
     );
     const later = findLaterWork(state, job, isForEachNode, purpose, nowMs);
-    return listed?.nodes?.every((node) => later.hasStartedOn(node)) ?? later.hasStartedOn(null);
+    return listed.nodes.every((node) => later.hasStartedOn(node));
   }
 
   /** A blocked job starts by itself once the work of its parents is done, so that work is repeated instead. */
@@ -452,6 +499,13 @@ class PlanDraft {
   }
 }
 
+/** Returns the latest work that has started on any node. It answers `findLaterWork` for all runs of a job together. */
+function findLatestStart({ state, nowMs }: PlanSources, job: JobName): WorkRef {
+  const started = state.runs(job).flatMap((run) => (run.executions.length > 0 ? (purposeOf(run) ?? []) : []));
+  const past: readonly WorkRef[] = started.filter(({ forMs }) => forMs <= nowMs + scheduleLimits.clockAheadMs);
+  return past.reduce((latest, work) => (isEarlierWork(latest, work) ? work : latest), { forMs: wallMs(0), id: '' });
+}
+
 function byJob<Item extends { readonly job: JobName }>(items: readonly Item[]): ReadonlyMap<JobName, readonly Item[]> {
   const lists = new Map<JobName, Item[]>();
   for (const item of items) {
@@ -524,19 +578,19 @@ const mayHaveRuns = ({ lastError, notesKept, unrepeated }: JobRecord, { fromMs }
   notesKept > 0 || unrepeated !== null || (lastError !== null && wallMsOfInstant(lastError) >= fromMs);
 
 /** Lists the requested runs of deleted jobs among the runs that are left out. Only their due times are still stored. */
-function addDeletedJobs(
+function* addDeletedJobs(
   leftOut: LeftOutList,
   sources: PastRunSources & PlanSources,
   request: RerunRequest,
   planner: Planner,
-): void {
+): TimeSliced<void> {
   const { state } = sources;
   for (const { name, by, former } of state.list('deletedJobs')) {
     if (by.atMs < request.fromMs || !mayRun(planner, name) || state.job(name) !== undefined) continue;
     const job = readVersion(former);
     if (!selectsJob(request.selector, job)) continue;
     const past = { ...job, openRuns: 0, unrepeated: null, lastDone: null, anchorMs: wallMs(0) };
-    for (const { scheduledAtMs, settled } of findPastRuns(sources, past, request))
+    for (const { scheduledAtMs, settled } of yield* findPastRuns(sources, past, request))
       if (settled === null) leftOut.add(name, scheduledAtMs, `can't be repeated: the job was deleted${byWhom(by)}`);
   }
 }

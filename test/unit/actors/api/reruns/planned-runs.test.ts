@@ -98,3 +98,40 @@ it('a run that has started cannot be moved, even by less than a second', () => {
   world.start(1_000);
   expect([moveTo(1_000), moveTo(1_800)]).toEqual([200, 409]);
 });
+
+/** Some runs have failed with their retries, and later ones sleep before a retry. */
+function withSleepingRetries(failed: number, sleeping: number, latestOnly: boolean | null = null): ReminderWorld {
+  const world = new ReminderWorld({ retries: 1, latestOnly });
+  world.fails = () => true;
+  for (let at = 0; at < failed; at += 1) world.put(`failed-${at}`);
+  world.pass(60_000);
+  world.pass(2 * HOUR_MS);
+  for (let at = 0; at < sleeping; at += 1) world.put(`sleeping-${at}`);
+  world.pass(60_000);
+  world.fails = () => false;
+  return world;
+}
+
+function chooseAll(world: ReminderWorld) {
+  const listed: readonly Record<string, string>[] = world.ask('GET', '/v1/not-repeated-runs?limit=1000')[1].runs;
+  return { runs: listed.map(({ job, scheduled_at, id }) => ({ job, scheduled_at, id })) };
+}
+
+it('a failed planned run is repeated while another one sleeps before a retry', () => {
+  const world = withSleepingRetries(1, 1);
+  expect(world.ask('POST', '/v1/reruns', chooseAll(world))[0]).toBe(201);
+  world.pass(1_000);
+  expect(world.delivered).toEqual(['failed-0']);
+});
+
+it.each([null, true])('a plan reads a few records for each failed run, with latest_only: %s', (latestOnly) => {
+  const failed = 150;
+  const world = withSleepingRetries(failed, 50, latestOnly);
+  const { store } = world.state;
+  for (const wish of [{ from: '00:00' }, { not_repeated: true }, chooseAll(world)]) {
+    const before = store.reads + store.visits;
+    const [, plan] = world.ask('POST', '/v1/reruns/plan', wish);
+    expect(latestOnly ? plan.left_out[0].runs : plan.steps.length).toBeGreaterThanOrEqual(failed);
+    expect(store.reads + store.visits - before).toBeLessThan(10 * failed);
+  }
+});
