@@ -51,6 +51,7 @@ import { dismissRoutes } from './reruns/dismiss.ts';
 import { markDoneRoutes } from './reruns/mark-done.ts';
 import { unrepeatedRoutes } from './reruns/not-repeated.ts';
 import { rerunRoutes } from './reruns/reruns.ts';
+import { failedNodeRoutes } from './reruns/run-failed.ts';
 import { busyRoutes } from './runs/busy.ts';
 import { chainRoutes } from './runs/chains.ts';
 import { dayRoutes } from './runs/days.ts';
@@ -120,6 +121,7 @@ export const routes: readonly Route[] = [
   ...jobRoutes,
   ...submissionPauseRoutes,
   ...runRoutes,
+  ...failedNodeRoutes,
   ...jobChangeRoutes,
   ...jobNameRoutes,
   ...jobFileSchemaRoutes,

@@ -10,17 +10,22 @@ import {
   tagsWithName,
   UNLIMITED,
 } from '../../../src/state/nodes/targets.ts';
-import { purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
+import { isPart, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { leavesOutNodes } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, Run } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { type Services, untaggedRule } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 
+export const stillRunning = 'is still running';
+
+type Reads = Pick<Services, 'cluster' | 'state' | 'rules'>;
+
 /** The nodes on which a job runs again, and the run that this continues. */
-interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> {
+export interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> {
   readonly nodes: readonly NodeName[];
   /** The latest run. */
   readonly runStamp: Stamp;
@@ -32,11 +37,7 @@ interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> {
  * Returns the nodes on which the latest run of a job has not succeeded. Returns an empty list for earlier runs, and for
  * jobs that run on a single node.
  */
-export function failedNodesOf(
-  services: Pick<Services, 'cluster' | 'state'>,
-  name: JobName,
-  runStamp: Stamp,
-): readonly NodeName[] {
+export function failedNodesOf(services: Reads, name: JobName, runStamp: Stamp): readonly NodeName[] {
   const job = services.state.job(name);
   const found = job === undefined ? '' : findFailedNodes(services, job);
   return typeof found !== 'string' && found.runStamp === runStamp && found.hasSeveral ? found.nodes : [];
@@ -46,7 +47,7 @@ export function failedNodesOf(
  * Finds the nodes on which the latest run of a job and the reruns of that run have not succeeded. Returns the reason as a
  * string if the job can't run again on these nodes.
  */
-export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, job: JobRecord): FailedNodes | string {
+export function findFailedNodes(services: Reads, job: JobRecord): FailedNodes | string {
   const { state } = services;
   const executions = state.executions(job.name);
   if (executions.length === 0) return 'has not run yet';
@@ -57,12 +58,18 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   const latest = executions.findLast((one) => !isTest(one));
   if (latest === undefined) return 'has no stored runs, except on selected nodes';
 
-  const stored = state.run(latest)?.series;
+  const run = state.run(latest);
+  const stored = run?.series;
   const known = stored ?? { first: latest.runStamp, succeeded: [] };
   const { first } = known;
   const ofSeries = executions.filter(({ runStamp }) => runStamp >= first);
   const isWaiting = state.waitingWork(job.name).some(({ runStamp }) => runStamp >= first);
-  if (isWaiting || ofSeries.some(({ state }) => state.result === 'running')) return 'is still running';
+  if (isWaiting || ofSeries.some(({ state }) => state.result === 'running')) return stillRunning;
+
+  // A rerun doesn't store where the run has succeeded before it. Only the list of work that is not done knows the rest.
+  if (isPart(run?.purpose) && first === latest.runStamp) return 'is failing on no node';
+  if (run !== undefined && wasDismissed(services, job, run))
+    return 'has nothing to repeat: its latest run was dismissed';
 
   const ran = nodesOf(ofSeries.filter((one) => !isTest(one)));
   const matching = matchingNodes(services.cluster.regionMembers(), neededTags(job));
@@ -92,6 +99,12 @@ export function findFailedNodes(services: Pick<Services, 'cluster' | 'state'>, j
   const hasSeveral = most !== 1 && new Set([...ran, ...absent, ...succeeded, ...matching]).size > 1;
   const series = { first, succeeded: [...succeeded] };
   return { nodes, series, runStamp, hasSeveral, ...(input === undefined ? {} : { input }) };
+}
+
+function wasDismissed({ state, rules }: Reads, job: JobRecord, run: Run): boolean {
+  const work = purposeOf(run);
+  if (work === null || findUnrepeated(state, job, work) !== undefined) return false;
+  return new StoredOutcomes(state, job.name, rules).settlementOf(run.scheduledAtMs)?.code === 'dismissed';
 }
 
 /** Returns the nodes that still owe their part of a run, which includes those on which it never started. */
@@ -140,7 +153,7 @@ const nodesOf = (executions: readonly ExecutionRecord[]): ReadonlySet<NodeName> 
   new Set(executions.map(({ node }) => node));
 
 /** The names of the live nodes with these tags. */
-function matchingNodes(members: readonly ClusterMember[], tags: StringMap | null): readonly NodeName[] {
+export function matchingNodes(members: readonly ClusterMember[], tags: StringMap | null): readonly NodeName[] {
   const wanted = parseTags(tags);
   return members
     .filter(({ name, tags: own, status }) => status === 'alive' && matchesTags(wanted, tagsWithName(name, own)))

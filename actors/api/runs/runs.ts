@@ -4,18 +4,22 @@ import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object
 import { flag, listOf, readJson, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
+import {
+  instanceName,
+  isInstanceName,
+  jobOfInstance,
+  nodeOfInstance,
+} from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { cordonText, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
-import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import type { Caller } from '../access/authentication.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
-import { findFailedNodes } from '../reruns/failed-nodes.ts';
 import { refusedSecret } from '../secrets/secrets.ts';
 import type { Call } from '../server/call.ts';
 import { jsonOf, location, writeCodes } from '../server/documentation.ts';
@@ -37,7 +41,7 @@ import {
 } from './run-details.ts';
 import { checkInput, readRunKey, runInput } from './run-input.ts';
 
-type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets' | 'nowMs'>;
+export type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets' | 'nowMs'>;
 
 const startCodes = [
   'job_not_found',
@@ -49,7 +53,7 @@ const startCodes = [
 ] as const;
 
 /** As in Dkron, the response has the job as it was before the run. */
-const running = {
+export const running = {
   access: 'runner of the job',
   query: { wait: { ...flag, description: 'Respond when the run has ended, including retries.' } },
   answers: {
@@ -59,7 +63,7 @@ const running = {
       {
         ...location,
         'Carillon-Rerun': {
-          description: 'Only with `per_node`, instead of the run: the ID of the rerun with a step for each node.',
+          description: 'If the nodes have separate runs, as with `per_node`: the ID of the rerun with a step for each.',
           schema: text,
         },
         'Carillon-Launch': { description: 'Id of the run, which is the `group` of its attempts.', schema: text },
@@ -106,7 +110,7 @@ const runJob = {
 } as const;
 
 /** Returns the nodes that a request has chosen for a job with `per_node`. Undefined for all. */
-function readNodes({ caller, request: { body } }: Call, job: JobRecord): readonly NodeName[] | undefined {
+export function readNodes({ caller, request: { body } }: Call, job: JobRecord): readonly NodeName[] | undefined {
   const given = jsonBody(body)?.nodes ?? null;
   if (given === null) return undefined;
   if (job.perNode !== true) reject('nodes', 'nodes requires per_node: use node to run the job on one node');
@@ -115,13 +119,18 @@ function readNodes({ caller, request: { body } }: Call, job: JobRecord): readonl
   return readJson(listOf(text), given, 'nodes').map(nodeName);
 }
 
-/** Starts the instances of a job with `per_node`, and responds with the job. */
-function runEachNode({ query, call }: RunningInput, services: Running, job: JobRecord, { nodes, input, key }: Wish) {
+export function refuseWaitForInstances({ query }: RunningInput, job: JobRecord): void {
   if (query.wait === true)
     refuse(
       'run_invalid',
       `job ${job.name} has a run on each node: wait for the rerun in the header Carillon-Rerun, or run ${job.name}@NODE`,
     );
+}
+
+/** Starts the instances of a job with `per_node`, and responds with the job. */
+function runEachNode(request: RunningInput, services: Running, job: JobRecord, { nodes, input, key }: Wish) {
+  refuseWaitForInstances(request, job);
+  const { call } = request;
   const { node, ...shared } = input ?? { params: {} };
   const chosen = node === undefined ? nodes : [node];
   const unknown = chosen?.find((name) => services.state.get('nodeRows', rowKey(job.name, name)) === undefined);
@@ -166,10 +175,10 @@ const startRun =
     call.onAborted(giveUp);
   };
 
-type RunningInput = Pick<Input<'job', QueryValues<typeof running.query>>, 'path' | 'query' | 'caller' | 'call'>;
+export type RunningInput = Pick<Input<'job', QueryValues<typeof running.query>>, 'path' | 'query' | 'caller' | 'call'>;
 
 /** Starts a run, and responds with the job. */
-function showJob(
+export function showJob(
   { query, call }: RunningInput,
   services: Running,
   job: JobRecord,
@@ -211,32 +220,9 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   },
 });
 
-/** This includes nodes on which the run did not start because its `rollout` was stopped. */
-const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
-  ...running,
-  id: 'runOnFailedNodes',
-  summary: 'Run a job again on the nodes where its latest run has not succeeded.',
-  handle(input, services: Running) {
-    const job = findJobToStart(services, input.caller, input.path.job);
-    if (job.perNode === true) {
-      const nodes = rowsOf(services.state, job.name).flatMap(({ node, failuresInRow }) =>
-        failuresInRow > 0 ? node : [],
-      );
-      if (nodes.length === 0) refuse('run_invalid', `job ${job.name} is failing on no node`);
-      return runEachNode(input, services, job, { nodes });
-    }
-    const found = findFailedNodes(services, job);
-    if (typeof found === 'string') return refuse('run_invalid', `job ${job.name} ${found}`);
-    const { runStamp: _, hasSeveral: __, ...rerun } = found;
-    if (rerun.input !== undefined) checkOverrides(services.state, input.caller, job, rerun.input);
-    return showJob(input, services, job, rerun);
-  },
-});
-
 export const runRoutes = [
   route('POST /v1/jobs/:job', { id: 'runJob', ...runJob }),
   route('POST /v1/jobs/:job/run', { id: 'runJobByName', ...runJob }),
-  runOnFailedNodes,
   runToEnd,
 ];
 
@@ -289,6 +275,11 @@ function readInput({ caller, request: { body } }: Call, { cluster, state }: Runn
   if (command === '') reject('command', 'command must not be empty');
   if (node !== undefined && !cluster.members().some((member) => member.name === node))
     reject('node', `the node ${JSON.stringify(node)} does not exist: GET /v1/members lists all nodes`);
+  if (node !== undefined && isInstanceName(job.name) && node !== nodeOfInstance(job.name))
+    reject(
+      'node',
+      `${job.name} only runs on its own node: to run the job on ${node}, use ${instanceName(jobOfInstance(job.name), node)}`,
+    );
   const input = {
     params,
     ...(command === undefined ? {} : { command }),
@@ -309,7 +300,7 @@ function jsonBody(body: Uint8Array): JsonObject | null {
   }
 }
 
-function checkOverrides(state: Services['state'], caller: Caller | null, job: JobRecord, input: RunInput): void {
+export function checkOverrides(state: Services['state'], caller: Caller | null, job: JobRecord, input: RunInput): void {
   const failure = refuseOverrides(state, caller, job, input);
   if (failure !== null) throw new Refusal(failure);
 }

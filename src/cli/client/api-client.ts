@@ -371,8 +371,10 @@ export interface ApiAnswer<Body = unknown> {
   readonly error: string;
   /** Value of `Carillon-Launch`, which identifies the launch that the request has started. Empty if there is none. */
   readonly launch: string;
-  /** Value of `Carillon-Rerun`, which a job with `per_node` has instead. */
+  /** Value of `Carillon-Rerun`, which is set if the nodes have separate runs. */
   readonly rerun: string;
+  /** The values of `Carillon-Warning`. */
+  readonly warnings: readonly string[];
   /** Value of the header `Carillon-No-Leader-Since`. Empty if there is a leader. */
   readonly leaderlessSince: string;
   /** Whether the client's token had no effect, because it is invalid, and the server requires none. */
@@ -538,6 +540,10 @@ export class ApiClient {
   }
 }
 
+/** The server writes characters that a header can't contain as in JSON. */
+const unescapeHeader = (text: string): string =>
+  text.replace(/\\u([0-9a-f]{4})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 16)));
+
 async function readWhole<Body>({ statusCode, headers, body }: Dispatcher.ResponseData): Promise<ApiAnswer<Body>> {
   const header = (name: string): string => [headers[name]].flat()[0] ?? '';
   return {
@@ -546,6 +552,7 @@ async function readWhole<Body>({ statusCode, headers, body }: Dispatcher.Respons
     error: header('carillon-error'),
     launch: header('carillon-launch'),
     rerun: header('carillon-rerun'),
+    warnings: [headers['carillon-warning'] ?? []].flat().map(unescapeHeader),
     leaderlessSince: header('carillon-no-leader-since'),
     isTokenIgnored: header('carillon-token-ignored') === 'true',
     total: Number(header('x-total-count')) || 0,

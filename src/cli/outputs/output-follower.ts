@@ -52,47 +52,54 @@ export async function followOutput(
  * Prints the output of a run until it ends, including its retries. If it has several executions, their outputs are
  * printed one after the other. Returns the finished run. Null if interrupted, or if the run is no longer stored.
  */
-export async function followRun(
+export const followRun = (
   client: ApiClient,
   run: string,
   host: CliHost,
+): Promise<Answer<'GET /v1/runs/{run}'> | null> =>
+  untilInterrupted(host, (signal) => printRun(client, run, host, { signal, namesNodes: false }));
+
+/** Like `followRun`, until the signal is aborted. `namesNodes`: whether even a single attempt gets a heading. */
+export async function printRun(
+  client: ApiClient,
+  run: string,
+  host: CliHost,
+  { signal, namesNodes }: { readonly signal: AbortSignal; readonly namesNodes: boolean },
 ): Promise<Answer<'GET /v1/runs/{run}'> | null> {
   const path = `v1/runs/${encodeURIComponent(run)}` as const;
   const followed = new Set<string>();
   let told = '';
-  return await untilInterrupted(host, async (signal) => {
-    const retries = new Retries(host);
-    while (!signal.aborted) {
-      try {
-        const answer = await client.send({ method: 'GET', path, about: `run ${visible(run)}` });
-        if (answer.status === 404) return null;
-        if (answer.status !== 200) throw refusalOf(answer, `run ${visible(run)}`);
-        retries.renew();
-        const found = objectIn(answer);
-        const attempts = objectsOf(found, 'attempts');
-        const next = attempts.find((attempt) => idOf(attempt) !== '' && !followed.has(idOf(attempt)));
-        if (next !== undefined) {
-          followed.add(idOf(next));
-          if (attempts.length > 1 || followed.size > 1) host.output.error(`${describeAttempt(next)}\n`);
-          await new Follower(client, textOf(found, 'job'), idOf(next), host, signal).untilEnd();
-          continue;
-        }
-        const isWaiting = attempts.some((attempt) => textOf(attempt, 'state') === 'waiting');
-        if (!isWaiting && !['running', 'waiting'].includes(textOf(found, 'state'))) return found;
-        const answerText = textOf(found, 'answer');
-        if (answerText !== told) host.output.error(`${visible(answerText)}\n`);
-        told = answerText;
-      } catch (error) {
-        // An ephemeral job is deleted after its success, together with its executions. The next request shows whether the
-        // run still exists.
-        if (error instanceof CliError && error.exitCode === exitCodes.notFound) continue;
-        retries.excuse(error);
-        retries.count();
+  const retries = new Retries(host);
+  while (!signal.aborted) {
+    try {
+      const answer = await client.send({ method: 'GET', path, about: `run ${visible(run)}` });
+      if (answer.status === 404) return null;
+      if (answer.status !== 200) throw refusalOf(answer, `run ${visible(run)}`);
+      retries.renew();
+      const found = objectIn(answer);
+      const attempts = objectsOf(found, 'attempts');
+      const next = attempts.find((attempt) => idOf(attempt) !== '' && !followed.has(idOf(attempt)));
+      if (next !== undefined) {
+        followed.add(idOf(next));
+        if (namesNodes || attempts.length > 1 || followed.size > 1) host.output.error(`${describeAttempt(next)}\n`);
+        await new Follower(client, textOf(found, 'job'), idOf(next), host, signal).untilEnd();
+        continue;
       }
-      await host.clock.pause(pollMs, signal);
+      const isWaiting = attempts.some((attempt) => textOf(attempt, 'state') === 'waiting');
+      if (!isWaiting && !['running', 'waiting'].includes(textOf(found, 'state'))) return found;
+      const answerText = textOf(found, 'answer');
+      if (answerText !== told) host.output.error(`${visible(answerText)}\n`);
+      told = answerText;
+    } catch (error) {
+      // An ephemeral job is deleted after its success, together with its executions. The next request shows whether the
+      // run still exists.
+      if (error instanceof CliError && error.exitCode === exitCodes.notFound) continue;
+      retries.excuse(error);
+      retries.count();
     }
-    return null;
-  });
+    await host.clock.pause(pollMs, signal);
+  }
+  return null;
 }
 
 const describeAttempt = (attempt: AnyExecution): string =>

@@ -51,11 +51,11 @@ export async function confirmRun(
   const isTrial = (options.command ?? options.env) !== undefined;
   const warn = (text: string): void => host.output.error(`Warning: ${visible(text)}\n`);
   if (job.runs_after_pause === true) warn(describeRunAfterPause(job.name));
-  for (const text of parentWarnings(job, isTrial)) warn(text);
+  for (const text of options.failedNodes ? [] : parentWarnings(job, isTrial)) warn(text);
   if (!isTrial) warnOfPausedSteps(job, host);
   const settlesDueRun = options.failedNodes === true || job.latest_only === true;
   const undone = settlesDueRun ? undefined : await undoneWarning(client, job);
-  const active = options.at === undefined ? await activeWarning(client, job) : undefined;
+  const active = options.at === undefined && job.per_node !== true ? await activeWarning(client, job) : undefined;
   for (const text of [undone ?? [], active ?? []].flat()) warn(text);
   const isDoubtful = active !== undefined || (undone !== undefined && job.undone_for !== undefined && !isTrial);
   if (!isDoubtful || options.yes === true || host.terminal.ask === null) return;
@@ -87,7 +87,7 @@ async function undoneWarning(client: ApiClient, job: JobWithHealth): Promise<str
   return `${describeUndoneDueRun(dueTime)}. ${advice}`;
 }
 
-/** As in Dkron, `concurrency` doesn't apply to manual runs. */
+/** As in Dkron, `concurrency` doesn't apply to manual runs. With `per_node`, each node waits for its own run instead. */
 async function activeWarning(client: ApiClient, { name, concurrency }: JobWithHealth): Promise<string | undefined> {
   if (concurrency === 'allow' || concurrency === '') return undefined;
   const path = `v1/executions?state=running&_end=1&job=${encodeURIComponent(name)}` as const;

@@ -22,6 +22,7 @@ import {
   reportHttpStatus,
   statusAfter,
 } from './execution-requests.ts';
+import { showNodeRuns } from './node-runs.ts';
 import { addParam, paramTexts } from './params.ts';
 import { planRun } from './planned-runs.ts';
 import { confirmRun, type JobWithHealth, readHealth } from './run-warnings.ts';
@@ -59,7 +60,7 @@ export function addRunCommand(parent: Command, host: CliHost): void {
     .option('--env <text>', "Environment for this run instead of the job's env, written as KEY=value,KEY2=value2")
     .option('--node <name>', "Run the job on this node, regardless of the job's tags; can be repeated", addNode)
     .option(...nodeTagOption("Among the job's nodes, only run it on"))
-    .option('--failed-nodes', 'Run the job again on the nodes where its latest run has not succeeded')
+    .option('--failed-nodes', 'Repeat the latest run of each node on which it has not succeeded, with its parameters')
     .option('--yes', "Don't ask if the job is running, or if it is a step of a chain with a night that is not done")
     .option('--wait', 'Wait until the job ends, including retries. The exit code is 5 if it fails');
   if (follows) run.option('-d, --detach', 'Only start the job').option('-f, --follow', 'Show the output (default)');
@@ -144,7 +145,6 @@ async function chosenNodes(
   throw new CliError('none of the nodes with this tag is online and matches the tags of the job', exitCodes.notFound);
 }
 
-/** Each node has its own run, so there is no single output to follow. */
 async function runInstances(
   client: ApiClient,
   name: string,
@@ -152,15 +152,18 @@ async function runInstances(
   options: RunOptions,
   host: CliHost,
 ): Promise<void> {
-  const { json, wait, follow, failedNodes } = options;
+  const { json, wait, failedNodes } = options;
   const path = jobPath(name, failedNodes ? '/run-failed' : '/run');
   const body = input === null ? {} : { body: JSON.stringify(input) };
-  const { rerun, text } = await client.ask({ method: 'POST', path, about: `job ${visible(name)}`, ...body });
-  if (json && !wait) host.output.out(`${text}\n`);
-  const where = (options.node ?? options.nodeTag ?? failedNodes) === undefined ? 'its nodes' : 'the selected nodes';
-  if (!json)
-    host.output.error(`Started ${visible(name)} on ${where}. To see each result: carillon jobs rerun ${rerun}\n`);
-  if (wait || follow) await awaitRerun(client, rerun, json, host);
+  const answer = await client.ask({ method: 'POST', path, about: `job ${visible(name)}`, ...body });
+  printWarnings(answer, host);
+  if (!json) await showNodeRuns(client, name, answer.rerun, options, host);
+  else if (wait) await awaitRerun(client, answer.rerun, json, host);
+  else host.output.out(`${answer.text}\n`);
+}
+
+function printWarnings({ warnings }: Started, host: CliHost): void {
+  for (const warning of warnings) host.output.error(`Warning: ${visible(warning)}\n`);
 }
 
 /** Starts a run with `--node` on each of these nodes. One that can't start doesn't stop the others. */
@@ -212,6 +215,11 @@ async function runOnce(
     ...(wait && !follow ? { timeoutMs: 0 } : {}),
   });
   if (json) host.output.out(`${answer.text}\n`);
+  printWarnings(answer, host);
+  if (answer.rerun !== '') {
+    await showNodeRuns(client, name, answer.rerun, options, host);
+    return;
+  }
   if (follow && answer.launch !== '') {
     await showRun(client, name, answer, host);
     return;

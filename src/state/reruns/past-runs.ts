@@ -11,7 +11,7 @@ import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcom
 import { forDueTime, forRequest, purposeOf, repairing, repeating } from '../runs/launch/purposes.ts';
 import { previousDueMs } from '../runs/placeholders/fill-run-dates.ts';
 import { isBlocked, isLeftByPause } from '../runs/reasons/reasons.ts';
-import type { DueOutcome, Run, RunPurpose } from '../runs/records.ts';
+import type { DueOutcome, Run, RunInput, RunPurpose } from '../runs/records.ts';
 import { isFailedResult } from '../runs/results/run-results.ts';
 import { isRepetition, isRequestedRun, type StoredRun } from '../runs/runs.ts';
 import { unrepeatedParts } from '../runs/unrepeated/long-lists.ts';
@@ -165,11 +165,9 @@ export function pastRunOf(
   run: UnrepeatedRun,
   { skipsRecovered }: Pick<RerunRequest, 'skipsRecovered'>,
 ): PastRun {
-  const { atMs, state, purpose, input, runStamp, follows, blockedBy, recordedMs, wasDone, nodes } = run;
+  const { atMs, state, purpose, runStamp, follows, blockedBy, recordedMs, wasDone } = run;
   const isRunning = job.openRuns > 0 && sources.openWorkOf(job.name).has(workKey(job.name, purpose));
-  // Only the node on which the work has failed afterwards has to do it again.
-  const [node] = wasDone && state !== 'missed' && nodes?.length === 1 ? nodes : [];
-  const own = node === undefined ? input : { params: {}, ...input, node };
+  const own = inputToRepeat(run);
   return {
     job: job.name,
     scheduledAtMs: atMs,
@@ -184,6 +182,17 @@ export function pastRunOf(
     isInputLost: false,
     settled: (isRunning ? 'is running now' : null) ?? describeRecovery(job, recordedMs, skipsRecovered),
   };
+}
+
+/** If work was done, only the nodes on which it has failed afterwards have to do it again. */
+function inputToRepeat({ input, state, wasDone, nodes = [] }: UnrepeatedRun): RunInput | undefined {
+  const [first, ...others] = nodes;
+  if (first !== undefined && others.length === 0 && wasDone && state !== 'missed')
+    return { params: {}, ...input, node: first };
+  if (input === undefined || nodes.every((node) => node === input.node)) return input;
+  // Several runs with `--node` share one record, which has the input of the first.
+  const { node: _, ...shared } = input;
+  return shared;
 }
 
 const describeRecovery = ({ lastDone }: PastJob, endedMs: number, skipsRecovered: boolean): string | null =>

@@ -1,7 +1,7 @@
 import { assert, assertNever } from '../../common/assert.ts';
 import { oncePerKey } from '../../common/caches.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
-import { type JobName, jobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { type JobName, jobName, type NodeName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
 import { byWhom } from '../access/access.ts';
 import { jobOfInstance } from '../jobs/instances/names.ts';
@@ -16,7 +16,7 @@ import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { checkRequestedRun } from '../runs/launch/check-run.ts';
-import { isEarlierWork, planKeyOf, purposeOf } from '../runs/launch/purposes.ts';
+import { isEarlierWork, isPart, planKeyOf, purposeOf } from '../runs/launch/purposes.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
@@ -70,6 +70,8 @@ export interface LeftOutRuns {
   readonly count: number;
   /** Continues a sentence about the run, for example `is running now`. */
   readonly reason: string;
+  /** Where the work is missing, if the job runs on several nodes. */
+  readonly nodes?: readonly NodeName[];
 }
 
 export interface RerunPlan {
@@ -190,8 +192,25 @@ export function* planUnrepeated(
   return yield* draft.complete();
 }
 
-/** How the user has selected the runs: by period, one by one, or from the list of work that is not done. */
-type Selection = 'period' | 'chosen' | 'listed';
+/** Plans a rerun of the runs that `findLatestFailures` has found. It repeats no parents, and no node waits for another. */
+export function* planLatestFailures(
+  given: PlanSources,
+  failures: Iterable<readonly [JobRecord, readonly PastRun[]]>,
+  planner: Planner,
+): TimeSliced<RerunPlan | string> {
+  const draft = new PlanDraft(given, planner, yield* readPlannedSteps(given.state), 'nodes');
+  let jobs = 0;
+  for (const [job, runs] of failures) {
+    yield* draft.add(job, runs);
+    jobs += 1;
+    if (jobs % CHOSEN_PER_SLICE === 0) yield;
+  }
+  const plan = yield* draft.complete();
+  return typeof plan === 'string' ? plan : { ...plan, steps: plan.steps.map((step) => ({ ...step, after: [] })) };
+}
+
+/** How the user has selected the runs: by period, one by one, from the list of work that is not done, or by failed nodes. */
+type Selection = 'period' | 'chosen' | 'listed' | 'nodes';
 
 type Blocker = NonNullable<UnrepeatedRun['blockedBy']>[number];
 
@@ -302,10 +321,10 @@ class PlanDraft {
       if (run.listed !== undefined) this.#listed.set(key, run.listed);
       if (run.haveChildrenRun !== true) this.#noteDismissedChildren(job, purpose);
     } else {
-      if (verdict.type === 'blocked') this.#addBlockers(job, run, verdict.by);
+      if (verdict.type === 'blocked' && this.#selection !== 'nodes') this.#addBlockers(job, run, verdict.by);
       if ('by' in verdict && !this.#childNotes.has(name))
         this.#childNotes.set(name, manualRunSince(this.sources.state, job, scheduledAtMs));
-      this.leftOut.add(name, scheduledAtMs, describeVerdict(verdict));
+      this.leftOut.add(name, scheduledAtMs, describeVerdict(verdict), isPart(purpose) ? purpose.nodes : []);
     }
     for (const { blocked } of this.#selection === 'listed' ? this.#followersOf(job, purpose) : [])
       if (blocked !== undefined && mayRun(this.#planner, blocked.job)) this.addListed(blocked.job, blocked);
@@ -639,11 +658,12 @@ function changesSince(state: PlanSources['state'], steps: readonly PlannedStep[]
 class LeftOutList {
   readonly #byReason = new Map<string, LeftOutRuns>();
 
-  add(job: JobName, atMs: WallMs, reason: string): void {
+  add(job: JobName, atMs: WallMs, reason: string, own: readonly NodeName[] = []): void {
     const key = `${job}\0${reason}`;
     const { fromMs, toMs, count } = this.#byReason.get(key) ?? { fromMs: atMs, toMs: atMs, count: 0 };
     const range = { fromMs: wallMs(Math.min(fromMs, atMs)), toMs: wallMs(Math.max(toMs, atMs)) };
-    this.#byReason.set(key, { job, ...range, count: count + 1, reason });
+    const nodes = [...(this.#byReason.get(key)?.nodes ?? []), ...own];
+    this.#byReason.set(key, { job, ...range, count: count + 1, reason, nodes });
   }
 
   /** The same period may be reported twice, because it can be in the notes and in the stored outcomes. */

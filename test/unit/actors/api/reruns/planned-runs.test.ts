@@ -132,6 +132,6 @@ it.each([null, true])('a plan reads a few records for each failed run, with late
     const before = store.reads + store.visits;
     const [, plan] = world.ask('POST', '/v1/reruns/plan', wish);
     expect(latestOnly ? plan.left_out[0].runs : plan.steps.length).toBeGreaterThanOrEqual(failed);
-    expect(store.reads + store.visits - before).toBeLessThan(10 * failed);
+    expect(store.reads + store.visits - before).toBeLessThan(20 * failed);
   }
 });

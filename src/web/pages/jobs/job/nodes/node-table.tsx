@@ -119,7 +119,7 @@ function Group({ job, group, query, mayRerun }: GroupProps) {
               job={job}
               className="button low"
               disabled={isBusy}
-              onClick={() => attempt(() => runOnNodes(job, ofGroup))}
+              onClick={() => attempt(() => runOnNodes(job, ofGroup, state === 'overdue' ? 'run' : 'run-failed'))}
             >
               Rerun<span className="only-reader">: {title}</span>
             </ActionButton>

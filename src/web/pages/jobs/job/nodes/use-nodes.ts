@@ -36,8 +36,12 @@ export const shownNodeStates = {
 export const historyPath = ({ job, node }: Pick<JobNode, 'job' | 'node'>): string =>
   isInstanceName(job) ? jobPath(job) : `${jobPath(job)}?node=${encodeURIComponent(node)}`;
 
-/** Runs a job with `per_node` on the selected nodes that are up, and shows the progress. */
-export async function runOnNodes(job: string, query: NodeQuery): Promise<void> {
+/** Repeats the latest work of a job with `per_node`, or starts a new run, on the selected nodes that are up, and shows the progress. */
+export async function runOnNodes(
+  job: string,
+  query: NodeQuery,
+  how: 'run-failed' | 'run' = 'run-failed',
+): Promise<void> {
   const path = { job };
   const { body } = await request('GET /v1/jobs/{job}/nodes', {
     path,
@@ -46,7 +50,6 @@ export async function runOnNodes(job: string, query: NodeQuery): Promise<void> {
   const nodes = body.nodes.filter(({ absence }) => absence === undefined).map(({ node }) => node);
   if (nodes.length === 0)
     throw new Error(body.total === 0 ? 'No node has this result any more.' : 'These nodes are away or cordoned.');
-  const input = { params: {}, nodes };
-  const rerun = (await request('POST /v1/jobs/{job}/run', { path, body: input })).headers.get('Carillon-Rerun');
+  const rerun = (await request(`POST /v1/jobs/{job}/${how}`, { path, body: { nodes } })).headers.get('Carillon-Rerun');
   if (rerun) started.ask(Number(rerun));
 }

@@ -1,0 +1,227 @@
+import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { type JobName, type NodeName, wallNsOf } from '../../../src/common/units.ts';
+import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { describeNames } from '../../../src/encoding/name-ranges.ts';
+import { instanceName, isInstanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
+import { everyJob } from '../../../src/state/jobs/job-selector.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { maxNodesOf, neededTags } from '../../../src/state/nodes/targets.ts';
+import { findLatestFailures, readUnstartedRequests } from '../../../src/state/reruns/latest-work.ts';
+import { openWorkIn, type PastRun } from '../../../src/state/reruns/past-runs.ts';
+import { type Planner, planLatestFailures, type RerunPlan } from '../../../src/state/reruns/plan.ts';
+import type { Rerun } from '../../../src/state/reruns/records.ts';
+import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
+import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
+import { refusalOf } from '../../../src/state/runs/launch/check-run.ts';
+import { isSameWork, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
+import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { because } from '../../../src/state/runs/reasons/reasons.ts';
+import type { Caller } from '../access/authentication.ts';
+import {
+  checkOverrides,
+  type Running,
+  type RunningInput,
+  readNodes,
+  refuseOverrides,
+  refuseWaitForInstances,
+  running,
+  showJob,
+} from '../runs/runs.ts';
+import { jsonOf } from '../server/documentation.ts';
+import { headerText } from '../server/errors.ts';
+import type { Header } from '../server/http.ts';
+import { refuse } from '../server/refusals.ts';
+import { type Reply, route } from '../server/route.ts';
+import { findJobToStart, type Services, shownJob, untaggedRule } from '../server/services.ts';
+import { type FailedNodes, findFailedNodes, matchingNodes, stillRunning } from './failed-nodes.ts';
+import { stepsOf } from './rerun-json.ts';
+import { proposeInOrder } from './reruns.ts';
+
+const limits = {
+  /** Maximum number of reasons for which a response names the nodes that it leaves out. */
+  leftOutReasons: 5,
+  /** How long a request with `wait` waits for one step before it reads the rerun again. */
+  stepWaitMs: 60_000,
+} as const;
+
+type Repeating = Running & Pick<Services, 'rules' | 'after'>;
+type Failures = readonly [JobRecord, readonly PastRun[]];
+
+const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
+  ...running,
+  id: 'runOnFailedNodes',
+  summary: 'Repeat the latest work of each node on which it has not succeeded.',
+  rawBody: jsonOf(
+    objectOf({
+      nodes: optional({
+        ...listOf(text),
+        description: 'Only with `per_node`: only these nodes; requires the role operator.',
+      }),
+    }),
+  ),
+  isBodyOptional: true,
+  invalid: 'run_invalid',
+  errors: [...running.errors, 'rerun_overlaps'],
+  handle(input, services: Repeating) {
+    const job = findJobToStart(services, input.caller, input.path.job);
+    if (job.perNode === true) {
+      refuseWaitForInstances(input, job);
+      const plan = planInstances(services, input.caller, job, readNodes(input.call, job));
+      return startPlan(input, services, job, plan);
+    }
+    const isDivided = maxNodesOf(neededTags(job), untaggedRule(services)) !== 1;
+    const failures = findLatestFailures(sourcesOf(services), job, isDivided);
+    const found = findFailedNodes(services, job);
+    if (failures.some((run) => needsRerun(services, job, found, run))) {
+      const ownNodes = isDivided ? matchingNodes(services.cluster.regionMembers(), neededTags(job)) : [];
+      const planner = plannerFor(services, input.caller, job, ownNodes);
+      return startPlan(input, services, job, planLatestFailures(sourcesOf(services), [[job, failures]], planner));
+    }
+    if (typeof found === 'string') return refuse('run_invalid', `job ${job.name} ${found}`);
+    const { runStamp: _, hasSeveral: __, ...rerun } = found;
+    if (rerun.input !== undefined) checkOverrides(services.state, input.caller, job, rerun.input);
+    return showJob(input, services, job, rerun);
+  },
+});
+
+export const failedNodeRoutes = [runOnFailedNodes];
+
+const sourcesOf = ({ state, rules, nowMs }: Repeating) => ({
+  state,
+  rules,
+  nowMs: nowMs(),
+  openWorkOf: openWorkIn(state),
+  onUnknownTimes: () => undefined,
+});
+
+/**
+ * If only the job's latest run has failed, it is continued directly, because that can also replace nodes that are offline,
+ * and add new nodes to a rollout. Returns whether this would miss the given work, or some of its input.
+ */
+function needsRerun({ state }: Repeating, job: JobRecord, found: FailedNodes | string, run: PastRun): boolean {
+  if (typeof found === 'string') return found !== stillRunning;
+  const latest = state.run({ job: job.name, runStamp: found.runStamp });
+  if (latest === undefined) return true;
+  const work = purposeOf(latest);
+  // No rerun repeats a trial.
+  if (work === null) return run.purpose.forMs > latest.scheduledAtMs;
+  const hasOutsideInput = (run.input?.delivery ?? run.input?.isData) !== undefined;
+  return hasOutsideInput || !isSameWork(work, run.purpose) || (run.blockedBy ?? []).length > 0;
+}
+
+/** Whoever may run a job on all of its nodes may also repeat the run of one of them. */
+const plannerFor = (
+  { state }: Repeating,
+  caller: Caller | null,
+  job: JobRecord,
+  ownNodes: readonly NodeName[],
+): Planner => ({
+  prefixes: [job.name],
+  mayUseInput(_, input) {
+    const { node, ...shared } = input;
+    const isOwn = node !== undefined && ownNodes.includes(node);
+    return refuseOverrides(state, caller, job, isOwn ? shared : input) === null;
+  },
+});
+
+function* planInstances(
+  services: Repeating,
+  caller: Caller | null,
+  job: JobRecord,
+  chosen: readonly NodeName[] | undefined,
+): TimeSliced<RerunPlan | string> {
+  const { state } = services;
+  const sources = sourcesOf(services);
+  const wanted = chosen && new Set(chosen);
+  const nodes = rowsOf(state, job.name).flatMap(({ node }) => (wanted?.has(node) === false ? [] : node));
+  const unstarted = yield* readUnstartedRequests(state, job.name);
+  function* readFailures(): Generator<Failures> {
+    for (const name of nodes.map((node) => instanceName(job.name, node))) {
+      const instance = state.job(name);
+      if (instance !== undefined) yield [instance, findLatestFailures(sources, instance, false, unstarted.get(name))];
+    }
+  }
+  return yield* planLatestFailures(sources, readFailures(), plannerFor(services, caller, job, nodes));
+}
+
+function startPlan(
+  input: RunningInput,
+  services: Repeating,
+  job: JobRecord,
+  planning: TimeSliced<RerunPlan | string>,
+): Reply<never> {
+  if (job.disabled) refuse('job_disabled', refusalOf(job.name, because('job_disabled', job.name)).message);
+  if (job.heartbeat !== null) refuse('job_is_heartbeat');
+  const start = (plan: RerunPlan | string): Reply<never> => {
+    if (typeof plan === 'string') return refuse('run_invalid', plan);
+    const warnings = describeLeftOut(job.name, plan);
+    if (plan.steps.length === 0) refuse('run_invalid', warnings.join('; ') || `job ${job.name} is failing on no node`);
+    return proposeInOrder(services.writes, commandsOf(services, input.caller, job, plan), () => {
+      const rerun = services.state.list('reruns').findLast((one) => one.plan === plan.id) ?? refuse('outcome_unknown');
+      return respond(input, services, job, rerun, warnings);
+    });
+  };
+  return ({ reply }) => runInSlices(planning, services.after, (plan) => reply(() => start(plan)));
+}
+
+function commandsOf({ nowMs }: Repeating, caller: Caller | null, job: JobRecord, { id, steps }: RerunPlan) {
+  const fromMs = steps[0]?.scheduledAtMs ?? nowMs();
+  const selector = { ...everyJob, names: [job.name] };
+  const request = { fromMs, toMs: nowMs(), causes: [], selector, skipsRecovered: false };
+  return commandsToStart({
+    nowNs: wallNsOf(nowMs()),
+    plan: id,
+    who: caller?.name ?? '',
+    request,
+    atOnce: steps.length,
+    steps,
+  });
+}
+
+/** Returns one sentence for each reason, with its nodes. */
+function describeLeftOut(job: JobName, { leftOut }: RerunPlan): readonly string[] {
+  const nodesByReason = new Map<string, NodeName[]>();
+  for (const { job: name, reason, nodes = [] } of leftOut) {
+    const own = isInstanceName(name) ? [nodeOfInstance(name)] : nodes;
+    // Each instance is blocked by its own instance of the parent.
+    const shared = reason.replaceAll(`@${own[0]}`, '');
+    nodesByReason.set(shared, [...(nodesByReason.get(shared) ?? []), ...own]);
+  }
+  return [...nodesByReason].slice(0, limits.leftOutReasons).map(([reason, nodes]) => {
+    const where = nodes.length === 0 ? '' : ` on ${describeNames(nodes)}`;
+    return `the run of ${job}${where} ${reason}`;
+  });
+}
+
+/** Responds with the job: immediately or, with `wait`, when the rerun has ended. */
+function respond(
+  input: RunningInput,
+  services: Repeating,
+  job: JobRecord,
+  rerun: Rerun,
+  warnings: readonly string[],
+): Reply<never> {
+  const { call, query } = input;
+  const { state, writes } = services;
+  const steps = job.perNode === true ? [] : stepsOf(state, rerun);
+  const isOpen = state.get('reruns', rerunKey(rerun.id))?.endedAtMs === null;
+  // If no step is running, the next one waits for another run of the job.
+  const awaited =
+    query.wait === true && isOpen
+      ? (steps.find((step) => step.state === 'running') ?? state.openRuns(job.name)[0])?.runStamp
+      : null;
+  if (awaited != null)
+    return ({ whenDone }) => {
+      const done = whenDone(() => respond(input, services, job, rerun, warnings));
+      call.onAborted(writes.awaitRun(job.name, awaited, limits.stepWaitMs, done));
+    };
+  const launches = steps.flatMap(({ runStamp }) => runStamp ?? []).slice(0, 1);
+  const shown = query.wait === true ? (state.job(job.name) ?? job) : job;
+  return () =>
+    call.json(200, shownJob(services, shown), [
+      ['Location', call.request.target],
+      ['Carillon-Rerun', String(rerun.id)],
+      ...launches.map((runStamp): Header => ['Carillon-Launch', String(runStamp)]),
+      ...warnings.map((warning): Header => ['Carillon-Warning', headerText(warning)]),
+    ]);
+}

@@ -1,0 +1,186 @@
+import { describe, expect, it } from 'vitest';
+import { epoch, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { isInstanceName, nodeOfInstance } from '../../../../../src/state/jobs/instances/names.ts';
+import type { ExecutionRecord } from '../../../../../src/state/runs/records.ts';
+import { ApiHarness, testMember } from '../../../../support/api/api-harness.ts';
+import { personWithRoles } from '../../../../support/api/login-provider.ts';
+import { commandLineOf } from '../../../../support/cli/command-line.ts';
+import { endAttempts, matchNodes, runInstances } from '../../../../support/state/fleet-jobs.ts';
+
+const hosts = ['db-1', 'db-2', 'db-3'];
+const DAY_MS = 86_400_000;
+
+/** The job `purge` runs on three hosts, of which the first two are canaries. */
+async function start(settings: object = {}) {
+  const api = new ApiHarness();
+  const { state } = api;
+  api.members = hosts.map((name) => ({
+    ...testMember,
+    name: nodeName(name),
+    tags: { ...testMember.tags, role: 'db', canary: String(name !== 'db-3') },
+  }));
+  const post = (path: string, body: object) => api.send('POST', path, { body: JSON.stringify(body) });
+  const params = [{ name: 'dry', default: 'no' }];
+  post('/v1/jobs', { name: 'purge', schedule: '@daily', tags: { role: 'db' }, command: 'work', params, ...settings });
+  matchNodes(state, 'purge', { matched: hosts });
+  const cli = await commandLineOf(api);
+  const place = (): void => {
+    const items = state.reader.list('work').map(({ job, stamp, node }) => {
+      const own = isInstanceName(job) ? nodeOfInstance(job) : node;
+      return {
+        job,
+        stamp,
+        targets: (own === null ? hosts : [own]).map((name) => ({ node: nodeName(name), epoch: epoch(1) })),
+      };
+    });
+    state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
+  };
+  /** Starts the waiting work, and returns all running attempts. With `placement: parent`, this takes two commands. */
+  const assign = (): readonly ExecutionRecord[] => {
+    place();
+    place();
+    return state.reader.allNamesAfter('', 100).flatMap((name) => state.running(name));
+  };
+  /** Ends all work, and returns what has run. */
+  const finish = (...failing: readonly string[]): readonly string[] => {
+    const attempts = assign();
+    state.nowMs = wallMs(state.nowMs + 1_000);
+    endAttempts(state, attempts, (node) => (failing.includes(node) ? 'Permission denied' : null));
+    return attempts.map(({ node, input }) => `${node} dry=${input?.params.dry}`).sort();
+  };
+  const run = (...flags: readonly string[]) => cli('run', 'purge', '--detach', ...flags);
+  const runOnAll = async (dry: string) =>
+    state.job('purge').perNode ? await run('--param', `dry=${dry}`) : state.run('purge', hosts, { params: { dry } });
+  const stop = (runs: readonly Pick<ExecutionRecord, 'job' | 'runStamp'>[]): void => {
+    for (const { job, runStamp } of runs) state.apply({ type: 'stopRun', job, runStamp, nowNs: wallNsOf(state.nowMs) });
+  };
+  return { api, state, cli, post, assign, finish, run, runOnAll, stop, again: () => run('--failed-nodes') };
+}
+
+describe.each([{}, { per_node: true }, { retention: { count: 1 } }])('--failed-nodes with %j', (settings) => {
+  it('keeps the parameters until the run has succeeded', async () => {
+    const { runOnAll, finish, again } = await start(settings);
+    await runOnAll('yes');
+    finish('db-1', 'db-2');
+    await again();
+    expect(finish('db-2')).toEqual(['db-1 dry=yes', 'db-2 dry=yes']);
+    await again();
+    expect(finish()).toEqual(['db-2 dry=yes']);
+    await again();
+    expect(finish()).toEqual([]);
+  });
+
+  it.each([undefined, 'yes', 'no'])(
+    'lets a runner repeat failed canaries, after a success with dry=%s',
+    async (dry) => {
+      const { api, state, run, runOnAll, finish, again } = await start(settings);
+      if (dry !== undefined) await runOnAll(dry);
+      finish();
+      await run('--node-tag', 'canary=true', '--param', 'dry=yes');
+      finish('db-1', 'db-2');
+      api.send('POST', '/v1/jobs/purge/run-failed', { headers: personWithRoles(api, ['runner', '']) });
+      expect(finish()).toEqual(['db-1 dry=yes', 'db-2 dry=yes']);
+      expect(state.reader.list('unrepeated')).toEqual([]);
+      await again();
+      expect(finish()).toEqual([]);
+    },
+  );
+
+  it('gives each node its own latest work', async () => {
+    const { run, runOnAll, finish, again } = await start(settings);
+    await runOnAll('no');
+    finish('db-3');
+    await run('--node', 'db-1', '--param', 'dry=yes');
+    finish('db-1');
+    await again();
+    expect(finish()).toEqual(['db-1 dry=yes', 'db-3 dry=no']);
+  });
+
+  it('repeats a stopped run once', async () => {
+    const { run, assign, stop, finish, again } = await start(settings);
+    await run('--node', 'db-1', '--param', 'dry=yes');
+    stop(assign());
+    finish('db-1');
+    await again();
+    expect(finish()).toEqual(['db-1 dry=yes']);
+    await again();
+    expect(finish()).toEqual([]);
+  });
+
+  it('leaves out dismissed work', async () => {
+    const { post, runOnAll, finish, again } = await start(settings);
+    await runOnAll('yes');
+    finish('db-1');
+    post('/v1/not-repeated-runs/dismiss', { selector: { names: ['purge'] } });
+    expect((await again()).error).toMatch(/dismissed|failing on no node/);
+    expect(finish()).toEqual([]);
+  });
+
+  it('repeats a missed due time with its date', async () => {
+    const { state, runOnAll, assign, finish, again } = await start(settings);
+    await runOnAll('yes');
+    finish();
+    const dueMs = state.nowMs;
+    for (const name of 'per_node' in settings ? hosts.map((node) => `purge@${node}`) : ['purge'])
+      state.launch(name, 0, []);
+    state.nowMs = wallMs(dueMs + 60_000);
+    await again();
+    expect(assign().map(({ scheduledAtMs }) => scheduledAtMs)).toEqual([dueMs, dueMs, dueMs]);
+  });
+});
+
+it("--failed-nodes doesn't repeat a rollout where it had succeeded before a rerun", async () => {
+  const { cli, runOnAll, finish, again } = await start({ rollout: { at_once: 3 } });
+  await runOnAll('no');
+  finish('db-2', 'db-3');
+  await cli('jobs', 'rerun', '--not-done', '--run');
+  finish('db-3');
+  await again();
+  expect(finish()).toEqual(['db-3 dry=no']);
+});
+
+describe('a job with per_node', () => {
+  it('repeats a manual run on the nodes where it was stopped before its start', async () => {
+    const { state, runOnAll, stop, finish, again } = await start({ per_node: true });
+    await runOnAll('yes');
+    stop(state.reader.list('work').slice(1));
+    finish();
+    await again();
+    expect(finish()).toEqual(['db-2 dry=yes', 'db-3 dry=yes']);
+  });
+
+  it('names blocked nodes, and leaves their parents alone', async () => {
+    const { state, cli, post, assign, finish } = await start({ per_node: true });
+    post('/v1/jobs', { name: 'upload', after: 'purge', per_node: true, placement: 'parent', command: 'work' });
+    runInstances(state, 'purge', hosts, DAY_MS, (node) => (node === 'db-3' ? null : 'Permission denied'));
+    finish('db-3');
+    const { error } = await cli('run', 'upload', '--failed-nodes', '--detach');
+    expect(error).toMatch(
+      /^Warning: the run of upload on db-\[1–2\] starts when purge has succeeded\nupload: started on db-3/,
+    );
+    expect(assign()).toMatchObject([{ job: 'upload@db-3', startedBy: { parents: [{ job: 'purge@db-3' }] } }]);
+  });
+
+  it('refuses to run an instance on another node', async () => {
+    const { cli, finish } = await start({ per_node: true });
+    expect((await cli('run', 'purge@db-1', '--node', 'db-2', '--detach')).error).toContain('use purge@db-2');
+    expect(finish()).toEqual([]);
+  });
+
+  it('says which nodes wait for their own runs, and warns of no overlap', async () => {
+    const { state, run } = await start({ per_node: true, concurrency: 'forbid' });
+    runInstances(state, 'purge', ['db-1'], DAY_MS, () => undefined);
+    expect((await run()).error).toMatch(/^purge: waiting on db-1; started on db-\[2–3\]/);
+  });
+
+  it('shows the output and the result of each node', async () => {
+    const { state, cli, finish } = await start({ per_node: true });
+    const running = cli('run', 'purge');
+    await expect.poll(() => state.reader.list('work')).toHaveLength(3);
+    finish('db-3');
+    const { out, error, exitCode } = await running;
+    expect(out).toBe('donedoneexit status 1\nPermission denied\n');
+    expect(error).toMatch(/Attempt 1 on db-1:.*on db-2:.*on db-3:.*purge: failed on db-3; succeeded on db-\[1–2\]/s);
+    expect(exitCode).toBe(5);
+  });
+});
