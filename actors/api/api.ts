@@ -4,6 +4,7 @@ import { secondOf } from '../../src/encoding/json-time.ts';
 import { isJobName } from '../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../src/state/jobs/former-names.ts';
 import { accessRules, admit, type Caller, isCrossSite, mayAccessJob, secretIn } from './access/authentication.ts';
+import { limitOfRequester } from './reruns/passed-pauses.ts';
 import { routes } from './routes.ts';
 import {
   badTarget,
@@ -381,7 +382,8 @@ export class Api implements HttpHandler {
    */
   #servicesFor({ request, address, onAborted }: Exchange, caller: Caller | null): Services {
     if (request.method === 'GET' || caller === null) return this.#services;
-    const by = { who: caller.name, from: address(), atMs: this.#services.nowMs() };
+    const runnable = limitOfRequester(this.#services.state, caller);
+    const by = { who: caller.name, from: address(), atMs: this.#services.nowMs(), ...(runnable && { runnable }) };
     return { ...this.#services, writes: this.#services.writes.onBehalfOf(by, onAborted) };
   }
 

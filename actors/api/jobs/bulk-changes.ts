@@ -28,6 +28,7 @@ import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
+import { limitOfRequester } from '../reruns/passed-pauses.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -248,8 +249,9 @@ function readEdit(call: Call, services: Changing, { selector, names, settings, e
   return { ...named, selector: limited, names: [], named: 0, undoes: '', edit };
 }
 
-function begin({ caller, address }: Call, { uuid, nowMs, writes }: Changing, requested: RequestedChange) {
-  const by = { who: caller?.name ?? local.name, from: address, atMs: nowMs() };
+function begin({ caller, address }: Call, { uuid, nowMs, writes, state }: Changing, requested: RequestedChange) {
+  const runnable = limitOfRequester(state, caller);
+  const by = { who: caller?.name ?? local.name, from: address, atMs: nowMs(), ...(runnable && { runnable }) };
   const id = uuid().slice(0, 8);
   const progress = { handledTo: '', isComplete: false, changed: 0, refused: 0, refusal: '' };
   const change: BulkChange = { id, ...requested, by, ...progress };

@@ -11,6 +11,8 @@ import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import type { Caller } from '../access/authentication.ts';
+import { pauseTestFor } from '../reruns/passed-pauses.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 import { blockedInstances } from './nodes/read-nodes.ts';
@@ -22,6 +24,7 @@ import { findStoppedJob } from './stopped-job.ts';
  */
 export function healthJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  caller: Caller | null,
   name: JobName,
   json: string,
   known?: JobRecord,
@@ -43,7 +46,7 @@ export function healthJson(
     not_repeated: (progress && countUnrepeated(progress)) || undefined,
     only_earlier: isUndecided || undefined,
     undone_due_time: undone && timeOf(undone.atMs),
-    ...chainJson(services, name, json, progress),
+    ...chainJson(services, caller, name, json, progress),
     ...(json.includes('"per_node":true') && instancesJson(state, name, timing.parentJob !== '')),
     first_due: job && firstDueOf(rules, job),
     actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timing }),
@@ -61,6 +64,7 @@ function instancesJson(state: Services['state'], name: JobName, hasParent: boole
 /** Returns what people must know before they run a step of a chain by hand, or save it. */
 function chainJson(
   { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  caller: Caller | null,
   name: JobName,
   json: string,
   progress: Pick<JobRecord, 'unrepeated'> | undefined,
@@ -72,7 +76,7 @@ function chainJson(
     ? findUnrepeated(state, { name, unrepeated }, { forMs: unrepeated.latestMs, id: '' })
     : undefined;
   const hasOffsets = json.includes('"offsets":{');
-  const paused = hasChildren ? findPausedSteps(state, name, nowMs()) : [];
+  const paused = hasChildren ? findPausedSteps(state, name, nowMs()).filter(pauseTestFor(state, caller)) : [];
   const job = listed !== undefined || hasOffsets ? state.job(name) : undefined;
   return {
     undone_for: listed && localTimeOfRun(rules, dateOfWork(state, listed.purpose, job)),

@@ -181,7 +181,7 @@ const listJobs = route('GET /v1/jobs', {
       after: query.after,
       ...slice(query._start, query._end),
     };
-    const texts = new JobTexts(services, query);
+    const texts = new JobTexts(services, caller, query);
     // The headers of a long list are sent before all its jobs have been read. In that case, the headers always include
     // the warning about hidden secrets, because the remaining jobs may contain some.
     const warnings = (isWhole: boolean): readonly Header[] =>
@@ -233,14 +233,16 @@ type Listed = Pick<Services, 'state' | 'rules' | 'secrets' | 'jobJsonCache' | 'n
 /** Writes jobs as JSON for one request. */
 class JobTexts {
   readonly #services: Listed;
+  readonly #caller: Caller | null;
   readonly #wantsSecrets: boolean;
   readonly #runs: number;
   readonly #wantsHealth: boolean;
   readonly #pauses: readonly SchedulePause[];
   #hideSecrets = false;
 
-  constructor(services: Listed, { runs = '', secrets, health }: QueryValues<typeof shownData>) {
+  constructor(services: Listed, caller: Caller | null, { runs = '', secrets, health }: QueryValues<typeof shownData>) {
     this.#services = services;
+    this.#caller = caller;
     this.#wantsSecrets = secrets === 'shown';
     this.#runs = Math.min(parseLenientInteger(runs), limits.runsPerListedJob);
     this.#wantsHealth = this.#runs > 0 || String(health) === 'true';
@@ -280,7 +282,7 @@ class JobTexts {
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
     if (!this.#wantsHealth) return text;
     const runs = this.#runs > 0 ? latestRunsJson(state, name, this.#runs) : {};
-    const health = healthJson(this.#services, name, text.json, job);
+    const health = healthJson(this.#services, this.#caller, name, text.json, job);
     const pause = { runs_after_pause: runsAfterPause(state, this.#pauses, name) || undefined };
     return { ...text, json: withProperties(text.json, { ...health, ...pause, ...runs }) };
   }
@@ -324,7 +326,8 @@ const getJob = route('GET /v1/jobs/:job', {
     checkSecretsWanted(caller, query.secrets === 'shown');
     const name = jobName(path.job);
     // Keys of the state have a limited length, so the state must not be searched for an invalid name.
-    const text = (isJobOrInstanceName(name) ? new JobTexts(services, query).one(name) : undefined) ?? refuseJob(name);
+    const text =
+      (isJobOrInstanceName(name) ? new JobTexts(services, caller, query).one(name) : undefined) ?? refuseJob(name);
     return () => call.json(200, text.json, text.id === undefined ? [] : [['Carillon-Job-Id', text.id]]);
   },
 });

@@ -51,6 +51,7 @@ import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
 import { stepDate } from './mark-done.ts';
 import { earlierFlag, selectUnrepeated } from './not-repeated.ts';
+import { pauseTestFor } from './passed-pauses.ts';
 import { plannedJobs } from './planned-jobs.ts';
 import type { DateSources } from './repeated-params.ts';
 import {
@@ -153,7 +154,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
             const shown = planJson(services, request, plan, isVisible);
             answer({
               ...shown,
-              notes: [...shown.notes, ...fresh.flatMap((job) => notesOnNewRun(services, job))],
+              notes: [...shown.notes, ...fresh.flatMap((job) => notesOnNewRun(services, caller, job))],
               jobs,
             });
           }),
@@ -161,7 +162,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   },
 });
 
-function notesOnNewRun({ state, nowMs }: Planning, name: JobName) {
+function notesOnNewRun({ state, nowMs }: Planning, caller: Caller | null, name: JobName) {
   const job = state.job(name);
   if (job === undefined) return [];
   const messages: string[] = [];
@@ -172,7 +173,7 @@ function notesOnNewRun({ state, nowMs }: Planning, name: JobName) {
     );
   if (runsAfterPause(state, state.list('schedulePauses'), name)) messages.push(describeRunAfterPause(name));
   if (job.parentJob !== '') messages.push(describeRunWithoutParents(parentsOf(job), job.dependentJobs));
-  const paused = findPausedSteps(state, name, nowMs());
+  const paused = findPausedSteps(state, name, nowMs()).filter(pauseTestFor(state, caller));
   if (paused.length > 0) messages.push(describePausedSteps(paused));
   return messages.map((message) => ({ job: name, message }));
 }
@@ -251,6 +252,7 @@ const planned =
   ({ reply }) => {
     const planner: Planner = {
       prefixes: runnablePrefixes(caller ?? local),
+      passesPauseOf: pauseTestFor(state, caller),
       mayUseInput: (job, input) => refuseOverrides(state, caller, job, input) === null,
     };
     const sources = { state, rules, nowMs: nowMs() };

@@ -34,6 +34,7 @@ import { refuse } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
 import { findJobToStart, type Services, shownJob, untaggedRule } from '../server/services.ts';
 import { type FailedNodes, findFailedNodes, matchingNodes, stillRunning } from './failed-nodes.ts';
+import { pauseTestFor } from './passed-pauses.ts';
 import { stepsOf } from './rerun-json.ts';
 import { proposeInOrder } from './reruns.ts';
 
@@ -117,6 +118,7 @@ const plannerFor = (
   ownNodes: readonly NodeName[],
 ): Planner => ({
   prefixes: [job.name],
+  passesPauseOf: pauseTestFor(state, caller),
   mayUseInput(_, input) {
     const { node, ...shared } = input;
     const isOwn = node !== undefined && ownNodes.includes(node);

@@ -2,7 +2,7 @@ import { type JobName, jobName, type NodeName, type Stamp, type WallMs, wallMs }
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import { timingText } from '../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
-import { ignoresPauses } from '../../../src/state/pauses/pause-rules.ts';
+import { ignoresPauses, isRunnable } from '../../../src/state/pauses/pause-rules.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { pausedJobKey } from '../../../src/state/pauses/schedule-pauses.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
@@ -21,6 +21,8 @@ export interface ExpectedStart {
   readonly cause: 'schedule' | 'parents' | 'plan' | 'retry' | 'end_of_pause' | 'running';
   /** Whether a user has requested the run or begun its chain, so that pauses don't apply. */
   readonly ignoresPauses?: boolean;
+  /** See `Run`. */
+  readonly runnable?: readonly string[] | undefined;
   /** Set if the run has already begun. */
   readonly runStamp?: Stamp;
   /** Set if the node is already known. */
@@ -127,7 +129,7 @@ export class ExpectedStarts {
     // This job only runs if another job fails, and failures can't be predicted.
     if (job.after?.on === 'failure') return none;
     const parents = parentsOf(job);
-    const ends = parents.flatMap((parent) => this.#endsOf(parent));
+    const ends = parents.flatMap((parent) => this.#endsOf(parent, job.name));
     const awaited = awaitedParents(job)?.jobs;
     const ended = new Set(parents.filter((parent) => awaited?.includes(parent) === false));
     const starts: ExpectedStart[] = [];
@@ -144,7 +146,7 @@ export class ExpectedStarts {
     return { starts, prevented, isHidden, firstPausedMs: prevented[0]?.atMs };
   }
 
-  #endsOf(parent: string) {
+  #endsOf(parent: string, child: JobName) {
     const tookMs = this.#usualMs(jobName(parent)) ?? 0;
     const { starts } = this.#ofParent(parent);
     // A run on several nodes can have several unfinished attempts, but only the last one triggers the children.
@@ -152,7 +154,8 @@ export class ExpectedStarts {
     return [...lastOfRun.values()].map((start) => ({
       parent,
       atMs: wallMs(Math.max(this.#period.nowMs, start.atMs + tookMs)),
-      ignoresPauses: start.ignoresPauses === true,
+      ignoresPauses: start.runnable ? isRunnable(start.runnable, child) : start.ignoresPauses === true,
+      runnable: start.runnable,
     }));
   }
 
@@ -163,7 +166,7 @@ export class ExpectedStarts {
     const retries = state.waitingWork(job.name).filter((work) => nextAttemptOf(work, job, this.#period.nowMs) !== null);
     const keepsNode = job.retry?.elsewhere !== true;
     for (const run of state.openRuns(job.name)) {
-      const ofRun = { runStamp: run.runStamp, ignoresPauses: ignoresPauses(run) };
+      const ofRun = { runStamp: run.runStamp, ignoresPauses: ignoresPauses(run), runnable: run.runnable };
       const running = runningOf(run.executions);
       if (running !== undefined) yield { ...ofRun, atMs: startOf(running), cause: 'running' };
       for (const { runStamp, dueAtMs, node } of retries)

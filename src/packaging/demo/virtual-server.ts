@@ -145,7 +145,9 @@ export class VirtualServer {
   rerun(who: string, name: string): void {
     const sources = { state: this.#state, rules: this.#rules, nowMs: this.#nowMs };
     const runs = unrepeatedRuns(this.#state, jobName(name));
-    const plan = runToCompletion(planUnrepeated(sources, [runs], { prefixes: [''], mayUseInput: () => true }));
+    const plan = runToCompletion(
+      planUnrepeated(sources, [runs], { prefixes: [''], passesPauseOf: () => true, mayUseInput: () => true }),
+    );
     assert(typeof plan !== 'string' && runs[0] !== undefined, 'there must be a run to repeat');
     const request = {
       fromMs: runs[0].atMs,

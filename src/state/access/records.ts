@@ -48,12 +48,17 @@ export const loginGroup = record({
 });
 export type LoginGroup = Static<typeof loginGroup>;
 
+/** The prefixes of the names of the jobs that a requester may run. Undefined if they may run all. */
+export const runnableJobs = later(listOf(text()));
+
 /** Who requested a change, and from which address. */
 export const requester = record({
   /** The name of the token, or `local` if no token was required. */
   who: text(),
   from: text(),
   atMs: amount<WallMs>(),
+  /** Only set under the rules of release 0.12, because earlier servers would drop it. */
+  runnable: runnableJobs,
 });
 export type Requester = Static<typeof requester>;
 

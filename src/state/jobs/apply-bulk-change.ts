@@ -47,6 +47,8 @@ export function applyContinueBulkChange(
   const table = ledger.overlay.table('bulkChanges');
   const change = table.get(id);
   if (change === undefined || change.isComplete || change.handledTo !== after) return DONE;
+  // The leader continues the change on behalf of its requester.
+  ledger.runnable = change.by.runnable;
   const apply = change.action === 'restore' ? restorer(ledger, change, command, out, index) : null;
   let { changed, refused: refusedJobs, refusal } = change;
   let isInterrupted = false;
@@ -104,7 +106,14 @@ function changeJob(
       return result.type === 'refused' ? { problem: result.message } : 'changed';
     }
     const startedBy = { how: 'request', who: ledger.requester } as const;
-    const run = { job: name, cause: 'manual', scheduledAtMs: nowMs, nowNs, startedBy } as const;
+    const run = {
+      job: name,
+      cause: 'manual',
+      scheduledAtMs: nowMs,
+      nowNs,
+      startedBy,
+      runnable: ledger.runnable,
+    } as const;
     const fate = enterRun(ledger, { origin: { type: 'bulk_change' }, run }, out);
     if (fate.type !== 'refused') return 'changed';
     const advice = fate.reason.code === 'job_disabled' ? ': enable it first' : '';

@@ -46,6 +46,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   }));
   // Without a token, the name of the user is `local`.
   ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;
+  ledger.runnable = command.by?.runnable;
   const action = command.by === undefined ? null : audit(command, ledger);
   const isSampled = action !== null && isRoutine(command, ledger);
   const first = out.length;

@@ -156,6 +156,8 @@ export class Ledger {
   requester = '';
   /** The time of the current command or its request. If it has neither, that of the last stamp. */
   nowMs = wallMs(0);
+  /** The jobs that this user may run: see `runnableJobs`. */
+  runnable: readonly string[] | undefined;
   untagged: UntaggedRule | null;
   timezone: DefaultTimezone | null;
   rollback: Rollback | null;

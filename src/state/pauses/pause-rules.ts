@@ -25,14 +25,26 @@ export interface PauseRule {
    * server may run an older release.
    */
   readonly ignoresPauses?: boolean;
+  readonly runnable?: readonly string[];
 }
 
 /**
- * Returns whether the runs that this run triggers start even if their jobs are paused. Older releases don't store this,
+ * Returns whether a child that this run triggers starts even if it is paused. Older releases don't store this,
  * and all servers must have the same state. So it is only set once the cluster has a default time zone, which requires
  * that all servers support pauses.
  */
-export const pauseRuleAfter = ({ timezone }: Ledger, run: Run): PauseRule =>
-  timezone === null ? {} : { ignoresPauses: ignoresPauses(run) };
+export function pauseRuleAfter({ timezone }: Ledger, run: Run, child: JobName): PauseRule {
+  if (timezone === null) return {};
+  const { runnable } = run;
+  if (runnable === undefined) return { ignoresPauses: ignoresPauses(run) };
+  return { ignoresPauses: isRunnable(runnable, child), runnable };
+}
+
+export const isRunnable = (prefixes: readonly string[], job: string): boolean =>
+  prefixes.some((prefix) => job.startsWith(prefix));
+
+/** Returns the field with which a record remembers what the requester of the current command may run. */
+export const runnableOf = ({ runnable }: Ledger): Pick<PauseRule, 'runnable'> =>
+  runnable === undefined ? {} : { runnable };
 
 export const ignoresPauses = (run: Run): boolean => run.ignoresPauses ?? run.cause === 'manual';

@@ -2,6 +2,7 @@ import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { runnableOf } from '../pauses/pause-rules.ts';
 import { cancelRunAfterPause } from '../pauses/run-after-pause.ts';
 import { recordSkippedRun } from '../runs/absences/absences.ts';
 import { enterRun, settleRun } from '../runs/entrance/enter-run.ts';
@@ -42,7 +43,7 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
   }
   if (ledger.reruns.all('rerun').filter(({ endedAtMs }) => endedAtMs === null).length >= limits.activeReruns)
     return refused('limit_reached', `there are already ${limits.activeReruns} unfinished reruns: stop one of them`);
-  const given = { kind: 'rerun', plan, who, request, atOnce } as const;
+  const given = { kind: 'rerun', plan, who, request, atOnce, ...runnableOf(ledger) } as const;
   if (draft !== undefined) ledger.reruns.large.addSteps(draft, steps);
   const rerun =
     draft === undefined
@@ -106,7 +107,7 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandRe
     return { job: name, scheduledAtMs, cause: null, after: [], purpose, ...own };
   });
   const given = { kind: 'backfill', who: ledger.requester, atOnce, input: input ?? { params: {} } } as const;
-  ledger.reruns.begin(given, steps, nowNs);
+  ledger.reruns.begin({ ...given, ...runnableOf(ledger) }, steps, nowNs);
   return DONE;
 }
 

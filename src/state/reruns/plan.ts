@@ -11,6 +11,7 @@ import { everyJob, selectsJob } from '../jobs/job-selector.ts';
 import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
+import { isRunnable } from '../pauses/pause-rules.ts';
 import { shortHash } from '../problems/causes.ts';
 import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
@@ -60,6 +61,8 @@ export interface Planner {
   readonly prefixes: readonly string[];
   /** Whether the user may run the job with this input, which can override the job's command, environment or node. */
   readonly mayUseInput: (job: JobRecord, input: RunInput) => boolean;
+  /** Whether this job starts after a step although it is paused. */
+  readonly passesPauseOf: (job: JobName) => boolean;
 }
 
 /** Runs of one job that the plan leaves out for the same reason. */
@@ -86,6 +89,11 @@ export interface RerunPlan {
   /** What users should know before they start the rerun, such as that a job was changed. */
   readonly notes: readonly { readonly job: JobName; readonly message: string }[];
 }
+
+export const describePause = ({ passesPauseOf }: Planner, job: JobName): string =>
+  passesPauseOf(job)
+    ? 'the job is paused, but the rerun starts it anyway'
+    : 'the job stays paused, because you have no permission to run it';
 
 const notFound = "can't be repeated: the job doesn't exist, or you have no permission to run it";
 const tooMany = `more than ${rerunLimits.rerunSteps.toLocaleString('en')} runs would be repeated: choose a shorter period, or fewer jobs`;
@@ -486,7 +494,7 @@ class PlanDraft {
     const names = new Set([...triggered].flatMap(([name, followers]) => [name, ...followers]));
     const jobs = [...names].flatMap((name) => this.#jobs.get(name) ?? state.job(name) ?? []);
     const paused = jobs.filter((job) => pauses.some(({ selector }) => selectsJob(selector, job)));
-    return paused.map(({ name }) => ({ job: name, message: 'the job is paused, but the rerun starts it anyway' }));
+    return paused.map(({ name }) => ({ job: name, message: describePause(this.#planner, name) }));
   }
 
   #warnings(steps: readonly PlannedStep[]): RerunPlan['notes'] {
@@ -561,7 +569,7 @@ function* readPlannedSteps(state: PlanSources['state']): TimeSliced<ReadonlyMap<
   return owners;
 }
 
-const mayRun = ({ prefixes }: Planner, job: string): boolean => prefixes.some((prefix) => job.startsWith(prefix));
+const mayRun = ({ prefixes }: Planner, job: string): boolean => isRunnable(prefixes, job);
 
 const longerOf = (one: string, other: string): string => (one.length > other.length ? one : other);
 

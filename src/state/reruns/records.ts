@@ -13,6 +13,7 @@ import {
   type Static,
   text,
 } from '../../encoding/shapes.ts';
+import { runnableJobs } from '../access/records.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
 import { reasonShape } from '../runs/reasons/reasons.ts';
 import { parentEnd, runInput, runPurpose } from '../runs/records.ts';
@@ -103,6 +104,7 @@ export const rerunRecord = record({
   input: later(runInput),
   /** Number of running steps that have given up their place, because their planned runs need retries. */
   retrying: later(count()),
+  runnable: runnableJobs,
 });
 export type Rerun = Static<typeof rerunRecord>;
 

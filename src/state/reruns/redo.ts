@@ -18,7 +18,14 @@ import { keyOfRun, type RunParent, type RunPurpose } from '../runs/records.ts';
 import { isBeforeSuccess } from '../runs/unrepeated/latest-only.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 import type { DatedStep, StepSources } from './dated-steps.ts';
-import { type LeftOutRuns, type Planner, type PlanSources, planUnrepeated, type RerunPlan } from './plan.ts';
+import {
+  describePause,
+  type LeftOutRuns,
+  type Planner,
+  type PlanSources,
+  planUnrepeated,
+  type RerunPlan,
+} from './plan.ts';
 import type { PlannedStep } from './records.ts';
 import { workKey } from './triggered-work.ts';
 
@@ -84,7 +91,7 @@ export function* planRedo(
     leftOut: isOvertaken ? [leftOutOf(first)] : leftOut,
     triggered: new Map([[name, later]]),
     listedOf: () => undefined,
-    notes: isOvertaken ? [] : [...steps.flatMap((step) => describeStep(sources, step)), ...notes],
+    notes: isOvertaken ? [] : [...steps.flatMap((step) => describeStep(sources, step, planner)), ...notes],
   };
 }
 
@@ -155,7 +162,7 @@ function findLostInput(state: Sources['state'], { job, purpose, follows }: Step)
 }
 
 /** Names the inputs of a step, and says if it is paused. */
-function describeStep({ state, rules, nowMs }: Sources, { job, purpose, follows }: Step): Notes {
+function describeStep({ state, rules, nowMs }: Sources, { job, purpose, follows }: Step, planner: Planner): Notes {
   const describe = (parent: RunParent): string => {
     const run = state.get('runs', keyOfRun(parent.job, parent.runStamp));
     const work = (run && purposeOf(run)) ?? purpose;
@@ -167,7 +174,7 @@ function describeStep({ state, rules, nowMs }: Sources, { job, purpose, follows 
     .some(({ fromMs, untilMs, selector }) => fromMs <= nowMs && nowMs < untilMs && selectsJob(selector, job));
   const messages = [
     ...(follows.length > 0 ? [`it gets the result of ${follows.map(describe).join(', and of ')}`] : []),
-    ...(isPaused ? ['the job is paused, but the rerun starts it anyway'] : []),
+    ...(isPaused ? [describePause(planner, job.name)] : []),
   ];
   return messages.map((message) => ({ job: job.name, message }));
 }

@@ -14,7 +14,7 @@ export function requestOfStep(
   step: PlannedStep,
   nowNs: WallNs,
 ): StartRequest {
-  const { id, kind, who } = rerun;
+  const { id, kind, who, runnable } = rerun;
   const ref = { rerun: id, step: at };
   if (kind === 'pause') return requestAfterPause(step, who, ref, nowNs);
   const { job, scheduledAtMs, repeats, follows } = step;
@@ -31,7 +31,7 @@ export function requestOfStep(
     ...(parents && { parents }),
     ...(repeats && { repeats }),
   };
-  const run = { job, cause: 'manual', scheduledAtMs, nowNs, input, rerun: ref, startedBy, purpose } as const;
+  const run = { job, cause: 'manual', scheduledAtMs, nowNs, input, rerun: ref, startedBy, purpose, runnable } as const;
   return { origin: { type: 'rerun', kind }, run };
 }
 

@@ -31,6 +31,7 @@ import {
   text,
   withFiller,
 } from '../../encoding/shapes.ts';
+import { runnableJobs } from '../access/records.ts';
 import { pastSchedule } from '../schedules/past-schedules.ts';
 import type { AttemptState } from './attempts/attempt-state.ts';
 import { resultDetails } from './attempts/execution-result.ts';
@@ -422,6 +423,8 @@ export const rareRunFields = {
   beganFor: later(record({ jobId: text(), schedule: text(), timezone: text() })),
   /** The catch-up window that the cluster's setting gave the run when it became due, if that is longer than a minute. */
   windowMs: later(count()),
+  /** Set if the user who has begun the chain may only run some jobs. Only these ignore their pauses. */
+  runnable: runnableJobs,
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */

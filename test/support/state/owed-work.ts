@@ -12,7 +12,7 @@ import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-re
 import { StateHarness } from './state-harness.ts';
 
 const rules = new ScheduleRules(new IntlZones('UTC'), cronExtensions);
-const planner = { prefixes: [''], mayUseInput: () => true };
+const planner = { prefixes: [''], passesPauseOf: () => true, mayUseInput: () => true };
 const secretOf = (job: string): string => `5bf66975-d4c7-4bf5-bcc8-${Buffer.from(job.padEnd(6)).toString('hex', 0, 6)}`;
 
 export const DAY_MS = 86_400_000;

@@ -3,6 +3,7 @@ import { later, listOf, long, record, type Static, text } from '../../../encodin
 import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { runnableOf } from '../../pauses/pause-rules.ts';
 import { beginRerun } from '../../reruns/apply-rerun.ts';
 import type { PlannedStep } from '../../reruns/records.ts';
 import { checkRequestedRun, refusalOf } from '../../runs/launch/check-run.ts';
@@ -47,7 +48,8 @@ export function applyRunInstances(
     (node): PlannedStep => ({ job: instanceName(name, node), scheduledAtMs: nowMs, cause: null, after: [], purpose }),
   );
   const given = { kind: 'nodes', who: ledger.requester, atOnce: steps.length, input: input ?? { params: {} } } as const;
-  const runStamp = stamp(BigInt(beginRerun(ledger, given, steps, nowNs, out).id));
+  const rerun = beginRerun(ledger, { ...given, ...runnableOf(ledger) }, steps, nowNs, out);
+  const runStamp = stamp(BigInt(rerun.id));
   if (key !== undefined) storeRunKey(ledger.overlay, name, key, { runStamp, input, nowMs });
   return { type: 'launched', runStamp };
 }

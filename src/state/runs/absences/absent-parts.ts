@@ -124,6 +124,7 @@ export function catchUpOf(ledger: Ledger, job: JobRecord, run: EndedRun, nowNs: 
     startedBy,
     ignoresPauses: ignoresPauses(run),
     windowMs: run.windowMs,
+    runnable: run.runnable,
   } as const;
   return [{ origin: { type: 'absent_parts' }, run: request }];
 }

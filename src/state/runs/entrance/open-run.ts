@@ -199,11 +199,24 @@ function storeRun(
     waitedFor,
     absentNodes,
     windowMs,
+    runnable,
   } = given;
   const nowMs = wallMsOf(given.nowNs);
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
   const purpose = choosePurpose(job, given, runStamp);
-  const details = { input, startedBy, purpose, ignoresPauses, rerun, plan, series, waitedFor, absentNodes, windowMs };
+  const details = {
+    input,
+    startedBy,
+    purpose,
+    ignoresPauses,
+    rerun,
+    plan,
+    series,
+    waitedFor,
+    absentNodes,
+    windowMs,
+    runnable,
+  };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : Object.assign(plain, Object.fromEntries(set));
   ledger.runs.add(run);

@@ -33,6 +33,7 @@ export interface NewRun {
   readonly key?: string | undefined;
   /** See `Run`. */
   readonly ignoresPauses?: boolean | undefined;
+  readonly runnable?: readonly string[] | undefined;
   /** The step of a rerun that starts this run. */
   readonly rerun?: RerunRef;
   readonly plan?: RunPlan;

@@ -41,6 +41,7 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
     startedBy,
     key,
     absentNodes,
+    runnable: ledger.runnable,
   } as const;
   const fate = enterRun(ledger, { origin: { type: 'manual', command }, run }, out);
   if (fate.type === 'refused') return refusalOf(job, fate.reason);

@@ -79,7 +79,7 @@ export function announceResult(
   const hasRecovered = before.failure !== null && ledger.job(run.job)?.failure === null;
   if (hasRecovered) out[position] = { ...ended, endedFailures: Math.max(1, longestRowOf(before)) };
   for (const start of starts) detachFromParents(ledger, start);
-  return starts.map((start) => requestOfChild({ ...start, ...pauseRuleAfter(ledger, run) }, atNs));
+  return starts.map((start) => requestOfChild({ ...start, ...pauseRuleAfter(ledger, run, start.job) }, atNs));
 }
 
 export const requestOfChild = (start: ChildStart, nowNs: WallNs): StartRequest => ({

@@ -299,7 +299,7 @@ describe('a rerun of requested runs with the same time', () => {
   }
 
   function planOf({ reader }: StateHarness) {
-    const planner = { prefixes: [''], mayUseInput: () => true };
+    const planner = { prefixes: [''], passesPauseOf: () => true, mayUseInput: () => true };
     const plan = runToCompletion(planRerun({ state: reader, rules, nowMs: request.toMs }, request, planner));
     if (typeof plan === 'string') throw new Error(plan);
     return plan;

@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
+import { textOf } from '../../../../support/api/api-harness.ts';
+import { personWithRoles } from '../../../../support/api/login-provider.ts';
+import { NightWorld } from '../../../../support/api/night-world.ts';
+
+/** The job b has failed, and then an admin has paused its child c. Requests come from a runner of these jobs. */
+function withPausedStep(prefixes: readonly string[], level?: number) {
+  const world = new NightWorld('2027-03-01T00:00Z', level);
+  const { api } = world;
+  world.ask('PUT', '/v1/settings', { timezone: 'UTC' });
+  world.save('b', { schedule: '0 0 1 * * *' }).save('b2', { parent_job: 'b' }).save('c', { parent_job: 'b2' });
+  world.behaviour = () => ({ fails: true });
+  world.pass(120);
+  world.behaviour = () => undefined;
+  const [, pause] = world.ask('POST', '/v1/schedule-pauses', {
+    selector: { names: ['c'] },
+    until: '2027-03-01T12:00:00Z',
+  });
+  const headers = personWithRoles(api, ...prefixes.map((prefix) => ['runner', prefix] as const));
+  api.services.writes.onBehalfOf = (by) => {
+    api.signature = { by };
+    return api.services.writes;
+  };
+  const post = (path: string, body: object) =>
+    JSON.parse(textOf(api.send('POST', path, { headers, body: JSON.stringify(body) })));
+  const started = (): readonly string[] => world.pass(10).map((line) => line.split(' ')[0] ?? '');
+  return { post, started, resume: () => world.resume(pause.id) };
+}
+
+describe.each([
+  ['/v1/jobs/b/run', {}],
+  ['/v1/jobs/b/run-failed', {}],
+  ['/v1/jobs/b/backfill', { due_times: ['2027-03-01T01:00:00Z'] }],
+  ['/v1/reruns', { runs: [{ job: 'b', scheduled_at: '2027-03-01T01:00:00Z' }] }],
+])('after %s, a paused step', (path, body) => {
+  it('waits for the end of its pause if the requester may not run it', () => {
+    const { post, started, resume } = withPausedStep(['b']);
+    post(path, body);
+    expect(started()).toEqual(['b', 'b2']);
+    resume();
+    expect(started()).toEqual(['c']);
+  });
+
+  it.each([
+    ['if the requester may run it', ['b', 'c'], undefined],
+    ['while a server may have the previous release', ['b'], oldestLevel],
+  ])('starts %s', (_, prefixes, level) => {
+    const { post, started } = withPausedStep(prefixes, level);
+    post(path, body);
+    expect(started()).toEqual(['b', 'b2', 'c']);
+  });
+});
