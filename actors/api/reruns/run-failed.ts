@@ -5,6 +5,7 @@ import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import { instanceName, isInstanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { release012Level } from '../../../src/state/machine/command-levels.ts';
 import { maxNodesOf, neededTags } from '../../../src/state/nodes/targets.ts';
 import { findLatestFailures, readUnstartedRequests } from '../../../src/state/reruns/latest-work.ts';
 import { openWorkIn, type PastRun } from '../../../src/state/reruns/past-runs.ts';
@@ -12,6 +13,7 @@ import { type Planner, planLatestFailures, type RerunPlan } from '../../../src/s
 import type { Rerun } from '../../../src/state/reruns/records.ts';
 import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
+import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { refusalOf } from '../../../src/state/runs/launch/check-run.ts';
 import { isSameWork, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
@@ -166,11 +168,15 @@ function startPlan(
   return ({ reply }) => runInSlices(planning, services.after, (plan) => reply(() => start(plan)));
 }
 
-function commandsOf({ nowMs }: Repeating, caller: Caller | null, job: JobRecord, { id, steps }: RerunPlan) {
+function commandsOf({ state, nowMs }: Repeating, caller: Caller | null, job: JobRecord, { id, steps }: RerunPlan) {
   const fromMs = steps[0]?.scheduledAtMs ?? nowMs();
   const selector = { ...everyJob, names: [job.name] };
   const request = { fromMs, toMs: nowMs(), causes: [], selector, skipsRecovered: false };
+  // Only an ordinary rerun leaves out the nodes on which the parent still owes its part.
+  const awaitsParts = job.perNode !== true && followsParentNodes(job);
+  const hasOwnKind = !awaitsParts && (state.single('ruleLevel') ?? 0) >= release012Level;
   return commandsToStart({
+    ...(hasOwnKind && { kind: 'failed_nodes' }),
     nowNs: wallNsOf(nowMs()),
     plan: id,
     who: caller?.name ?? '',

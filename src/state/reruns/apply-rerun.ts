@@ -24,15 +24,28 @@ export const limits = {
   waitingStepsAhead: 1_000,
 } as const;
 
-/**
- * Starts a rerun. A job can only belong to one unfinished rerun. Otherwise, two users who repeat the failed runs of the
- * same night would repeat them twice.
- */
 export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandResult {
-  const { nowNs, plan, who, request, atOnce, steps } = command;
+  const { nowNs, plan, who, request, atOnce, steps, kind = 'rerun' } = command;
   const draft = command.draft && ledger.reruns.large.draftOf(plan);
   if (draft?.steps !== command.draft?.steps) return draftReplaced;
   const jobs = [...(draft === undefined ? [] : ledger.reruns.jobsOf(draft)), ...steps.map(({ job }) => job)];
+  const refusal = kind === 'rerun' ? refuseOverlap(ledger, jobs) : refuseSamePlan(ledger, plan);
+  if (refusal !== null) return refusal;
+  const given = { kind, plan, who, request, atOnce, ...runnableOf(ledger) } as const;
+  if (draft !== undefined) ledger.reruns.large.addSteps(draft, steps);
+  const rerun =
+    draft === undefined
+      ? ledger.reruns.begin(given, steps, nowNs)
+      : ledger.reruns.beginDraft({ ...given, id: draft.id }, jobs, nowNs);
+  takeOverFromPauses(ledger, rerun);
+  return DONE;
+}
+
+/**
+ * A job can only belong to one unfinished rerun. Otherwise, two users who repeat the failed runs of the same night would
+ * repeat them twice.
+ */
+function refuseOverlap(ledger: Ledger, jobs: readonly JobName[]): CommandResult | null {
   for (const job of jobs) {
     const other = ledger.reruns.activeOf(job);
     if (other !== undefined)
@@ -43,14 +56,13 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
   }
   if (ledger.reruns.all('rerun').filter(({ endedAtMs }) => endedAtMs === null).length >= limits.activeReruns)
     return refused('limit_reached', `there are already ${limits.activeReruns} unfinished reruns: stop one of them`);
-  const given = { kind: 'rerun', plan, who, request, atOnce, ...runnableOf(ledger) } as const;
-  if (draft !== undefined) ledger.reruns.large.addSteps(draft, steps);
-  const rerun =
-    draft === undefined
-      ? ledger.reruns.begin(given, steps, nowNs)
-      : ledger.reruns.beginDraft({ ...given, id: draft.id }, jobs, nowNs);
-  takeOverFromPauses(ledger, rerun);
-  return DONE;
+  return null;
+}
+
+/** Runs on failed nodes may have jobs in common, because a node that hangs must not prevent another try on the others. */
+function refuseSamePlan({ reruns }: Ledger, plan: string): CommandResult | null {
+  const same = reruns.all('failed_nodes').find((rerun) => rerun.plan === plan && isRerunActive(rerun));
+  return same === undefined ? null : refused('rerun_overlaps', `rerun ${same.id} already repeats these runs`);
 }
 
 /**

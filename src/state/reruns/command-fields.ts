@@ -1,4 +1,4 @@
-import { count, later, listOf, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { count, later, listOf, oneOf, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
 import { job, wallMs, wallNs } from '../machine/command-fields.ts';
 import { runInput } from '../runs/records.ts';
 import { plannedStep, rerunRequest } from './records.ts';
@@ -30,6 +30,8 @@ export const startRerunFields = record({
   steps: listOf(plannedStep),
   /** Set if earlier commands have stored the first steps: their number, and the jobs of all steps for the audit log. */
   draft: later(record({ steps: count(), jobs: text() })),
+  /** Undefined for the kind `rerun`. */
+  kind: later(oneOf('failed_nodes')),
 });
 export type StartRerun = Static<typeof startRerunFields>;
 

@@ -71,7 +71,7 @@ export type RerunStep = Static<typeof rerunStepRecord>;
 /**
  * `rerun`: repeats runs of several jobs that had a certain outcome. `backfill`: runs a single job again for selected due
  * times. It ends if one of them can't run. `plan`: a single run that was planned for a later time. `pause`: runs of jobs that
- * were due during a pause, which has ended. `failed_nodes`: a single run on the nodes on which a job has not succeeded.
+ * were due during a pause, which has ended. `failed_nodes`: the latest work of the nodes on which a job has not succeeded.
  * `nodes`: a run of each instance of a job with `per_node`, which a user has requested.
  */
 export const rerunKinds = ['rerun', 'backfill', 'plan', 'pause', 'failed_nodes', 'nodes'] as const;

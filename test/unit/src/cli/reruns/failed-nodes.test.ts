@@ -89,7 +89,7 @@ describe.each([{}, { per_node: true }, { retention: { count: 1 } }])('--failed-n
   it('gives each node its own latest work', async () => {
     const { run, runOnAll, finish, again } = await start(settings);
     await runOnAll('no');
-    finish('db-3');
+    finish('db-1', 'db-3');
     await run('--node', 'db-1', '--param', 'dry=yes');
     finish('db-1');
     await again();
@@ -147,6 +147,15 @@ describe('a job with per_node', () => {
     finish();
     await again();
     expect(finish()).toEqual(['db-2 dry=yes', 'db-3 dry=yes']);
+  });
+
+  it('repeats a node again while the repetition hangs on another one', async () => {
+    const { state, runOnAll, assign, finish, again } = await start({ per_node: true });
+    await runOnAll('yes');
+    finish('db-1', 'db-2');
+    await again();
+    endAttempts(state, assign(), (node) => (node === 'db-1' ? undefined : 'Permission denied'));
+    expect((await again()).error).toMatch(/on db-1 is running now\npurge: started on db-2/);
   });
 
   it('names blocked nodes, and leaves their parents alone', async () => {
