@@ -1,5 +1,6 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
+import type { CausedRun } from '../../../src/state/reruns/caused-runs.ts';
 import { followersOfNewRuns } from '../../../src/state/reruns/followers.ts';
 import type { RerunPlan } from '../../../src/state/reruns/plan.ts';
 import type { Services } from '../server/services.ts';
@@ -17,10 +18,14 @@ const JOBS_PER_SLICE = 100;
 export function* plannedJobs(
   { state, jobOwner }: Pick<Services, 'state' | 'jobOwner'>,
   { steps, leftOut, triggered }: RerunPlan,
-  fresh: readonly JobName[],
+  { fresh, caused }: { readonly fresh: readonly JobName[]; readonly caused: readonly CausedRun[] },
   isVisible: (job: string) => boolean,
 ): TimeSliced<readonly PlannedJob[]> {
-  const followers = new Set([...[...triggered.values()].flat(), ...followersOfNewRuns(state, fresh)]);
+  const followers = new Set([
+    ...[...triggered.values()].flat(),
+    ...caused.map(({ job }) => job),
+    ...followersOfNewRuns(state, fresh),
+  ]);
   const names = new Set([...steps.map((one) => one.job), ...fresh, ...leftOut.map((one) => one.job), ...followers]);
   const jobs: PlannedJob[] = [];
   for (const [at, job] of [...names].filter(isVisible).entries()) {

@@ -16,6 +16,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { selectorSchema } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import type { CausedRun } from '../../../src/state/reruns/caused-runs.ts';
 import type { LeftOutRuns, RerunPlan } from '../../../src/state/reruns/plan.ts';
 import {
   type PlannedStep,
@@ -124,6 +125,17 @@ export const planSchema = objectOf({
     description:
       'What to know before the start: that a job was changed after the original run, or that results of its parents are no longer stored.',
   },
+  following_runs: {
+    ...listOf(
+      objectOf({
+        job: text,
+        cycle_at: { ...time, description: 'The time whose work the run does.' },
+        after_pause: optional({ ...flag, description: 'Set if it only starts when its pause ends.' }),
+      }),
+    ),
+    description: 'The runs of later jobs that start if all runs before them succeed.',
+  },
+  hidden_runs: { ...count, description: 'Number of further such runs, of jobs that the caller may not see.' },
   left_out: leftOutRuns,
   jobs: {
     ...listOf(objectOf({ job: text, owner: text, follows: flag })),
@@ -260,7 +272,7 @@ export const planJson = (
   request: RerunRequest,
   { id, steps, leftOut, triggered, listedOf, notes }: RerunPlan,
   mayAccessJob: (job: string) => boolean,
-): Omit<ValueOf<typeof planSchema>, 'jobs'> => ({
+): Omit<ValueOf<typeof planSchema>, 'jobs' | 'following_runs' | 'hidden_runs'> => ({
   id,
   ...requestFields(request),
   steps: steps.map((step, at) =>
@@ -274,6 +286,18 @@ export const planJson = (
   notes: notes.filter(({ job }) => mayAccessJob(job)),
   left_out: leftOut.map(leftOutFields),
 });
+
+export function causedRunsJson(runs: readonly CausedRun[], mayAccessJob: (job: string) => boolean) {
+  const visible = runs.filter(({ job }) => mayAccessJob(job));
+  return {
+    following_runs: visible.map(({ job, purpose, awaitsPause }) => ({
+      job,
+      cycle_at: timeOf(purpose.forMs),
+      after_pause: awaitsPause || undefined,
+    })),
+    hidden_runs: runs.length - visible.length,
+  };
+}
 
 function stateOf({ stoppedAtMs, endedAtMs }: Rerun) {
   if (endedAtMs === null) return stoppedAtMs === null ? 'running' : 'stopping';

@@ -17,6 +17,7 @@ import { everyJob, givenSelector } from '../../../src/state/jobs/job-selector.ts
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
+import { findCausedRuns } from '../../../src/state/reruns/caused-runs.ts';
 import { findDatedStep } from '../../../src/state/reruns/dated-steps.ts';
 import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
@@ -56,6 +57,7 @@ import { plannedJobs } from './planned-jobs.ts';
 import type { DateSources } from './repeated-params.ts';
 import {
   atOnce,
+  causedRunsJson,
   chosenSteps,
   firstStepOf,
   limitRerun,
@@ -143,6 +145,14 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
     const request = requestIn(body, services);
     const isVisible = (job: string): boolean => mayAccessJob(caller, job);
     const fresh = (body.new_runs ?? []).filter((job) => isJobName(job) && isVisible(job)).map(jobName);
+    function* show(plan: RerunPlan): TimeSliced<ValueOf<typeof planSchema>> {
+      const { state, nowMs } = services;
+      const caused = yield* findCausedRuns({ state, nowMs: nowMs() }, plan, pauseTestFor(state, caller));
+      const jobs = yield* plannedJobs(services, plan, { fresh, caused }, isVisible);
+      const shown = planJson(services, request, plan, isVisible);
+      const notes = [...shown.notes, ...fresh.flatMap((job) => notesOnNewRun(services, caller, job))];
+      return { ...shown, ...causedRunsJson(caused, isVisible), notes, jobs };
+    }
     return planned(
       services,
       caller,
@@ -150,14 +160,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
       request,
       (plan) =>
         ({ answer }) =>
-          runInSlices(plannedJobs(services, plan, fresh, isVisible), services.after, (jobs) => {
-            const shown = planJson(services, request, plan, isVisible);
-            answer({
-              ...shown,
-              notes: [...shown.notes, ...fresh.flatMap((job) => notesOnNewRun(services, caller, job))],
-              jobs,
-            });
-          }),
+          runInSlices(show(plan), services.after, answer),
     );
   },
 });

@@ -18,12 +18,15 @@ export function showPlan(plan: Plan, host: CliHost): void {
   const paint = painter(host);
   const steps = objectsOf(plan, 'steps');
   const leftOut = objectsOf(plan, 'left_out');
+  const following = objectsOf(plan, 'following_runs');
+  const hidden = numberOf(plan, 'hidden_runs');
   const notes = objectsOf(plan, 'notes');
-  const tables = [stepsText(steps, paint), leftOutText(leftOut, paint)];
+  const tables = [stepsText(steps, paint), followingText(following, paint), leftOutText(leftOut, paint)];
   host.output.out(tables.filter((table) => table !== '').join('\n'));
+  if (hidden > 0) host.output.out(`Followed by ${quantity(hidden, 'run')} of jobs that you may not see\n`);
   host.output.error(notesText(notes));
   host.output.error(selectionHint(leftOut));
-  if (Math.max(steps.length, leftOut.length, notes.length) > singleRows)
+  if (Math.max(steps.length, following.length, leftOut.length, notes.length) > singleRows)
     host.output.error('To list each run, add --json\n');
 }
 
@@ -73,6 +76,17 @@ function stepsText(steps: Readonly<Plan['steps']>, paint: Paint): string {
     rows.map((row) => row.filter((_, at) => isShown[at])),
     paint,
   );
+}
+
+function followingText(following: Readonly<Plan['following_runs']>, paint: Paint): string {
+  if (following.length === 0) return '';
+  if (following.length > singleRows)
+    return `Followed by ${quantity(following.length, 'run')} of ${visible(someJobs(following))}\n`;
+  const rows = following.map(({ job, cycle_at: at, after_pause: waits }) => [
+    waits ? `${job}, after its pause` : job,
+    shownTime(at),
+  ]);
+  return renderTable(['FOLLOWED BY', 'FOR'], rows, paint);
 }
 
 function leftOutText(leftOut: Readonly<Plan['left_out']>, paint: Paint): string {

@@ -10,7 +10,7 @@ import { toggled } from '../../components/toggled.ts';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { countText } from '../../format/formats.ts';
 import { withLocalTimes } from '../../format/time-of-day.ts';
-import { detailsOf, limitedTo, rowsOf, summaryOf } from './plan-rows.ts';
+import { detailsOf, followingText, limitedTo, rowsOf, summaryOf } from './plan-rows.ts';
 import { RerunProgress, StopRerun, useRerun } from './progress.tsx';
 import { type Asked, dialog, loadPlan, newRunsOf, type Plan, start, started } from './start.ts';
 
@@ -118,10 +118,15 @@ function Choice({ asked }: { readonly asked: Asked }) {
           <li key={job}>
             <span>{job}</span>
             <span className="quiet">{owner}</span>
-            <span className="quiet">{following.has(job) ? 'Starts after a success' : "Won't start"}</span>
+            <span className="quiet">
+              {plan !== undefined && following.has(job) ? followingText(plan, job) : "Won't start"}
+            </span>
           </li>
         ))}
       </ul>
+      {plan !== undefined && plan.hidden_runs > 0 && (
+        <p>Followed by {countText(plan.hidden_runs, 'run')} of jobs that you may not see.</p>
+      )}
       <Notes notes={isSummarized ? [] : (plan?.notes ?? [])} />
       <Problem error={error ?? current.error?.message ?? null} />
       <div className="dialog-buttons">

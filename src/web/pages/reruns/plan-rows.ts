@@ -74,6 +74,13 @@ export function detailsOf(asked: Asked, { steps, left_out: leftOut }: Plan): Rea
   return details;
 }
 
+/** Describes how often, and when, a job starts after the steps. */
+export function followingText({ following_runs: following }: Plan, job: string): string {
+  const runs = following.filter((run) => run.job === job);
+  const times = runs.length > 1 ? ` ${runs.length} times` : '';
+  return `Starts${times} after ${runs.some((run) => run.after_pause) ? 'its pause' : 'a success'}`;
+}
+
 const listedGroups = 10;
 
 /** Adds up counts with the same key, and returns the largest sums. */

@@ -91,6 +91,7 @@ export async function rerunOrAsk(asked: Asked): Promise<boolean> {
     !needsLook &&
     plan.steps.length < 2 &&
     plan.notes.length === 0 &&
+    plan.hidden_runs === 0 &&
     !plan.jobs.some(({ follows }) => follows);
   if (isAlone) await start(asked, plan);
   else dialog.ask(asked);

@@ -51,3 +51,45 @@ describe.each([
     expect(started()).toEqual(['b', 'b2', 'c']);
   });
 });
+
+describe('a plan', () => {
+  it('counts the runs of jobs that the requester may not see', () => {
+    const plan = withPausedStep(['b']).post('/v1/reruns/plan', { not_repeated: true });
+    expect(plan).toMatchObject({ following_runs: [{ job: 'b2' }], hidden_runs: 1 });
+    expect(JSON.stringify(plan)).not.toContain('"c"');
+  });
+
+  const daily = { schedule: '0 0 1 * * *' };
+  const diamond = {
+    a: daily,
+    b: { parent_job: 'a' },
+    c: { parent_job: 'a' },
+    c2: { parent_job: 'c' },
+    d: { after: { jobs: ['b', 'c2'], within: '168h' } },
+  };
+  // The Monday of the weekly parent is the closest for several cycles of the other one.
+  const shared = {
+    a: { schedule: '0 0 1 1,2,3 * *' },
+    b: { schedule: '0 0 1 * * 1' },
+    d: { after: { jobs: ['a', 'b'], within: '168h' } },
+    e: { parent_job: 'd' },
+  };
+  it.each([
+    ['the failed start of a diamond', diamond, 'a', { not_repeated: true }, 12],
+    ['a failed branch', diamond, 'c', { not_repeated: true, latest: true }, 2],
+    ['a step that has succeeded', diamond, '', { step: { job: 'a', for: '2027-03-02' } }, 4],
+    ['a result that several cycles share', shared, 'b', { not_repeated: true }, 6],
+  ])('for %s lists each run that follows', (_, jobs, failing, wish, count) => {
+    const world = new NightWorld('2027-03-01T00:00Z');
+    for (const [name, settings] of Object.entries(jobs)) world.save(name, settings);
+    world.behaviour = (job) => ({ fails: job === failing });
+    world.until('2027-03-03T12:00Z');
+    world.behaviour = () => undefined;
+    const plan = world.rerun(wish);
+    const runs: readonly Record<string, string>[] = [...plan.steps, ...plan.following_runs];
+    const shown = runs.map(({ job, scheduled_at, cycle_at = scheduled_at }) => `${job} ${cycle_at?.slice(5, 10)}`);
+    const started = world.pass(60).map((line) => line.split(' ', 2).join(' '));
+    expect(shown.sort()).toEqual(started.sort());
+    expect(plan.following_runs).toHaveLength(count);
+  });
+});
