@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { StringMap } from '../../common/string-map.ts';
 import { decodeBase64 } from '../../encoding/bytes.ts';
 import { parseEnvFile } from '../../encoding/env-file.ts';
@@ -290,7 +290,9 @@ function variablesIn(
   config: StringMap,
 ): ReadonlyMap<string, string> {
   if (text === '') return new Map();
-  const parsed = parseEnvFile(text, inherited);
+  // Compose is started in the folder of the file. Without this variable, `${PWD}/data` would be `/data`.
+  const folder = dirname(envFilePathOf(config, inherited));
+  const parsed = parseEnvFile(text, new Map([...inherited, ['PWD', folder]]));
   if (!parsed.ok) throw new BadJob(`env_file ${config.env_file}, line ${parsed.line}: ${parsed.error}`);
   return parsed.variables;
 }

@@ -34,6 +34,12 @@ describe.each([
     expect(result).toEqual({ success: true, output: 'db://shop/x?a=1&b=2 own [] 3\n' });
   });
 
+  it('replaces PWD with the folder of the file, wherever the job starts', options, async () => {
+    folder.write('.env', `CACHE=\${PWD}/data`);
+    const { output } = await run('echo "$CACHE $PWD"', { ...user, cwd: '/', env_file: join(folder.path, '.env') });
+    expect(output).toBe(`${folder.path}/data /\n`);
+  });
+
   it.each([
     ['missing', "doesn't exist"],
     ['/dev/zero', 'not a regular file'],
