@@ -13,6 +13,7 @@ import { EtcdCore } from './etcd/core.ts';
 import type { EtcdEffect, EtcdInput } from './etcd/io.ts';
 import type { Etcd } from './etcd/port.ts';
 import { decodeHead, etcdKeys, type LeaderRecord } from './etcd/records.ts';
+import { SnapshotCopy } from './etcd/snapshot-copy.ts';
 import { SnapshotKeeper } from './etcd/snapshots.ts';
 import { SpaceMonitor } from './etcd/space-monitor.ts';
 import { Feed, SnapshotRequests } from './feed.ts';
@@ -262,7 +263,7 @@ export class EtcdLogActor implements Actor<LogCommand> {
         return;
       case 'openSnapshot':
       case 'readSnapshot':
-        this.#keeper.receive(message, reply);
+        this.#keeper.stored.receive(message, reply);
         return;
       case 'listServers':
       case 'removeServer':
@@ -294,6 +295,7 @@ export class EtcdLogActor implements Actor<LogCommand> {
     if (key === TIMER) this.#step({ type: 'tick' });
     else if (key === LeaderFailureDetector.timer) this.#leaderWatch.timerFired();
     else if (key === SpaceMonitor.timer) this.#space.timerFired();
+    else if (key === SnapshotCopy.timer) this.#keeper.timerFired();
     else this.#clocks.compareAll();
   }
 
@@ -305,6 +307,8 @@ export class EtcdLogActor implements Actor<LogCommand> {
     this.#pump();
     const { ownLeaderRecord, head, servers } = this.#core;
     if (ownLeaderRecord !== null && head !== null) this.#keeper.advance(ownLeaderRecord, head);
+    else if (head !== null && this.#core.leader === null && this.#core.isWriteRefused)
+      this.#keeper.advanceWithoutLeader();
     // If all other servers are behind or stopping, this one continues to lead until its running jobs have ended.
     const isReplaced =
       this.#isLeaving &&

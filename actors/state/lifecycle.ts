@@ -146,6 +146,9 @@ export class StateLifecycle implements Actor<StateCommand> {
       case 'readSnapshot':
         this.#sender.read(message.id, message.after, reply);
         return;
+      case 'measureState':
+        this.#sender.measure(message.after, this.#applier?.appliedIndex ?? null, reply);
+        return;
       case 'closeSnapshot':
         this.#sender.closeOne(message.id);
         return;

@@ -29,6 +29,8 @@ type SnapshotCommand =
    * because the log will need a newer one next time.
    */
   | { readonly type: 'closeSnapshot'; readonly id: string }
+  /** Requests a `MeasuredPart` for the next records after this key. */
+  | { readonly type: 'measureState'; readonly after: Uint8Array }
   | ({ readonly type: 'readOrigin' } & Replies<OriginReply>)
   | SnapshotQuestion;
 
@@ -98,4 +100,13 @@ export interface ProposalApplied {
   readonly sequence: number;
   readonly index: LogIndex;
   readonly result: CommandResult;
+}
+
+/** The size that some records would have in a snapshot. */
+export interface MeasuredPart {
+  readonly bytes: number;
+  /** The key of the last of these records. Null at the end of the state. */
+  readonly last: Uint8Array | null;
+  /** The last entry whose changes were stored. */
+  readonly index: LogIndex;
 }

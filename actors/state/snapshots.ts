@@ -8,7 +8,14 @@ import { needsConversion } from '../../src/state/machine/keys.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { PREVIOUS_STATE_FORMAT, STATE_FORMAT } from '../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
-import { decodePart, encodePart, recordsAfter, SnapshotDamaged, type SnapshotRecord } from '../../src/store/parts.ts';
+import {
+  decodePart,
+  encodePart,
+  measureAfter,
+  recordsAfter,
+  SnapshotDamaged,
+  type SnapshotRecord,
+} from '../../src/store/parts.ts';
 import {
   type Store,
   type StoreDirectory,
@@ -22,7 +29,7 @@ import type { AdoptionReply, LogCommand, SnapshotOpening, SnapshotPart, Snapshot
 import { chooseOrigin } from './conversion.ts';
 import { dayZones } from './day-zones.ts';
 import { snapshotLimits } from './limits.ts';
-import type { StateCommand } from './protocol.ts';
+import type { MeasuredPart, StateCommand } from './protocol.ts';
 
 export const limits = {
   /** A snapshot is closed if no part of it was requested for this long. */
@@ -489,6 +496,13 @@ export class SnapshotSender {
     this.#context.count('snapshot_sent_bytes', part.records.length);
     this.#context.reply(token, part);
     this.#used();
+  }
+
+  measure(after: Uint8Array, appliedIndex: LogIndex | null, token: ReplyToken | null): void {
+    if (token === null) return;
+    const measured = measureAfter(this.#store, after, snapshotLimits.snapshotPartBytes);
+    const index = appliedIndex ?? logIndex(0);
+    this.#context.reply(token, { ...measured, index } satisfies MeasuredPart);
   }
 
   /** Closes a snapshot that nobody has read for a while, or that was open for too long. */

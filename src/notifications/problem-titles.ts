@@ -66,8 +66,14 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
     `${nodes === '1' ? `Node ${node}` : `${nodes} nodes`} can't store outputs in S3: ${error}`,
   silent_keeper: ({ pid, node, nodes }) =>
     `A keeper on ${node}${nodes === '1' ? '' : ` and other nodes (${nodes} in total)`} doesn't respond, so its jobs can't end or be stopped. Resume its process ${pid} with kill -CONT, or kill it and lose these jobs`,
-  disk_filling: ({ free, node, outputs, largestJobs = '' }) =>
-    `The disk of ${node} has only ${free} free. Outputs take about ${outputs}${largestJobs && `: ${largestJobs}`}. Lower the retention of these jobs or --output-limit, or add space`,
+  disk_filling: ({ free, node, outputs, largestJobs = '', etcdSnapshot }) => {
+    if (etcdSnapshot === 'failed')
+      return `A snapshot of the state could not be saved in etcd, so etcd is filling up. The log of ${node} has the reason`;
+    const advice = `Outputs take about ${outputs}${largestJobs && `: ${largestJobs}`}. Lower the retention of these jobs or --output-limit`;
+    return etcdSnapshot === undefined
+      ? `The disk of ${node} has only ${free} free. ${advice}, or add space`
+      : `The state has ${etcdSnapshot} % of the maximum size for etcd. Above 100 %, etcd fills up. ${advice}, or store the log on the servers`;
+  },
   other_cluster: ({ refusal, node, nodes }) => {
     const subject =
       nodes === '1'

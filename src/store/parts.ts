@@ -45,6 +45,22 @@ export function recordsAfter(store: StoreReads, after: Uint8Array, maxBytes: num
   return records;
 }
 
+/** Adds up the records after the key `after`, until they reach `maxBytes`. `last` is null if there are none. */
+export function measureAfter(
+  store: StoreReads,
+  after: Uint8Array,
+  maxBytes: number,
+): { readonly bytes: number; readonly last: Uint8Array | null } {
+  let bytes = 0;
+  let last: Uint8Array | null = null;
+  store.range({ from: keyAfter(after), to: null }, (key, value) => {
+    bytes += RECORD_HEAD_BYTES + key.length + value.length;
+    last = key.slice();
+    return bytes < maxBytes;
+  });
+  return { bytes, last };
+}
+
 export function encodePart(records: readonly SnapshotRecord[]): Uint8Array {
   const bytes = records.reduce(
     (sum, { key, value }) => sum + RECORD_HEAD_BYTES + key.length + value.length,

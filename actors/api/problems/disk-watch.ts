@@ -57,7 +57,7 @@ export class DiskWatch {
       Math.abs(space.freeBytes - known.freeBytes) <= known.freeBytes / 4;
     const measured = isCurrent
       ? known
-      : { atMs: nowMs, freeBytes: space.freeBytes, outputs: yield* measure(this.#state) };
+      : { atMs: nowMs, freeBytes: space.freeBytes, outputs: yield* measureOutputs(this.#state) };
     this.#measured = measured;
     const { freeBytes, outputs } = measured;
     // A large disk that other programs have mostly filled can still have plenty of space for Carillon.
@@ -73,7 +73,7 @@ export class DiskWatch {
 const isLow = ({ freeBytes, totalBytes }: StoreSpace, isOpen: boolean): boolean =>
   freeBytes < totalBytes * (isOpen ? limits.recoveredDiskShare : limits.lowDiskShare);
 
-function* measure(state: StateReads): TimeSliced<Outputs> {
+export function* measureOutputs(state: StateReads): TimeSliced<Outputs> {
   let bytes = 0;
   let growthBytes = 0;
   let jobs = 0;
@@ -97,12 +97,12 @@ function* measure(state: StateReads): TimeSliced<Outputs> {
   return { bytes, growthBytes, jobs, largest };
 }
 
-function jobsText({ jobs, largest }: Outputs): string {
+export function jobsText({ jobs, largest }: Outputs): string {
   const named = largest.map(({ job, bytes }) => `${job} (${sizeText(bytes)})`).join(', ');
   return jobs > largest.length ? `${named} and ${jobs - largest.length} more` : named;
 }
 
-function sizeText(bytes: number): string {
+export function sizeText(bytes: number): string {
   const [unit, unitBytes] = bytes >= 1e9 ? ['GB', 1e9] : bytes >= 1e6 ? ['MB', 1e6] : ['kB', 1e3];
   return `${Math.max(1, Number((bytes / unitBytes).toPrecision(2)))} ${unit}`;
 }

@@ -35,6 +35,7 @@ import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { EndDates } from './end-dates.ts';
+import { ETCD_KEY, findEtcdCause } from './etcd-watch.ts';
 import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
 import { findRefusingHosts } from './refusing-hosts.ts';
 import { isStopping } from './stopping-servers.ts';
@@ -178,8 +179,16 @@ export class ProblemWatch {
   /** All servers store the same data, so the leader only looks at its own disk. */
   #checkDisk(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
     const { node, nowMs, after } = this.#sources;
-    const known = reportedCause(stored, 'disk_filling');
+    const known = reportedCause(stored, 'disk_filling', '');
     runInSlices(this.#disk.findCause(node.name, nowMs(), known !== undefined), after, (cause) =>
+      this.#checkEtcd(stored, (etcd) => done([...changedReport(known, cause), ...etcd])),
+    );
+  }
+
+  #checkEtcd(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
+    const { state, metrics, node, after } = this.#sources;
+    const known = reportedCause(stored, 'disk_filling', ETCD_KEY);
+    runInSlices(findEtcdCause(state, metrics.readGauges(), node.name, known), after, (cause) =>
       done(changedReport(known, cause)),
     );
   }
@@ -294,8 +303,15 @@ function changedKeepers(
   return changedReport(reportedCause(stored, 'silent_keeper'), cause ?? null);
 }
 
-const reportedCause = (stored: readonly ProblemWithJobs[], code: ProblemCause['code']): ProblemCause | undefined =>
-  stored.find(({ problem }) => problem.isReported && problem.cause.code === code)?.problem.cause;
+const reportedCause = (
+  stored: readonly ProblemWithJobs[],
+  code: ProblemCause['code'],
+  key?: string,
+): ProblemCause | undefined =>
+  stored.find(
+    ({ problem: { isReported, cause } }) =>
+      isReported && cause.code === code && (key === undefined || cause.key === key),
+  )?.problem.cause;
 
 /** `cause` is null if there is no such problem now. */
 function changedReport(known: ProblemCause | undefined, cause: ProblemCause | null): readonly ReportFinding[] {

@@ -134,6 +134,10 @@ export class EtcdCore {
     return this.#clusterId;
   }
 
+  get isWriteRefused(): boolean {
+    return this.#isWriteRefused;
+  }
+
   get isOldCopy(): boolean {
     return this.#reign !== null && this.#leadsOldCopy;
   }

@@ -5,4 +5,6 @@ export const etcdLimits = {
   minEtcdValueBytes: 64 << 10,
   /** Delay before a failed request is retried. */
   etcdRetryMs: 250,
+  /** Time limit for each request with which the leader reads its state. */
+  stateAskMs: 10_000,
 } as const;

@@ -3,7 +3,7 @@ import { assert } from '../../../src/common/assert.ts';
 import { type VoterId, voterId } from '../../../src/common/servers.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../../src/common/units.ts';
 import type { Entry } from '../core/types.ts';
-import type { EtcdRecord } from './port.ts';
+import type { EtcdRange, EtcdRecord } from './port.ts';
 
 /*
  * The keys below the prefix in etcd, in their order:
@@ -16,6 +16,7 @@ import type { EtcdRecord } from './port.ts';
  *   servers/ID                    a running server, with its lease
  *   snapshot/                     like `state/`, in the format of releases before 0.7, which they read without a check
  *   state/INDEX/PART              a snapshot of the state up to INDEX
+ *   state/INDEX/copy              must exist for each write of this snapshot
  *   state/manifest                describes the complete snapshot
  * Text values are JSON arrays that begin with a format number. Later versions may append fields.
  */
@@ -48,10 +49,7 @@ export const entriesAfter = (index: LogIndex): string => `${etcdKeys.entries}${d
 export const serverKey = (id: VoterId): string => `${etcdKeys.servers}${id}`;
 export const partKey = (folder: SnapshotFolder, index: LogIndex, part: number): string =>
   `${folder}${digits(index)}/${digits(part)}`;
-export const partsOf = (index: LogIndex): { readonly from: string; readonly to: string } => ({
-  from: `${etcdKeys.snapshots}${digits(index)}/`,
-  to: `${etcdKeys.snapshots}${digits(index)}0`,
-});
+export const copyKey = (index: LogIndex): string => `${etcdKeys.snapshots}${digits(index)}/copy`;
 /** The key range of the snapshots that were made before the entry `index`, including those of earlier releases. */
 export const partsBefore = (index: LogIndex): { readonly from: string; readonly to: string } => ({
   from: etcdKeys.previousSnapshots,
@@ -266,6 +264,19 @@ export interface Manifest {
    */
   readonly logBytes: number;
   readonly ends: readonly string[];
+}
+
+export const endText = (key: Uint8Array): string => Buffer.from(key).toString('base64');
+
+/** The key ranges of all parts that don't belong to the complete snapshot. */
+export function abandonedParts(complete: Manifest | null): readonly EtcdRange[] {
+  const from = etcdKeys.snapshots;
+  const to = manifestKey(from);
+  if (complete?.folder !== from) return [{ from, to }];
+  return [
+    { from, to: `${from}${digits(complete.index)}` },
+    { from: `${from}${digits(complete.index + 1)}`, to },
+  ];
 }
 
 export const encodeManifest = ({ index, term: atIndex, bytes, logBytes, ends }: Manifest): Uint8Array =>

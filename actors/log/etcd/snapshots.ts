@@ -1,285 +1,198 @@
-import { type LogIndex, logIndex, type MonoMs, monoMs, type Term } from '../../../src/common/units.ts';
-import { type Context, localRef, type ReplyToken } from '../../../src/runtime/types.ts';
+import { logIndex } from '../../../src/common/units.ts';
+import { type Context, localRef } from '../../../src/runtime/types.ts';
 import { STATE_FORMAT } from '../../../src/state/machine/state-meta.ts';
-import { decodePart } from '../../../src/store/parts.ts';
-import type { StateCommand } from '../../state/protocol.ts';
-import type { LogCommand, SnapshotOpening, SnapshotPart, SnapshotQuestion } from '../protocol.ts';
-import { isStillLed } from './appends.ts';
+import type { MeasuredPart, StateCommand } from '../../state/protocol.ts';
+import type { LogCommand, SnapshotOpening } from '../protocol.ts';
 import { etcdLimits } from './limits.ts';
-import type { Etcd, EtcdChange, EtcdOutcome } from './port.ts';
-import {
-  decodeManifest,
-  encodeManifest,
-  entriesAfter,
-  etcdKeys,
-  type Head,
-  type LeaderRecord,
-  type Manifest,
-  manifestKey,
-  partKey,
-  partsBefore,
-  partsOf,
-  type SnapshotFolder,
-} from './records.ts';
+import type { Etcd, EtcdSpace } from './port.ts';
+import type { Head, LeaderRecord, Manifest } from './records.ts';
+import { type CopyEnd, SnapshotCopy } from './snapshot-copy.ts';
+import { StoredSnapshot } from './stored-snapshot.ts';
 
-const limits = {
+export const limits = {
   /**
    * Largest state, in bytes, that is stored as a snapshot in etcd. There may be two snapshots at a time, and etcd's
    * default database limit is 2 GiB.
    */
   etcdSnapshotBytes: 512 << 20,
+  /** A snapshot must leave this share of etcd's quota for the log, so that people can still delete data. */
+  etcdReserveShare: 0.05,
 } as const;
 
-const ASK_MS = 10_000;
-/**
- * How long to wait before the next snapshot: `RETRY_MS` after a failure, `TOO_LARGE_MS` after a snapshot that was too
- * large.
- */
-const RETRY_MS = 10_000;
-const TOO_LARGE_MS = 600_000;
+/** The pause after a failed copy doubles each time, because its parts take up space until etcd is compacted. */
+const MIN_PAUSE_MS = 10_000;
+const MAX_PAUSE_MS = 600_000;
+/** A measurement reads the whole state, so the next one waits for this multiple of its duration. */
+const REST_FACTOR = 100;
 
-const textOf = (key: Uint8Array): string => Buffer.from(key).toString('base64');
-
-/** A snapshot that the leader copies from its `state` into etcd, part by part. */
-interface Copying {
-  readonly leader: LeaderRecord;
-  readonly id: string;
-  readonly index: LogIndex;
-  readonly term: Term;
-  /** Size of the log when the copy was started. */
-  readonly logBytes: number;
-  readonly ends: string[];
-  bytes: number;
-}
+const state = localRef<StateCommand>('state');
+const boundedPause = (pauseMs: number): number => Math.min(Math.max(MIN_PAUSE_MS, pauseMs), MAX_PAUSE_MS);
 
 /**
- * Stores snapshots of the state in etcd. The leader writes a new snapshot when the entries since the last one take up
- * more space than that snapshot. Then it deletes the entries that the previous snapshot covers. A server that needs
- * deleted entries fetches the snapshot from here, with the same messages as from the state of another server.
+ * Decides when the leader stores a snapshot of the state in etcd: when the entries since the last one take up more space
+ * than that snapshot. The state can double in this time, so the leader also measures it in between. `api` opens a
+ * problem from the gauges.
  *
- * While servers of the previous release remain, the leader writes no snapshot and deletes nothing, because these servers
- * still need their own snapshot and all entries after it.
+ * While servers of the previous release remain, the leader writes no snapshot and deletes no entries, because these
+ * servers still need their own snapshot and all entries after it.
  */
 export class SnapshotKeeper {
-  readonly #context: Pick<Context<LogCommand>, 'ask' | 'send' | 'reply' | 'enter' | 'log' | 'monoNow' | 'count'>;
+  readonly stored: StoredSnapshot;
+  readonly #context: Context<LogCommand>;
   readonly #etcd: Etcd;
-  readonly #leastBytes: number;
-  /** The snapshot in etcd. Null if there is none, undefined if this isn't known. */
-  #manifest: Manifest | null | undefined;
-  /** Identifies the leadership during which the manifest was read. It is the revision that created the leader's key. */
-  #readIn = 0;
+  readonly #minLogBytes: number;
+  #manifest: Manifest | null = null;
+  /** The leadership during which the manifest was read, and other parts were deleted. Null if there may be new ones. */
+  #sweptIn: number | null = null;
   #isBusy = false;
-  /**
-   * Maximum size of a value, in bytes. It is reduced if etcd was started with a lower `--max-request-bytes` than its
-   * default.
-   */
-  #valueBytes: number = etcdLimits.etcdValueBytes;
-  #notBefore: MonoMs = monoMs(0);
+  #copy: SnapshotCopy | null = null;
+  #failures = 0;
+  #measuredIndex = logIndex(0);
+  #nextSweepMs = 0;
+  #nextMeasurementMs = 0;
+  #nextCopyMs = 0;
 
-  constructor(context: Context<LogCommand>, etcd: Etcd, leastBytes: number) {
+  constructor(context: Context<LogCommand>, etcd: Etcd, minLogBytes: number) {
+    this.stored = new StoredSnapshot(context, etcd);
     this.#context = context;
     this.#etcd = etcd;
-    this.#leastBytes = leastBytes;
+    this.#minLogBytes = minLogBytes;
+    context.gauge('etcd_state_limit_bytes', limits.etcdSnapshotBytes);
   }
 
-  /** Replies to a server that fetches the state. */
-  receive(question: SnapshotQuestion, token: ReplyToken | null): void {
-    if (token === null) return;
-    if (question.type === 'openSnapshot') this.#open(token);
-    else this.#read(question, token);
-  }
-
-  /** Must be called when the log has grown and this server leads. */
+  /** Must be called regularly while this server leads. */
   advance(leader: LeaderRecord, head: Head): void {
-    if (this.#isBusy || this.#context.monoNow() < this.#notBefore) return;
-    if (this.#manifest === undefined || this.#readIn !== leader.createRevision) {
-      this.#isBusy = true;
-      this.#readManifest((manifest) => {
-        this.#isBusy = false;
-        this.#readIn = leader.createRevision;
-        this.#manifest = manifest;
-        if (manifest === undefined) this.#pause(RETRY_MS);
-      });
+    if (this.#isBusy) return;
+    if (this.#sweptIn !== leader.createRevision) {
+      this.#sweep(leader.createRevision);
       return;
     }
+    const now = this.#context.monoNow();
     const { logBytes = 0, bytes = 0 } = this.#manifest ?? {};
-    if (head.bytes - logBytes >= Math.max(this.#leastBytes, bytes)) this.#begin(leader, head);
+    const isDue = head.bytes - logBytes >= Math.max(this.#minLogBytes, bytes);
+    // Another leader may have saved the snapshot that has failed here.
+    if (!isDue && this.#failures > 0) this.#setFailures(0);
+    if (isDue && now >= this.#nextCopyMs) this.#measure((stateBytes) => this.#copyIfItFits(leader, head, stateBytes));
+    else if (head.index !== this.#measuredIndex && now >= this.#nextMeasurementMs)
+      this.#measure(() => {
+        this.#isBusy = false;
+      });
   }
 
-  #open(token: ReplyToken): void {
-    this.#readManifest((manifest) => {
-      this.#manifest = manifest;
-      const reply: SnapshotOpening =
-        manifest === undefined || manifest === null
-          ? { type: 'unavailable' }
-          : { type: 'opened', id: idOf(manifest), index: manifest.index, term: manifest.term, servers: [] };
-      this.#context.reply(token, reply);
+  /** If abandoned parts have filled etcd, no server can become the leader before they are deleted. */
+  advanceWithoutLeader(): void {
+    if (!this.#isBusy && this.#sweptIn !== 0) this.#sweep(0);
+  }
+
+  timerFired(): void {
+    this.#copy?.timerFired();
+  }
+
+  #sweep(leadership: number): void {
+    if (this.#context.monoNow() < this.#nextSweepMs) return;
+    this.#isBusy = true;
+    this.stored.sweep(leadership, (found) => {
+      this.#isBusy = false;
+      if (found === null) {
+        this.#nextSweepMs = this.#context.monoNow() + MIN_PAUSE_MS;
+        return;
+      }
+      this.#sweptIn = leadership;
+      this.#manifest = found.manifest;
     });
   }
 
-  #read({ id, after }: Extract<SnapshotQuestion, { type: 'readSnapshot' }>, token: ReplyToken): void {
-    const manifest = this.#manifest;
-    const gone = (): void => this.#context.reply(token, { type: 'gone' } satisfies SnapshotPart);
-    // `after` is the last key of the previous part. In the first request, it is a key that no record has.
-    const part = (manifest?.ends.indexOf(textOf(after)) ?? -1) + 1;
-    if (manifest === undefined || manifest === null || idOf(manifest) !== id) {
-      gone();
-      return;
-    }
-    const from = partKey(manifest.folder, manifest.index, part);
-    this.#etcd.read({ from, to: `${from}~` }, (outcome) =>
-      this.#context.enter(() => {
-        if (outcome.type !== 'done' || outcome.reply.records.length === 0) {
-          gone();
-          return;
-        }
-        const records = Buffer.concat(outcome.reply.records.map(({ value }) => value));
-        this.#context.reply(token, { type: 'part', records } satisfies SnapshotPart);
-      }),
-    );
+  #measure(done: (stateBytes: number) => void): void {
+    this.#isBusy = true;
+    const begunAt = this.#context.monoNow();
+    const measureAfter = (after: Uint8Array, bytes: number): void =>
+      this.#context.ask<StateCommand, MeasuredPart>(
+        state,
+        { type: 'measureState', after },
+        etcdLimits.stateAskMs,
+        (outcome) => {
+          const now = this.#context.monoNow();
+          this.#nextMeasurementMs = now + boundedPause(REST_FACTOR * (now - begunAt));
+          if (!outcome.ok) {
+            this.#postponeCopy();
+            return;
+          }
+          if (bytes === 0) this.#measuredIndex = outcome.reply.index;
+          if (outcome.reply.last !== null) {
+            measureAfter(outcome.reply.last, bytes + outcome.reply.bytes);
+            return;
+          }
+          this.#context.gauge('etcd_state_bytes', bytes);
+          done(bytes);
+        },
+      );
+    measureAfter(Uint8Array.of(0), 0);
   }
 
-  /**
-   * Reads the description of the snapshot in etcd. Calls `done` with null if there is no snapshot, and with undefined
-   * if etcd can't be read now.
-   */
-  #readManifest(
-    done: (manifest: Manifest | null | undefined) => void,
-    folder: SnapshotFolder = etcdKeys.snapshots,
-  ): void {
-    const from = manifestKey(folder);
-    this.#etcd.read({ from, to: `${from}\0` }, (outcome) =>
+  #copyIfItFits(leader: LeaderRecord, head: Head, stateBytes: number): void {
+    if (stateBytes > limits.etcdSnapshotBytes) {
+      this.#context.log.error(
+        'the state is too large for a snapshot in etcd, so the log will grow until etcd is full: store less history, or store the log on the servers',
+        { stateBytes, limitBytes: limits.etcdSnapshotBytes },
+      );
+      this.#postponeCopy();
+      return;
+    }
+    this.#etcd.measureSpace((space) =>
       this.#context.enter(() => {
-        const record = outcome.type === 'done' ? outcome.reply.records[0] : undefined;
-        if (outcome.type !== 'done') done(undefined);
-        else if (record !== undefined) done(decodeManifest(folder, record));
-        else if (folder === etcdKeys.snapshots) this.#readManifest(done, etcdKeys.previousSnapshots);
-        else done(null);
+        if (space === null || hasRoomFor(stateBytes, space)) this.#begin(leader, head);
+        else
+          this.#ended({ type: 'failed', reason: 'it would fill etcd: compact etcd, or raise --quota-backend-bytes' });
       }),
     );
   }
 
   #begin(leader: LeaderRecord, head: Head): void {
-    this.#isBusy = true;
-    const state = localRef<StateCommand>('state');
-    this.#context.ask<StateCommand, SnapshotOpening>(
-      state,
-      { type: 'openSnapshot', format: STATE_FORMAT, isForAll: true },
-      ASK_MS,
-      (outcome) => {
-        if (!outcome.ok || outcome.reply.type !== 'opened') {
-          this.#giveUp(RETRY_MS);
-          return;
-        }
-        const { id, index, term } = outcome.reply;
-        if (index <= (this.#manifest?.index ?? 0)) {
-          this.#giveUp(RETRY_MS);
-          return;
-        }
-        const copying = { leader, id, index, term, logBytes: head.bytes, ends: [], bytes: 0 };
-        // Deletes parts of an earlier copy that was given up.
-        this.#write(leader, [{ type: 'delete', ...partsOf(index) }], () => this.#next(copying, Uint8Array.of(0)));
-      },
-    );
-  }
-
-  #next(copying: Copying, after: Uint8Array): void {
-    const state = localRef<StateCommand>('state');
-    const question = { type: 'readSnapshot', id: copying.id, after } as const;
-    this.#context.ask<StateCommand, SnapshotPart>(state, question, ASK_MS, (outcome) => {
-      if (!outcome.ok || outcome.reply.type === 'gone') {
-        this.#giveUp(RETRY_MS);
+    const question = { type: 'openSnapshot', format: STATE_FORMAT, isForAll: true } as const;
+    const covered = this.#manifest?.index ?? logIndex(0);
+    this.#context.ask<StateCommand, SnapshotOpening>(state, question, etcdLimits.stateAskMs, (outcome) => {
+      if (!outcome.ok || outcome.reply.type !== 'opened' || outcome.reply.index <= covered) {
+        this.#postponeCopy();
         return;
       }
-      const { records } = outcome.reply;
-      copying.bytes += records.length;
-      if (copying.bytes > limits.etcdSnapshotBytes) {
-        const fields = { limitBytes: limits.etcdSnapshotBytes };
-        this.#context.log.error(
-          'the state is too large for a snapshot in etcd, so the log will grow until etcd is full: store less history, or store the log on the servers',
-          fields,
-        );
-        this.#giveUp(TOO_LARGE_MS);
-        return;
-      }
-      const last = decodePart(records).at(-1)?.key;
-      this.#writePart(copying, records, 0, () => {
-        if (last === undefined) {
-          this.#context.send(state, { type: 'closeSnapshot', id: copying.id });
-          this.#complete(copying);
-        } else {
-          copying.ends.push(textOf(last));
-          this.#next(copying, last);
-        }
-      });
+      const { id, index, term } = outcome.reply;
+      const plan = { leader, id, index, term, logBytes: head.bytes, covered };
+      this.#copy = new SnapshotCopy(this.#context, this.#etcd, plan, (end) => this.#ended(end));
+      this.#copy.begin();
     });
   }
 
-  /** Writes one part. A part with a long record needs several values. */
-  #writePart(copying: Copying, records: Uint8Array, from: number, done: () => void): void {
-    const { index, ends, leader } = copying;
-    const to = from + this.#valueBytes;
-    const key = `${partKey(etcdKeys.snapshots, index, ends.length)}/${String(from).padStart(9, '0')}`;
-    const written = (): void => {
-      if (to < records.length) this.#writePart(copying, records, to, done);
-      else done();
-    };
-    const refused = (outcome: EtcdOutcome<unknown>): boolean => {
-      const isTooLarge = outcome.type === 'refused' && outcome.reason === 'too_large';
-      if (!isTooLarge || this.#valueBytes <= etcdLimits.minEtcdValueBytes) return false;
-      this.#valueBytes = Math.max(etcdLimits.minEtcdValueBytes, this.#valueBytes >> 1);
-      this.#writePart(copying, records, from, done);
-      return true;
-    };
-    this.#write(leader, [{ type: 'put', key, value: records.subarray(from, to) }], written, refused);
-  }
-
-  #complete({ leader, index, term, logBytes, ends, bytes }: Copying): void {
-    const manifest = { folder: etcdKeys.snapshots, index, term, logBytes, ends, bytes };
-    const covered = this.#manifest?.index ?? logIndex(0);
-    const written: EtcdChange = { type: 'put', key: manifestKey(manifest.folder), value: encodeManifest(manifest) };
-    this.#write(leader, [written], () => {
+  #ended(end: CopyEnd): void {
+    this.#isBusy = false;
+    this.#copy = null;
+    if (end.type === 'saved') {
+      const { index, bytes } = end.manifest;
       this.#context.log.info('saved a snapshot of the state in etcd', { index, bytes });
       this.#context.count('snapshots_kept');
-      this.#manifest = manifest;
-      const removed: readonly EtcdChange[] = [
-        { type: 'delete', ...partsBefore(index) },
-        { type: 'delete', from: etcdKeys.entries, to: entriesAfter(covered) },
-      ];
-      this.#write(leader, removed, () => {
-        this.#isBusy = false;
-      });
+      this.#manifest = end.manifest;
+      this.#setFailures(0);
+      return;
+    }
+    this.#sweptIn = null;
+    this.#nextCopyMs = this.#context.monoNow() + boundedPause(MIN_PAUSE_MS * 2 ** this.#failures);
+    if (end.type === 'superseded') return;
+    this.#context.log.error('could not save a snapshot of the state in etcd: trying again later', {
+      reason: end.reason,
     });
+    this.#setFailures(this.#failures + 1);
   }
 
-  /**
-   * Writes the changes if this server still leads, and then calls `done`. Otherwise calls `refused`, and gives up the
-   * copy unless `refused` returns true.
-   */
-  #write(
-    leader: LeaderRecord,
-    changes: readonly EtcdChange[],
-    done: () => void,
-    refused: (outcome: EtcdOutcome<unknown>) => boolean = () => false,
-  ): void {
-    this.#etcd.transact({ compare: [isStillLed(leader)], changes }, (outcome) =>
-      this.#context.enter(() => {
-        if (outcome.type === 'done' && outcome.reply.succeeded) done();
-        else if (!refused(outcome)) this.#giveUp(RETRY_MS);
-      }),
-    );
-  }
-
-  /** Gives up the copy. The parts that were written are deleted with the next snapshot. */
-  #giveUp(pauseMs: number): void {
+  #postponeCopy(): void {
     this.#isBusy = false;
-    this.#manifest = undefined;
-    this.#pause(pauseMs);
+    this.#nextCopyMs = Math.max(this.#nextCopyMs, this.#nextMeasurementMs);
   }
 
-  #pause(pauseMs: number): void {
-    this.#notBefore = monoMs(this.#context.monoNow() + pauseMs);
+  #setFailures(failures: number): void {
+    this.#failures = failures;
+    this.#context.gauge('etcd_snapshot_failures', failures);
   }
 }
 
-const idOf = ({ index, logBytes }: Manifest): string => `etcd-${index}-${logBytes}`;
+/** Etcd has no quota if it isn't positive. */
+const hasRoomFor = (bytes: number, { inUseBytes, quotaBytes }: EtcdSpace): boolean =>
+  quotaBytes <= 0 || inUseBytes + bytes <= quotaBytes * (1 - limits.etcdReserveShare);

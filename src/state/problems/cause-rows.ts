@@ -68,7 +68,8 @@ export const causeRows = {
   overdue: { kind: 'overdue', values: ['job', 'limit'] },
   deadline: { kind: 'overdue', values: ['job', 'limit'] },
   uploads_refused: { kind: 'upload', values: ['error', 'node', 'nodes'] },
-  disk_filling: { kind: 'disk', values: ['free', 'node', 'outputs', 'largestJobs'] },
+  /** If the space is that in etcd, `etcdSnapshot` is the state's percentage of the limit, or `failed`. */
+  disk_filling: { kind: 'disk', values: ['free', 'node', 'outputs', 'largestJobs', 'etcdSnapshot'] },
   /** `marks` identify the deliveries that weren't sent again, with spaces between them. */
   delivery_refused: { kind: 'delivery', values: ['job', 'explanation', 'marks'] },
   /** It isn't known who has sent the webhook. */

@@ -7,6 +7,7 @@ import type {
   EtcdRange,
   EtcdReadReply,
   EtcdRecord,
+  EtcdSpace,
   EtcdTransaction,
   EtcdTransactionReply,
   EtcdWatchEvent,
@@ -97,6 +98,10 @@ const noLease = refused('other', 'etcdserver: requested lease not found');
 export class EtcdTwin {
   /** Simulates the alarm NOSPACE: etcd only accepts reads, deletions and lease renewals. */
   isFull = false;
+  /** What etcd's metrics report. */
+  space: EtcdSpace | null = null;
+  /** Returns how long a transaction is held up on its way, in ms. */
+  delayOf: (transaction: EtcdTransaction) => number = () => 0;
   readonly #simulation: Simulation;
   readonly #random: Prng;
   readonly #faults = new Map<string, EtcdFaults>();
@@ -191,9 +196,9 @@ export class EtcdTwin {
   connect(link: Link): Etcd {
     let isOpen = true;
     const own = new Set<Watch>();
-    const ask = <Reply>(act: Action<Reply>, answer: (outcome: EtcdOutcome<Reply>) => void): void => {
+    const ask = <Reply>(act: Action<Reply>, answer: (outcome: EtcdOutcome<Reply>) => void, delayMs = 0): void => {
       assert(isOpen, 'etcd must not be used after it was closed');
-      this.#request(link, act, (outcome) => {
+      this.#request(link, act, delayMs, (outcome) => {
         if (isOpen) answer(outcome);
       });
     };
@@ -207,7 +212,7 @@ export class EtcdTwin {
     };
     link.onEnd(close);
     return {
-      transact: (transaction, answer) => ask(() => this.#transact(transaction), answer),
+      transact: (transaction, answer) => ask(() => this.#transact(transaction), answer, this.delayOf(transaction)),
       read: (range, answer) => ask(() => done(this.#read(range)), answer),
       watch: (range, news) => {
         const { revision } = range;
@@ -221,12 +226,17 @@ export class EtcdTwin {
       grantLease: (ttlSeconds, answer) => ask(() => this.#grant(ttlSeconds), answer),
       renewLease: (lease, answer) => ask(() => done({ ttlSeconds: this.#renew(lease) }), answer),
       revokeLease: (lease, answer) => ask(() => (this.#endLease(lease) ? done(null) : noLease), answer),
-      measureSpace: (answer) => answer(null),
+      measureSpace: (answer) => answer(this.space),
       close,
     };
   }
 
-  #request<Reply>(link: Link, act: Action<Reply>, answer: (outcome: EtcdOutcome<Reply>) => void): void {
+  #request<Reply>(
+    link: Link,
+    act: Action<Reply>,
+    delayMs: number,
+    answer: (outcome: EtcdOutcome<Reply>) => void,
+  ): void {
     const faults = this.faults(link.node);
     let isAnswered = false;
     const finish = (outcome: EtcdOutcome<Reply>): void => {
@@ -244,7 +254,7 @@ export class EtcdTwin {
     const isUnanswered = faults.unansweredOneIn > 0 && this.#random.below(faults.unansweredOneIn) === 0;
     if (isUnanswered && this.#random.below(3) === 0) return;
     const lateMs = isUnanswered && this.#random.below(2) === 0 ? this.#random.below(latestMs) : 0;
-    this.#simulation.after(this.#travelMs(faults) + lateMs, () => {
+    this.#simulation.after(this.#travelMs(faults) + lateMs + delayMs, () => {
       if (faults.isCutOff) {
         tell(unknown('the connection was closed'));
         return;

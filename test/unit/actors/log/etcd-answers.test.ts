@@ -66,7 +66,8 @@ describe('a server whose state has applied entry 5', () => {
 it('a snapshot is stored in smaller values if etcd rejects large requests', () => {
   const maxBytes = 200_000;
   const sizes: number[] = [];
-  const etcd: Pick<Etcd, 'transact' | 'read'> = {
+  const etcd: Pick<Etcd, 'transact' | 'read' | 'measureSpace'> = {
+    measureSpace: (answer) => answer(null),
     read: (_, answer) => answer({ type: 'done', reply: { revision: 1, records: [], hasMore: false } }),
     transact: ({ changes }, answer) => {
       const size = changes.reduce((sum, change) => sum + (change.type === 'put' ? change.value.length : 0), 0);
@@ -84,6 +85,7 @@ it('a snapshot is stored in smaller values if etcd rejects large requests', () =
   keeper.advance(leader, head);
   keeper.advance(leader, head);
   const answer = (reply: unknown): void => harness.asks.shift()?.answer({ ok: true, reply });
+  answer({ bytes: 0, last: null, index: 9 });
   answer({ type: 'opened', id: 's', index: 9, term: 1, servers: [] });
   // A single record of a million bytes.
   const records = encodePart([{ key: Uint8Array.of(1), value: new Uint8Array(1_000_000) }]);
