@@ -1,4 +1,5 @@
 import { userInfo } from 'node:os';
+import { type ExecutionId, nodeOf } from '../../common/units.ts';
 import { jobSystem } from '../../platform/processes/job-system.ts';
 import { readEnvironment } from '../../state/jobs/definition/environment-config.ts';
 import { printsFromPython } from '../../state/jobs/definition/script-config.ts';
@@ -56,10 +57,11 @@ export const VALUES_VARIABLE = 'CARILLON_VALUES';
 /** If a webhook has started the run, contains the path of a file with its body. */
 export const BODY_VARIABLE = 'CARILLON_WEBHOOK_BODY';
 
-/** Variables that Carillon sets for each job. A job can't override them. */
+/** Variables that Carillon sets for each job. A job can only override `CARILLON_NODE`. */
 export const jobVariables: readonly string[] = [
   'CARILLON_JOB_NAME',
   EXECUTION_ID_VARIABLE,
+  'CARILLON_NODE',
   NODE_KEY_VARIABLE,
   'CARILLON_SCHEDULED_AT',
   'CARILLON_ATTEMPT',
@@ -79,6 +81,8 @@ export function jobEnvironment(
   const environment = new Map(inherited);
   // What Python has buffered is lost if it is killed. Without a buffer, it would write large files much more slowly.
   if (printsFromPython(request.config)) environment.set('PYTHONUNBUFFERED', '1');
+  // Stored jobs may already use this name for a value of their own.
+  environment.set('CARILLON_NODE', nodeOf(request.executionId as ExecutionId));
   for (const [name, value] of readEnvironment(request.config)) environment.set(name, value);
   for (const [name, value] of createParamVariables(request.params ?? {})) environment.set(name, value);
   for (const [name, value] of createParentVariables(request.parents ?? [])) environment.set(name, value);

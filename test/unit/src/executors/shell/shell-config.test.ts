@@ -287,6 +287,7 @@ describe.each(modes)('the environment of a shell job in %s mode', (mode) => {
         'CARILLON_ATTEMPT=3',
         `CARILLON_EXECUTION_ID=${jobs.idOf(1)}`,
         'CARILLON_JOB_NAME=bell',
+        'CARILLON_NODE=n0',
         'CARILLON_SCHEDULED_AT=2026-01-02T03:04:05.006Z',
         'CARILLON_VALUES=',
         'ENV_JOB_NAME=bell',
@@ -301,6 +302,11 @@ describe.each(modes)('the environment of a shell job in %s mode', (mode) => {
         'words=w',
       ].sort(),
     );
+  });
+
+  it('a job that sets CARILLON_NODE keeps its own value', async () => {
+    const { output } = await jobs.record({ command: 'echo $CARILLON_NODE', shell: 'true', env: 'CARILLON_NODE=mine' });
+    expect(output).toBe('mine\n');
   });
 
   it('a command that runs without a shell gets no additional environment variables', async () => {

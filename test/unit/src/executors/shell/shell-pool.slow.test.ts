@@ -176,6 +176,7 @@ describe('pre-forked shells', needsProc, () => {
       'CARILLON_ATTEMPT=3',
       'CARILLON_EXECUTION_ID=',
       'CARILLON_JOB_NAME=bell',
+      'CARILLON_NODE=n0',
       `CARILLON_NODE_KEY=${nodeKey}`,
       'CARILLON_SCHEDULED_AT=2026-01-02T03:04:05.006Z',
       'CARILLON_VALUES=',
