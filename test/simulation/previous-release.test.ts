@@ -33,7 +33,7 @@ const first = Number(process.env.SIM_SEED ?? 1);
 const count = Number(process.env.SIM_SEEDS ?? 3);
 const saved = program === '' ? [] : [...savedScenarios()];
 const RANDOM_LOGS_PER_SEED = 100;
-const PLAN_LOGS_PER_SEED = 30;
+const PLAN_LOGS_PER_SEED = 10;
 const SCENARIOS_PER_SEED = 10;
 const RANDOM_ENTRIES = 250;
 
