@@ -66,7 +66,6 @@ export function finishDeleted(
   const running = runs.execution(job, stamp, node);
   if (running !== undefined) runs.deleteExecution(running);
   const open = runs.open(execution);
-  if (open !== undefined && hasSucceeded(execution)) noteSuccessOfDeleted(ledger, open, node);
   const counted = open === undefined ? undefined : countNode(open, execution);
   const run = counted?.pending === 0 ? withResult(counted, wallMsOf(nowNs)) : counted;
   if (run !== undefined) {
@@ -75,6 +74,7 @@ export function finishDeleted(
     runs.put(run);
     keepLost(ledger, run, [execution]);
   }
+  if (open !== undefined && hasSucceeded(execution)) noteSuccessOfDeleted(ledger, open, node);
   ledger.stats.forget(job);
   const result = run !== undefined && isRunResult(run.result) ? run.result : null;
   out.push({ type: 'executionDropped', id: executionId(stamp, node), job, end: { execution, output, result } });
@@ -136,8 +136,8 @@ export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: F
   const before = open === undefined ? runs.get(lostRunKey(runStamp)) : undefined;
   if (before === undefined || before.result === null) return;
   const run = withResult({ ...countLateSuccess(before, lost), job }, before.endedAtMs);
-  noteSuccessOfDeleted(ledger, run, lost.node);
   if (ledger.hasRules(release012Level)) planEnded(ledger.runs, run);
+  noteSuccessOfDeleted(ledger, run, lost.node);
   runs.put(lostRunKey(runStamp), run);
   ledger.runs.days.takeBack({ ...before, job });
   ledger.runs.history.correct(run);

@@ -80,24 +80,33 @@ export function planListChanged({ plans }: PlanStores, job: JobName, purpose: Ru
 }
 
 /** Called when listed work is no longer needed. `doneBy`: the run that has done it, if any. */
-export function planSettled(
-  { plans, reads }: PlanStores,
-  job: JobName,
+export function planSettled(stores: PlanStores, job: JobName, work: RunPurpose, nowMs: WallMs, doneBy?: Stamp): void {
+  const before = endedPlanFor(stores, stores.reads.get('jobIds', job) ?? '', work);
+  if (before !== undefined) stores.plans.change(before, 'settle', asSettled(before.run, nowMs, doneBy));
+}
+
+/** Called when an attempt has done work from the saved list of a deleted job. Release 0.11 keeps the earlier result. */
+export function planDoneAfterDeletion(
+  stores: PlanStores,
+  jobId: string,
   work: RunPurpose,
-  nowMs: WallMs,
-  doneBy?: Stamp,
+  done: { readonly by: Stamp; readonly atMs: WallMs } | null,
 ): void {
+  const before = endedPlanFor(stores, jobId, work);
+  if (before?.state !== 'not_done') return;
+  stores.plans.change(before, 'settle', done === null ? before.run : asSettled(before.run, done.atMs, done.by));
+}
+
+function endedPlanFor({ reads }: PlanStores, jobId: string, work: RunPurpose): Plan | undefined {
   const id = planKeyOf({ purpose: work });
-  const before = id === undefined ? undefined : planOfKey(reads, job, id);
-  if (before?.home !== 'own' || before.run.scheduledAtMs !== work.forMs) return;
-  const { run } = before;
-  const settled = { ...run, plan: { ...run.plan, settledMs: nowMs, ...(doneBy !== undefined && { doneBy }) } };
-  const { reason: _, ...withoutReason } = settled;
-  plans.change(
-    before,
-    'settle',
-    doneBy === undefined ? settled : { ...withoutReason, result: 'succeeded', endedAtMs: nowMs },
-  );
+  const own = id === undefined ? undefined : readOwn(reads, { jobId, id });
+  return own?.run.scheduledAtMs === work.forMs ? own : undefined;
+}
+
+function asSettled(run: PlannedRecord, nowMs: WallMs, doneBy: Stamp | undefined): PlannedRecord {
+  if (doneBy === undefined) return { ...run, plan: { ...run.plan, settledMs: nowMs } };
+  const { reason: _, ...done } = run;
+  return { ...done, plan: { ...run.plan, settledMs: nowMs, doneBy }, result: 'succeeded', endedAtMs: nowMs };
 }
 
 /** Whether the application has cancelled the work of this run during an attempt, so that no other one may follow. */

@@ -1,7 +1,7 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { timeKey } from '../../machine/keys.ts';
-import type { StateReads } from '../../machine/state-reader.ts';
+import type { TableReader } from '../../machine/overlay.ts';
 import type { StoredTables } from '../../machine/stored-tables.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
@@ -15,7 +15,7 @@ const limits = {
   listedFailedPlans: 100,
 } as const;
 
-type Reads = Pick<StateReads, 'get' | 'scan'>;
+type Reads = Pick<TableReader, 'get' | 'scan'>;
 
 export interface PlanQuery {
   /** Only the runs of this job. Null for all jobs. */
@@ -163,7 +163,9 @@ export function upcomingPlans(state: Reads, { job, fromMs, limit, isWanted }: Pl
 }
 
 /** Returns the latest planned runs that could not start, oldest first. */
-export function failedPlans(state: Pick<StateReads, 'get' | 'lastKeys'>): readonly PlannedRecord[] {
+export function failedPlans(
+  state: Reads & { lastKeys(table: 'planIndex', prefix: string, limit: number): readonly string[] },
+): readonly PlannedRecord[] {
   const keys = state.lastKeys('planIndex', planLists.failed, limits.listedFailedPlans);
   return keys.flatMap((key) => readPlan(state, parseListKey(key)) ?? []).reverse();
 }

@@ -4,10 +4,12 @@ import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
 import { isSameWork, purposeOf } from '../launch/purposes.ts';
+import { planDoneAfterDeletion } from '../planned/plan-events.ts';
 import { erasePlans } from '../planned/plans-of-job.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
@@ -20,6 +22,8 @@ import { eachRunOf } from './unrepeated-reads.ts';
 /* What a deleted job owes stays with its deliveries for as long as the deletion can be undone. */
 
 const prefixOf = (name: JobName, jobId: string): string => `${name}\0${jobId}\0`;
+
+const jobIdIn = (key: string): string => key.split('\0')[1] ?? '';
 
 const interrupted = (hasStarted: boolean) =>
   hasStarted
@@ -58,9 +62,14 @@ export function noteSuccessOfDeleted(ledger: Ledger, run: Run, node: NodeName): 
   // A lost attempt can return when the deletion was already undone.
   const restored = takeUnrepeated(ledger, run.job, purpose);
   for (const rest of restored === undefined ? [] : without(restored)) addUnrepeated(ledger, rest);
+  const isThisWork = (listed: UnrepeatedRun): boolean => isSameWork(listed.purpose, purpose);
+  const done = ledger.hasRules(release012Level) ? { by: run.runStamp, atMs: ledger.nowMs } : null;
   table.visit(`${run.job}\0`, (key, piece) => {
-    const runs = piece.runs.flatMap(eachRunOf);
-    if (runs.some((one) => isSameWork(one.purpose, purpose))) table.put(key, { ...piece, runs: runs.flatMap(without) });
+    const saved = piece.runs.flatMap(eachRunOf);
+    if (!saved.some(isThisWork)) return true;
+    const runs = saved.flatMap(without);
+    table.put(key, { ...piece, runs });
+    if (!runs.some(isThisWork)) planDoneAfterDeletion(ledger.runs, jobIdIn(key), purpose, done);
     return true;
   });
 }
@@ -85,7 +94,7 @@ export function forgetFinalDeletions(ledger: Ledger): void {
     const kept = new Map<string, JobName>();
     for (const prefix of [`${name}\0`, `${name}@`])
       ledger.overlay.table('deletedWork').visit(prefix, (key, { job }) => {
-        const [, id = ''] = key.split('\0');
+        const id = jobIdIn(key);
         if (id === jobId || id.startsWith(`${jobId}@`)) kept.set(id, job);
         return true;
       });
