@@ -91,6 +91,7 @@ class LogActor implements Actor<LogCommand> {
       peers: this.#peers,
       core: () => this.#core,
       step: (input) => this.#step(input),
+      copiedPercentOf: (id) => this.#space.copies.percentOf(id),
     });
     this.#core = this.#newCore(hardState, { ...log, entries: this.#space.trackEntries(log.entries) });
     this.#step({ type: 'tick' });
@@ -99,6 +100,14 @@ class LogActor implements Actor<LogCommand> {
 
   #newCore(hardState: HardState | null, log: StoredLog): RaftCore {
     return createRaftCore(this.#context, this.#config.raftMultiplier, this.#peers.identity, hardState, log);
+  }
+
+  #copyProgressed({ id, server, index, percent }: Extract<LogCommand, { type: 'snapshotProgress' }>): void {
+    const follower = this.#core.followers.find((one) => this.#peers.servers.nameOf(one.id) === server);
+    if (follower === undefined) return;
+    // Without the entries that follow this snapshot, the server would need another one right afterwards.
+    if (Math.max(index, follower.match) < this.#core.compactedIndex) this.#snapshots.close(id);
+    else this.#space.copies.progressed(follower.id, index, percent, this.#context.monoNow());
   }
 
   peerStarted(actor: string): void {
@@ -156,8 +165,11 @@ class LogActor implements Actor<LogCommand> {
         if (this.#peers.isForUs(message)) this.#step({ type: 'message', message: message.message });
         return;
       case 'placeSnapshot':
-        this.#space.retainAfter(message.index, this.#context.monoNow());
+        this.#space.copies.opened(message.index, this.#context.monoNow());
         if (reply !== null) this.#context.reply(reply, this.#core.snapshotAt(message.index));
+        return;
+      case 'snapshotProgress':
+        this.#copyProgressed(message);
         return;
       case 'adoptSnapshot':
         this.#feed = null;

@@ -1,24 +1,15 @@
 import { assert } from '../../src/common/assert.ts';
-import { type LogIndex, logIndex, type MonoMs, monoMs } from '../../src/common/units.ts';
+import { type LogIndex, logIndex, type MonoMs } from '../../src/common/units.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import type { Purpose } from '../../src/state/machine/command-row.ts';
-import { stateMachineLimits } from '../../src/state/machine/limits.ts';
+import { reserveBytesOf } from '../../src/store/disk-reserve.ts';
 import type { Store } from '../../src/store/port.ts';
 import type { Compaction, LogCommit } from './append-queue.ts';
 import { logLimits } from './core/limits.ts';
 import type { RaftCore } from './core/raft.ts';
 import type { Entry } from './core/types.ts';
 import type { Proposal, Proposals } from './proposals.ts';
-
-export const limits = {
-  /** Maximum size of the entries that the log retains for a snapshot that is being sent. */
-  heldLogBytes: 512 << 20,
-  /**
-   * Disk space reserved for recording runs, but at most a twentieth of the disk. If less is free, client writes get
-   * status 507.
-   */
-  diskReserveBytes: 64 << 20,
-} as const;
+import { StateCopies } from './state-copies.ts';
 
 /**
  * The share of the disk reserve that must remain free after an entry of each kind is written (guarantee P6). When the
@@ -58,7 +49,7 @@ class DiskReserve {
    */
   measure(unappliedBytes: number): void {
     const { freeBytes, totalBytes } = this.#log.space() ?? { freeBytes: Number.POSITIVE_INFINITY, totalBytes: 0 };
-    this.#reserveBytes = Math.min(limits.diskReserveBytes, totalBytes / 20);
+    this.#reserveBytes = reserveBytesOf(totalBytes);
     this.#leftBytes = freeBytes - unappliedBytes;
     this.#missingToLogBytes = 0;
     // If there is plenty of disk space, the free space within the files of the stores doesn't need to be measured.
@@ -189,6 +180,7 @@ export class Retention {
  * P6).
  */
 export class LogSpace {
+  readonly copies: StateCopies;
   readonly #log: Logger;
   readonly #retention: Retention;
   readonly #reserve: DiskReserve;
@@ -207,14 +199,10 @@ export class LogSpace {
    * combined with other writes.
    */
   #hasCompactionFailed = false;
-  /**
-   * Set while another server is fetching a snapshot of the state at `after`, because that server will then need the
-   * later entries.
-   */
-  #retained: { readonly after: LogIndex; readonly until: MonoMs } | null = null;
 
   constructor(store: Store, config: RetentionConfig, base: LogIndex, log: Logger) {
     this.#log = log;
+    this.copies = new StateCopies(store, log);
     this.#reserve = new DiskReserve(store);
     this.#retention = new Retention(config, base, store.space()?.totalBytes ?? null);
   }
@@ -276,32 +264,12 @@ export class LogSpace {
     this.#retention.restartAfter(base);
   }
 
-  /**
-   * Retains the entries after `after` for a server that fetches a snapshot, for a limited time and up to a limited
-   * size.
-   */
-  retainAfter(after: LogIndex, now: MonoMs): void {
-    this.#retained = { after, until: monoMs(now + stateMachineLimits.snapshotMs) };
-  }
-
-  /**
-   * Entries after this index are retained for a server that fetches a snapshot. Infinity if no entries are needed, for
-   * example because all followers have received the entry at which the snapshot was made.
-   */
-  #retainedAfter(core: RaftCore, now: MonoMs): number {
-    if (this.#retained === null) return Number.POSITIVE_INFINITY;
-    const { after, until } = this.#retained;
-    const isOver = now >= until || after < core.compactedIndex || core.followers.every(({ match }) => match >= after);
-    if (isOver || this.#retention.bytesAfter(after) > limits.heldLogBytes) this.#retained = null;
-    return this.#retained?.after ?? Number.POSITIVE_INFINITY;
-  }
-
   /** Returns the entries to delete next. `isAlone` means that there is no other server that could need them. */
   compaction(core: RaftCore, isAlone: boolean, now: MonoMs): Compaction | null {
     const missingBytes = isAlone ? this.#reserve.missingToLogBytes : 0;
     // The state no longer needs the entries up to `settled`, not even after a crash of the machine.
     const settled = Math.max(
-      Math.min(core.appliedIndex, this.#durableState, this.#retainedAfter(core, now)),
+      Math.min(core.appliedIndex, this.#durableState, this.copies.neededAfter(core, now)),
       core.compactedIndex,
     );
     const index = this.#retention.next(logIndex(settled), missingBytes > 0);

@@ -278,6 +278,7 @@ export class EtcdLogActor implements Actor<LogCommand> {
         return;
       // With etcd, a server only tries to lead when its state has received all entries.
       case 'abstain':
+      case 'snapshotProgress':
       case 'linkUp':
       case 'directPeers':
       case 'socketDiverted':

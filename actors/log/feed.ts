@@ -184,6 +184,11 @@ export class SnapshotRequests {
     this.#context.send(localRef<StateCommand>('state'), { type: 'fetchSnapshot', from });
   }
 
+  /** Ends all copies of a snapshot that this server's `state` actor has opened. */
+  close(id: string): void {
+    this.#context.send(localRef<StateCommand>('state'), { type: 'closeSnapshot', id });
+  }
+
   /**
    * Called when the `state` actor has a snapshot on disk, and waits for Raft's decision whether the log can continue
    * after it.

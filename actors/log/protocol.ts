@@ -72,9 +72,17 @@ export type LogCommand =
   | ({ readonly type: 'readIndex' } & Replies<ReadIndexReply>)
   /**
    * Sent by the `state` actor when it has opened a snapshot at `index` for another server, which will then need the
-   * later entries. So these are retained for a limited time.
+   * later entries. So these are retained.
    */
   | ({ readonly type: 'placeSnapshot'; readonly index: LogIndex } & Replies<SnapshotPosition | null>)
+  /** Sent by the `state` actor when another server has read a further part of the snapshot at `index`. */
+  | {
+      readonly type: 'snapshotProgress';
+      readonly id: string;
+      readonly server: string;
+      readonly index: LogIndex;
+      readonly percent: number;
+    }
   /**
    * Sent by the `state` actor when a snapshot from another server is on this server's disk. It receives no entries
    * until it requests them again with `follow`.
@@ -146,6 +154,8 @@ interface ServerState {
    */
   readonly match: LogIndex | null;
   readonly silentMs: number | null;
+  /** Set while the server copies the leader's state. */
+  readonly copiedPercent?: number;
 }
 
 export interface ClockReply {

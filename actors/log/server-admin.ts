@@ -87,6 +87,7 @@ export type OmitNow<Input> = Input extends RaftInput ? Omit<Input, 'now'> : neve
 interface AdminPorts {
   readonly peers: ClusterPeers;
   readonly core: () => RaftCore;
+  readonly copiedPercentOf: (id: VoterId) => number | undefined;
   /**
    * Performs a step of Raft. For a change of the members, `changed` is called with the result before `step` returns.
    */
@@ -245,7 +246,15 @@ export class ServerAdmin {
       const follower = followers.get(id);
       if (id === leader && follower === undefined) return { id, name, votes, match: core.lastIndex, silentMs: 0 };
       const silentMs = follower === undefined ? null : Math.round(now - follower.heardAt);
-      return { id, name, votes, match: follower?.match ?? null, silentMs };
+      const copiedPercent = this.#ports.copiedPercentOf(id);
+      return {
+        id,
+        name,
+        votes,
+        match: follower?.match ?? null,
+        silentMs,
+        ...(copiedPercent !== undefined && { copiedPercent }),
+      };
     });
     return {
       clusterId: this.#ports.peers.identity.cluster?.clusterId ?? null,

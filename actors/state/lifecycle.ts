@@ -170,6 +170,7 @@ export class StateLifecycle implements Actor<StateCommand> {
 
   timer(key: string): void {
     if (key === SnapshotSender.timer) this.#sender.timerFired();
+    else if (key === SnapshotSender.measuringTimer) this.#sender.measureOpenSnapshot();
     else if (key === SnapshotReceiver.timer) this.#receiver.timerFired();
     else if (key === StateConversion.timer) this.#conversion?.timerFired();
     else if (key === TURN_TIMER) this.#askForTurn();

@@ -8,6 +8,7 @@ import { needsConversion } from '../../src/state/machine/keys.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { PREVIOUS_STATE_FORMAT, STATE_FORMAT } from '../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { threatensReserve } from '../../src/store/disk-reserve.ts';
 import {
   decodePart,
   encodePart,
@@ -22,6 +23,7 @@ import {
   StoreFull,
   type StoreReads,
   type StoreSnapshot,
+  type StoreSpace,
   type StoreWrite,
 } from '../../src/store/port.ts';
 import type { SnapshotPosition } from '../log/core/io.ts';
@@ -30,6 +32,7 @@ import { chooseOrigin } from './conversion.ts';
 import { dayZones } from './day-zones.ts';
 import { snapshotLimits } from './limits.ts';
 import type { MeasuredPart, StateCommand } from './protocol.ts';
+import { SnapshotProgress } from './snapshot-progress.ts';
 
 export const limits = {
   /** A snapshot is closed if no part of it was requested for this long. */
@@ -300,6 +303,8 @@ export class SnapshotReceiver {
       this.#next(source, this.#lastKey());
       return;
     }
+    if (this.#manifest !== null)
+      this.#context.log.warn('the copy of the state begins again, because its snapshot is no longer available');
     this.discard(() => {
       this.#isBusy = true;
       this.#manifest = note;
@@ -402,7 +407,9 @@ interface OpenSnapshot {
   readonly id: string;
   readonly records: StoreSnapshot;
   readonly place: SnapshotPosition;
-  readonly openedAt: MonoMs;
+  readonly progress: SnapshotProgress;
+  readonly spaceBefore: StoreSpace | null;
+  progressedAt: MonoMs;
 }
 
 const PLACE_MS = 5_000;
@@ -410,11 +417,12 @@ const WARNING_MS = 60_000;
 
 /**
  * Sends the state of this server to other servers, while the state continues to change. All receivers share one
- * consistent view of the store. The store can't reuse disk space while such a view is open, so the view is closed after
- * some time.
+ * consistent view of the store. The store can't reuse disk space while such a view is open, so the view is closed when
+ * no copy makes progress, or when the disk is nearly full.
  */
 export class SnapshotSender {
   static readonly timer = 'snapshotIdle';
+  static readonly measuringTimer = 'snapshotSize';
   readonly #context: Context<StateCommand>;
   readonly #store: Store;
   #open: OpenSnapshot | null = null;
@@ -466,7 +474,10 @@ export class SnapshotSender {
           return;
         }
         const id = `${this.#context.random.below(2 ** 32)}-${place.index}`;
-        this.#open = { id, records, place, openedAt: this.#context.monoNow() };
+        const progress = new SnapshotProgress(records);
+        const spaceBefore = this.#store.space();
+        this.#open = { id, records, place, progress, spaceBefore, progressedAt: this.#context.monoNow() };
+        if (node !== null) this.measureOpenSnapshot();
         this.#turn = question.needsTurn === true ? node : null;
         this.#used();
         tell(this.#open);
@@ -487,6 +498,10 @@ export class SnapshotSender {
   read(id: string, after: Uint8Array, token: ReplyToken | null): void {
     if (token === null) return;
     const gone: SnapshotPart = { type: 'gone' };
+    if (this.#open !== null && threatensReserve(this.#open.spaceBefore, this.#store.space())) {
+      this.#context.log.error('ended a copy of the state, because the disk is nearly full: free disk space');
+      this.close();
+    }
     if (this.#open?.id !== id) {
       this.#context.reply(token, gone);
       return;
@@ -495,7 +510,27 @@ export class SnapshotSender {
     const part: SnapshotPart = { type: 'part', records: encodePart(records) };
     this.#context.count('snapshot_sent_bytes', part.records.length);
     this.#context.reply(token, part);
+    if (this.#open.progress.add(token.to.node, records)) this.#progressed(this.#open, token.to.node);
     this.#used();
+  }
+
+  #progressed(open: OpenSnapshot, server: string | null): void {
+    open.progressedAt = this.#context.monoNow();
+    if (server === null) return;
+    const percent = open.progress.percentOf(server);
+    this.#context.send(localRef<LogCommand>('log'), {
+      type: 'snapshotProgress',
+      id: open.id,
+      server,
+      index: open.place.index,
+      percent,
+    });
+  }
+
+  /** Measures one part in each turn, so that entries are applied in between. */
+  measureOpenSnapshot(): void {
+    if (this.#open?.progress.measureNext())
+      this.#context.arm(SnapshotSender.measuringTimer, monoMs(this.#context.monoNow() + 1));
   }
 
   measure(after: Uint8Array, appliedIndex: LogIndex | null, token: ReplyToken | null): void {
@@ -505,7 +540,7 @@ export class SnapshotSender {
     this.#context.reply(token, { ...measured, index } satisfies MeasuredPart);
   }
 
-  /** Closes a snapshot that nobody has read for a while, or that was open for too long. */
+  /** Closes a snapshot that nobody has read for a while, or whose copies make no progress. */
   timerFired(): void {
     this.close();
   }
@@ -524,7 +559,7 @@ export class SnapshotSender {
   #used(): void {
     if (this.#open === null) return;
     const now = this.#context.monoNow();
-    const until = Math.min(now + limits.snapshotIdleMs, this.#open.openedAt + stateMachineLimits.snapshotMs);
+    const until = Math.min(now + limits.snapshotIdleMs, this.#open.progressedAt + stateMachineLimits.snapshotMs);
     this.#context.arm(SnapshotSender.timer, monoMs(until));
   }
 }

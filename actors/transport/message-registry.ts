@@ -115,7 +115,14 @@ const serversReply = struct<ServersReply>({
   leader: nullable(text()),
   commit: count(),
   servers: listOf(
-    struct({ id: text(), name: text(), votes: flag, match: nullable(count()), silentMs: nullable(amount()) }),
+    struct({
+      id: text(),
+      name: text(),
+      votes: flag,
+      match: nullable(count()),
+      silentMs: nullable(amount()),
+      copiedPercent: optional(count()),
+    }),
   ),
 });
 

@@ -61,12 +61,11 @@ export function measureAfter(
   return { bytes, last };
 }
 
+export const recordBytesOf = (records: readonly SnapshotRecord[]): number =>
+  records.reduce((sum, { key, value }) => sum + RECORD_HEAD_BYTES + key.length + value.length, 0);
+
 export function encodePart(records: readonly SnapshotRecord[]): Uint8Array {
-  const bytes = records.reduce(
-    (sum, { key, value }) => sum + RECORD_HEAD_BYTES + key.length + value.length,
-    HEAD_BYTES,
-  );
-  const part = new Uint8Array(bytes);
+  const part = new Uint8Array(HEAD_BYTES + recordBytesOf(records));
   const view = new DataView(part.buffer);
   let at = HEAD_BYTES;
   for (const { key, value } of records) {

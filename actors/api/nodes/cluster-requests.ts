@@ -81,6 +81,7 @@ export interface LogServer {
   readonly votes: boolean;
   readonly match: number | null;
   readonly silentMs: number | null;
+  readonly copiedPercent?: number;
 }
 
 export interface LogServers {

@@ -8,6 +8,7 @@ import {
   nullable,
   objectOf,
   oneOf,
+  optional,
   text,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
@@ -54,6 +55,10 @@ const logServer = objectOf({
     description: 'Number of log entries that the server has not received yet. Null if this node is not the leader.',
   },
   silent_ms: { ...nullable(integer()), description: 'Time since the last response to the leader.' },
+  copied_percent: optional({
+    ...count,
+    description: "Only while the server copies the leader's state: how much it has received.",
+  }),
 });
 
 /** If there is no leader, the response is status 500 with the body `null`, as in Dkron. */
@@ -162,7 +167,7 @@ function revokeTokenOf({ state, writes }: Pick<Services, 'state' | 'writes'>, no
 }
 
 const serverJson = (
-  { id, name, votes, match, silentMs }: LogServer,
+  { id, name, votes, match, silentMs, copiedPercent }: LogServer,
   { leader, commit }: LogServers,
 ): ValueOf<typeof logServer> => ({
   id,
@@ -171,6 +176,7 @@ const serverJson = (
   voter: votes,
   entries_behind: match === null ? null : Math.max(0, commit - match),
   silent_ms: silentMs,
+  copied_percent: copiedPercent,
 });
 
 export const serverRoutes = [getLeader, getIsLeader, listServers, removeServer];

@@ -173,6 +173,7 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     const rows = members.map((member) => memberRow(member, leaderName, time));
     host.output.out(renderTable(columns, rows, painter(host)));
     host.output.out(summaryOf(members) + versionsOf(members) + members.map(copyWarning).join(''));
+    if (leaderName !== '') host.output.out(await readCopyProgress(client));
     for (const { node, reason } of (await refusingNodes(client)) ?? []) {
       const why = `${node} receives no jobs, because it belongs to another cluster`;
       const advice =
@@ -199,6 +200,16 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
         host.output.out('After downtime, jobs start up to half their interval late, at most an hour\n');
     }
   });
+}
+
+/** A new server is listed as alive long before it has the state. */
+async function readCopyProgress(client: ApiClient): Promise<string> {
+  const answer = await client.send({ method: 'GET', path: 'v1/servers', about: 'the servers' });
+  if (answer.status !== 200) return '';
+  const copying = objectIn(answer).servers.filter((server) => server.copied_percent !== undefined);
+  return copying
+    .map((server) => `\n${visible(server.node_name)} is copying the state of the leader: ${server.copied_percent} %\n`)
+    .join('');
 }
 
 /**

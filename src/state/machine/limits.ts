@@ -16,7 +16,7 @@ export const stateMachineLimits = {
   unappliedEntries: 8_192,
   unappliedBytes: 64 << 20,
   /**
-   * Time limit for sending a state snapshot to another server. Until it is sent, the store can't reuse free space,
+   * A copy of the state is given up after this time without progress. Until it ends, the store can't reuse free space,
    * and the log retains the entries after the snapshot.
    */
   snapshotMs: 600_000,

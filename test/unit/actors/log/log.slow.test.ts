@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { definition } from '../../../../actors/log/actor.ts';
 import { logLimits } from '../../../../actors/log/core/limits.ts';
 import type { RaftMessage } from '../../../../actors/log/core/types.ts';
-import { limits as diskSpaceLimits, type RetentionConfig } from '../../../../actors/log/disk-space.ts';
+import type { RetentionConfig } from '../../../../actors/log/disk-space.ts';
 import { limits as logStoreLimits } from '../../../../actors/log/log-store.ts';
 import type {
   CommittedEntry,
@@ -22,6 +22,7 @@ import { commandLevel, oldestLevel } from '../../../../src/state/machine/command
 import type { Purpose } from '../../../../src/state/machine/command-row.ts';
 import { stateMachineLimits } from '../../../../src/state/machine/limits.ts';
 import type { UntaggedRule } from '../../../../src/state/settings/records.ts';
+import { limits as diskSpaceLimits } from '../../../../src/store/disk-reserve.ts';
 import { StoreFull } from '../../../../src/store/port.ts';
 import { memberOf } from '../../../support/cluster/members.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';

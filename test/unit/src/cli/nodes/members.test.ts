@@ -92,6 +92,13 @@ it('carillon members --timezone changes the default time zone', async () => {
   expect((await api.cli(['members'])).out).toContain('use Asia/Tokyo');
 });
 
+it('carillon members shows how far a server has copied the state', async () => {
+  const server = { id: 'c0ffee', name: 'n1', votes: false, match: 0, silentMs: 0, copiedPercent: 42 };
+  api.harness.servers = { ...api.harness.servers, servers: [server] };
+  const { out } = await api.cli(['members']);
+  expect(out).toContain('n1 is copying the state of the leader: 42 %');
+});
+
 describe('carillon members --remove', () => {
   beforeEach(() => {
     api.harness.members = [
