@@ -157,9 +157,10 @@ function expect(condition: boolean, problem: string): asserts condition {
 
 /**
  * Checks an environment that isn't open, and describes the first damaged page. Null if the library can safely use it.
- * The values themselves aren't checked, because they have their own checksums.
+ * The values themselves aren't checked, because they have their own checksums. `checked` is called
+ * after each page with records.
  */
-export function findDamagedPage(directory: string): string | null {
+export function findDamagedPage(directory: string, checked: RecordsChecked = () => undefined): string | null {
   const data = join(directory, 'data.mdb');
   if (!existsSync(data)) return null;
   const file = openSync(data, 'r');
@@ -171,7 +172,7 @@ export function findDamagedPage(directory: string): string | null {
     expect(meta !== null, 'its first pages are not those of a store');
     const missing = findMissingPages(directory);
     if (missing !== null) return missing;
-    new PageCheck(file, size, meta).run();
+    new PageCheck(file, size, meta).run(checked);
     return null;
   } catch (error) {
     if (!(error instanceof PageDamaged)) throw error;
@@ -180,6 +181,8 @@ export function findDamagedPage(directory: string): string | null {
     closeSync(file);
   }
 }
+
+type RecordsChecked = (records: number, totalRecords: number) => void;
 
 type CompareKeys = (a: Buffer, b: Buffer) => number;
 
@@ -223,15 +226,15 @@ class PageCheck {
   }
 
   /** Checks all pages. Throws `PageDamaged`. */
-  run(): void {
+  run(checked: RecordsChecked): void {
     const lists: Buffer[] = [];
-    this.#walk(this.#meta.mainTree, Buffer.compare, null);
-    this.#walk(this.#meta.freeTree, compareNumbers, lists);
+    this.#walk(this.#meta.mainTree, Buffer.compare, null, checked);
+    this.#walk(this.#meta.freeTree, compareNumbers, lists, () => undefined);
     for (const list of lists) this.#checkFreePages(list);
   }
 
   /** Checks all pages of a tree. If `values` is set, all values of the tree are added to it. */
-  #walk(tree: Tree, compare: CompareKeys, values: Buffer[] | null): void {
+  #walk(tree: Tree, compare: CompareKeys, values: Buffer[] | null, checked: RecordsChecked): void {
     const found = { branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 };
     const isEmpty = tree.root > this.#meta.lastPage && tree.entries === 0;
     const unread: Place[] = isEmpty ? [] : [{ page: tree.root, depth: 1, from: null, to: null }];
@@ -245,6 +248,7 @@ class PageCheck {
       if (isLeaf) {
         found.leafPages += 1;
         found.entries += nodes.length;
+        checked(found.entries, tree.entries);
         for (const node of nodes) {
           if (node.isLarge) found.overflowPages += this.#checkLarge(node);
           values?.push(node.isLarge ? this.#readLarge(node) : node.rest.subarray(0, node.number));

@@ -6,6 +6,9 @@ import type { StoreName } from './port.ts';
 /** Internal command for the child process that checks the stores: `carillon check-stores DIRECTORY`. */
 export const CHECK_COMMAND = 'check-stores';
 
+/** The child process gets the node's log here. Its standard error is ignored, because a crash would fill it. */
+export const CHECK_LOG_DESCRIPTOR = 3;
+
 export const checkedStores = ['log', 'state', 'work'] as const satisfies readonly StoreName[];
 
 export interface DamagedStore {
@@ -36,13 +39,13 @@ export const damagedStores = (lines: readonly CheckLine[]): readonly DamagedStor
 
 /**
  * Checks the stores in a child process. A damaged page may crash that process with SIGSEGV or SIGABRT, but not this
- * one. `program` is the script with which this process was started.
+ * one. `program` is the script with which this process was started. With `logSettings`, the child logs its progress.
  */
 export const checkStoresApart =
-  (program: string): CheckStores =>
+  (program: string, logSettings = ''): CheckStores =>
   (directory) => {
-    const { stdout, status, signal } = spawnSync(process.execPath, [program, CHECK_COMMAND, directory], {
-      stdio: ['ignore', 'pipe', 'ignore'],
+    const { stdout, status, signal } = spawnSync(process.execPath, [program, CHECK_COMMAND, directory, logSettings], {
+      stdio: ['ignore', 'pipe', 'ignore', logSettings === '' ? 'ignore' : 2],
       encoding: 'utf8',
     });
     const lines = stdout

@@ -30,7 +30,8 @@ services:
       # Unlike the check of the image, this waits until the server accepts changes.
       test: [CMD, node, -e, "fetch('http://127.0.0.1:8080/health/ready').then(({ ok }) => process.exit(ok ? 0 : 1))"]
       interval: 5s
-      start_period: 2m
+      # After a crash, the server first checks all its data. The first success ends this period.
+      start_period: 6h
     restart: unless-stopped
     # Longer than the drain timeout, so that the node ends its jobs itself.
     stop_grace_period: 11m

@@ -2,11 +2,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { logProgress } from '../../../../actors/log/recovery/check-process.ts';
 import { explainStop, findStartProblem } from '../../../../actors/log/recovery/start-check.ts';
+import { wallMs } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
+import { type LogLine, makeLogger } from '../../../../src/runtime/log.ts';
 import { hasUncheckedStores, takeDataDirectory } from '../../../../src/store/data-directory.ts';
 import { lmdbStores } from '../../../../src/store/lmdb-store.ts';
 import { isStoreDamage, withRecoverAdvice } from '../../../../src/store/port.ts';
+import { readStores } from '../../../../src/store/read-stores.ts';
 import { type CheckStores, checkStoresApart, type DamagedStore } from '../../../../src/store/store-check.ts';
 
 let directory: string;
@@ -89,6 +93,27 @@ describe('the process that checks the stores', () => {
   it('reports the problems that were printed by the process that checks the stores', () => {
     expect(child(begin)).toEqual([{ name: 'log', problem: 'bad' }]);
   });
+});
+
+it('a slow check logs its beginning, and then its progress every ten seconds', async () => {
+  const state = lmdbStores(directory).open('state', 'write');
+  const writes = Array.from({ length: 20_000 }, (_, at) => ({ key: Buffer.from(`key ${at}`), value: Buffer.alloc(9) }));
+  state.publish(writes);
+  await new Promise<void>((resolve) => state.close(resolve));
+  let nowMs = 0;
+  const lines: LogLine[] = [];
+  const log = makeLogger({ actor: 'main', level: 'info', now: () => wallMs(nowMs), emit: (line) => lines.push(line) });
+  const report = logProgress(log, () => nowMs);
+  const checked = readStores(directory, (progress) => {
+    nowMs += 2_000;
+    report(progress);
+  });
+  expect([...checked]).toEqual([{ name: 'state' }]);
+  expect(lines.map(({ at }) => at)).toEqual(lines.map((_, index) => index * 10_000));
+  const percents = lines.slice(1).map(({ fields }) => Number(fields?.percent));
+  expect(percents).toEqual(percents.toSorted((a, b) => a - b));
+  expect(percents[0]).toBeLessThan(20);
+  expect(percents.at(-1)).toBeGreaterThan(80);
 });
 
 it('only LMDB errors about damaged pages count as store damage', () => {

@@ -162,11 +162,11 @@ spec:
             - name: inbound
               containerPort: 8090
             {{- end }}
-          # Opening a large state takes its time.
+          # After a crash, the server first checks all its data. A restart would begin again, so this waits six hours.
           startupProbe:
             httpGet: { path: /health, port: http }
             periodSeconds: 2
-            failureThreshold: 150
+            failureThreshold: 10800
           livenessProbe:
             httpGet: { path: /health, port: http }
             timeoutSeconds: 10
