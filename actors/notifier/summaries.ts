@@ -4,6 +4,7 @@ import { titleOfProblem } from '../../src/notifications/problem-titles.ts';
 import { groupByProblem } from '../../src/notifications/reported-problems.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
+import { pausedInstances } from '../../src/state/jobs/instances/instance-reads.ts';
 import { isPausedByFailures } from '../../src/state/jobs/records.ts';
 import type { StateReader, StateReads } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
@@ -75,7 +76,9 @@ function* readProblems(
     const paused = jobs
       .slice(0, JOBS_PER_SLICE)
       .flatMap((name) => state.job(name) ?? [])
-      .filter(isPausedByFailures).length;
+      .filter((job) =>
+        job.perNode === true ? pausedInstances(state, job, 1).length > 0 : isPausedByFailures(job),
+      ).length;
     const acknowledgedBy = validAcknowledgement(problem, jobs, nowMs)?.who ?? null;
     found.push({
       id: problem.id,

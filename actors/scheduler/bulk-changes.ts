@@ -5,6 +5,7 @@ import type { BulkChangeItem } from '../../src/state/jobs/command-fields.ts';
 import { bulkEditor, findSecretProblem, type PatchedJob } from '../../src/state/jobs/definition/job-patch.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import type { DeletedJobRecord } from '../../src/state/jobs/history-records.ts';
+import { lastDueMs } from '../../src/state/jobs/instances/instance-reads.ts';
 import { definitionChecksum, readVersion } from '../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
@@ -28,7 +29,7 @@ const MAX_DEFINITION_CHARACTERS = 256 << 10;
  */
 const MAX_DEFINITIONS = 100;
 
-type Reads = Pick<StateReader, 'list' | 'refresh' | 'job' | 'jobsAfter' | 'jobChanges' | 'scan'>;
+type Reads = Pick<StateReader, 'list' | 'refresh' | 'job' | 'jobsAfter' | 'jobChanges' | 'scan' | 'get'>;
 
 export type TimedJob = ScheduleSpec & Pick<JobRecord, 'name' | 'startsAt' | 'anchorMs'>;
 
@@ -113,7 +114,7 @@ export class BulkChanges {
       const move =
         minutes === undefined || definition.schedule === job.schedule
           ? null
-          : planMove(this.#rules, job, minutes, nowMs);
+          : planMove(this.#rules, { ...job, highWaterMs: lastDueMs(this.#reader, job) }, minutes, nowMs);
       const timed = { ...definition, anchorMs };
       const next =
         move !== null && move.untilMs > nowMs ? this.#rules.next(timed, anchorMs, move.untilMs) : findNext(timed);

@@ -44,6 +44,15 @@ const skipsNext: Schema = { ...flag, description: 'Whether a user has skipped th
 const stateProperties = {
   waits_for: optional(awaitedParents),
   paused_after_failures: optional(pausedAfterFailures),
+  paused_nodes: optional({
+    ...count,
+    description:
+      'With `per_node`: number of nodes that `pause_after_failures` has paused. `paused_after_failures` is only set if these are all.',
+  }),
+  next_until: optional({
+    ...time,
+    description: 'With `per_node`, except in lists: when the last node is next due, if that is after `next`.',
+  }),
   skips_next: optional(skipsNext),
   waiting_deliveries: optional({
     ...count,

@@ -63,6 +63,7 @@ import type { JobText } from './job-json-cache.ts';
 import { jobSchema, listedJobSchema, submittedJobSchema } from './job-schemas.ts';
 import { listWarnings, warningContext } from './job-warnings.ts';
 import { jobListLimits } from './limits.ts';
+import { viewOfInstances } from './nodes/instance-views.ts';
 
 const limits = {
   /** Maximum number of latest executions per job in a list of jobs. */
@@ -256,28 +257,31 @@ class JobTexts {
 
   /** Returns the JSON and the ID of a job, or undefined if the job doesn't exist. */
   one(name: JobName): JobText | undefined {
-    return this.#textOf(name, (read) => this.#services.jobJsonCache.set(name, read));
+    return this.#textOf(name, false, (read) => this.#services.jobJsonCache.set(name, read));
   }
 
   /** Returns the JSON of each of these jobs. Jobs that were deleted in the meantime are left out. */
   *of(names: readonly JobName[]): Generator<string> {
     for (const name of names) {
       // A long list must not remove jobs from the cache, because other clients may request them individually.
-      const text = this.#textOf(name, (read) => this.#services.jobJsonCache.setIfFree(name, read));
+      const text = this.#textOf(name, true, (read) => this.#services.jobJsonCache.setIfFree(name, read));
       if (text !== undefined) yield text.json;
     }
   }
 
-  #textOf(name: JobName, store: (text: JobText) => void): JobText | undefined {
+  #textOf(name: JobName, isInList: boolean, store: (text: JobText) => void): JobText | undefined {
     const wantsSecrets = this.#wantsSecrets;
     const { jobJsonCache, secrets, state } = this.#services;
     let text = wantsSecrets ? undefined : jobJsonCache.get(name);
     const job = text === undefined ? state.job(name) : undefined;
     if (text === undefined) {
       if (job === undefined) return undefined;
-      text = { json: jobJson(wantsSecrets ? job : secrets.hide(job)), id: state.get('jobIds', name) };
-      // A job of an earlier release gets its ID later, without another change.
-      if (!wantsSecrets && text.id !== undefined) store(text);
+      const view = viewOfInstances(this.#services, job, isInList);
+      const shown = view?.job ?? job;
+      const json = jobJson(wantsSecrets ? shown : secrets.hide(shown));
+      text = { json: view === undefined ? json : withProperties(json, view.keys), id: state.get('jobIds', name) };
+      // A job of an earlier release gets its ID later, without another change. A view also changes without its job.
+      if (!wantsSecrets && text.id !== undefined && view === undefined) store(text);
     }
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
     if (!this.#wantsHealth) return text;

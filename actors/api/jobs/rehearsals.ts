@@ -1,8 +1,9 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { type WallMs, wallMs } from '../../../src/common/units.ts';
+import { jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { count, flag, listOf, nullable, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { explain, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
 import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
+import { nameForTimes } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import {
   describeRehearsal,
@@ -128,24 +129,26 @@ function* rehearseBoth(
 }
 
 function transitionOf(
-  { rules, nowMs }: Pick<Services, 'rules' | 'nowMs'>,
+  { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   stored: JobRecord | undefined,
   job: SubmittedJob,
   anchorMs: WallMs,
 ): readonly string[] {
-  if (stored === undefined || stored.highWaterMs === 0) return [];
+  if (stored === undefined) return [];
   if ([stored, job].some((one) => one.disabled || !hasSchedule(one))) return [];
   if (stored.schedule === job.schedule && stored.timezone === job.timezone) return [];
   // The first interval of `@every` begins with the change, so it has no time of day that could move.
   if (job.schedule.includes('@every')) return [];
-  const [nextMs] = rules.dueTimes(stored, stored.anchorMs, wallMs(Math.max(nowMs(), stored.movedUntilMs)));
+  const timed = state.job(jobName(nameForTimes(state, stored.name))) ?? stored;
+  if (timed.highWaterMs === 0) return [];
+  const [nextMs] = rules.dueTimes(timed, timed.anchorMs, wallMs(Math.max(nowMs(), stored.movedUntilMs)));
   if (nextMs === undefined) return [];
   const times = new LocalTimes(zoneOfJob(rules, job), nowMs(), 'minute');
   const sentence = describeTransition({
     nowMs: nowMs(),
-    lastMs: stored.highWaterMs,
+    lastMs: timed.highWaterMs,
     nextMs,
-    dueAfter: (afterMs) => rules.dueTimes(job, anchorMs, afterMs),
+    dueAfter: (afterMs) => rules.dueTimes({ ...job, name: timed.name }, anchorMs, afterMs),
     describe: (atMs) => times.at(atMs),
   });
   return sentence === null ? [] : [sentence];

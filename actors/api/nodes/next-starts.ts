@@ -1,5 +1,6 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type NodeName, type WallMs } from '../../../src/common/units.ts';
+import { instanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { mayRunOn, placeTest } from '../../../src/state/nodes/job-places.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
@@ -53,10 +54,13 @@ export function* readNextStarts(
   const paused = yield* readPausedJobs(state, state.list('schedulePauses'));
   const plans = upcomingPlans(state, { job: null, fromMs: period.nowMs, limit: runLimits.listedLaunches });
   const retries = waiting.filter(({ reason }) => reason === 'retry');
-  const irregular = [...triggered, ...paused, ...[...plans, ...retries].map(({ job }) => job)];
+  // The index only has the schedule of a job, and its instances can be due at other times.
+  const perNode = new Set<JobName>();
+  state.scan('perNodeJobs', prefix, (name) => perNode.add(jobName(name)).size > 0);
+  const irregular = [...perNode, ...triggered, ...paused, ...[...plans, ...retries].map(({ job }) => job)];
   const regular = yield* byFirstDueTime(sources, scheduled, period);
   const candidates = [
-    { earliestMs: period.nowMs, jobs: irregular.filter(isListed) },
+    { earliestMs: period.nowMs, jobs: irregular.map(jobOfInstance).filter(isListed) },
     ...regular.map(({ earliestMs, jobs }) => ({ earliestMs, jobs: jobs.filter(isListed) })),
   ];
 
@@ -64,7 +68,8 @@ export function* readNextStarts(
   return yield* earliestStarts(candidates, limit, (name) => {
     const job = state.listedJob(name);
     const mayRunHere = job !== undefined && hasNode(job);
-    const upcoming = expected.of(name, 2).starts.filter(({ cause, atMs }) => cause !== 'running' && atMs < period.toMs);
+    const own = perNode.has(name) ? instanceName(name, node) : name;
+    const upcoming = expected.of(own, 2).starts.filter(({ cause, atMs }) => cause !== 'running' && atMs < period.toMs);
     const [first, second] = upcoming.filter((start) => (start.node == null ? mayRunHere : start.node === node));
     return first && { ...first, job: name, againMs: second?.atMs };
   });

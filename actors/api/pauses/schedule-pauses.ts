@@ -2,6 +2,7 @@ import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts
 import { wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
+import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
@@ -10,6 +11,8 @@ import { nextDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { canSelect, limitSelector, maySelect, withVisibleNames } from '../jobs/job-selection.ts';
+import { firstDueInstance } from '../jobs/nodes/instance-views.ts';
+import { proposeInOrder } from '../reruns/reruns.ts';
 import { forecastLimits } from '../schedules/limits.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -216,7 +219,7 @@ const skipNextRun = route('POST /v1/jobs/:job/skip', {
   handle({ path }, services: Pick<Services, 'state' | 'writes' | 'rules' | 'nowMs'>) {
     const job = findJobOrInstance(services, path.job);
     const { name } = job;
-    const dueMs = nextDueMs(services.rules, job, services.nowMs());
+    const dueMs = nextDueMs(services.rules, firstDueInstance(services, job), services.nowMs());
     if (dueMs === null) return refuse(noNextRun);
     const at = timeOf(dueMs);
     return propose(services.writes, { type: 'skipNextRun', name, isSkipped: true }, () => ({ name, at }));
@@ -254,10 +257,19 @@ const skipRunAfterPause = route('DELETE /v1/jobs/:job/run-after-pause', {
   handle({ path }, services: Pick<Services, 'state' | 'writes' | 'nowMs'>) {
     const { state, writes, nowMs } = services;
     const { name, dependentJobs } = findJobOrInstance(services, path.job);
-    const paused = findRunAfterPause(state, state.list('schedulePauses'), name) ?? refuse('no_run_after_pause');
-    const { forMs, id } = workAfterPause(paused);
+    const pauses = state.list('schedulePauses');
+    const waiting = withInstances(state, name).flatMap((job) => {
+      const run = findRunAfterPause(state, pauses, job);
+      return run === undefined ? [] : { job, run };
+    });
+    const commands = waiting.map(({ job, run }) => {
+      const { forMs, id } = workAfterPause(run);
+      return { type: 'skipRunAfterPause', name: job, forMs, id, nowMs: nowMs() } as const;
+    });
+    const paused = waiting[0]?.run ?? refuse('no_run_after_pause');
+    const { forMs } = workAfterPause(paused);
     const skipped = { name, at: timeOf(paused.dueMs), cycle_at: timeOf(forMs), dependent_jobs: dependentJobs ?? [] };
-    return propose(writes, { type: 'skipRunAfterPause', name, forMs, id, nowMs: nowMs() }, () => skipped);
+    return proposeInOrder(writes, commands, () => skipped);
   },
 });
 

@@ -3,6 +3,7 @@ import { runToCompletion } from '../../../src/common/time-slices.ts';
 import {
   compareInstants,
   instantOfMs,
+  type JobName,
   type WallMs,
   wallMs,
   wallMsOfInstant,
@@ -24,13 +25,16 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant, readTime, type ZonedInstant } from '../../../src/encoding/json-time.ts';
+import { matchedInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import { findPastRuns, gapAfter, gapBefore, openWorkIn } from '../../../src/state/reruns/past-runs.ts';
 import { resultsByDay } from '../../../src/state/runs/days/results-by-day.ts';
+import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
+import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { DueOutcome } from '../../../src/state/runs/records.ts';
 import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { nextAttempt, shownAttempt } from '../runs/next-attempts.ts';
@@ -38,8 +42,8 @@ import { givenParams, inputOf } from '../runs/run-input.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { localTime } from '../server/query.ts';
-import { reject } from '../server/refusals.ts';
-import { propose, route } from '../server/route.ts';
+import { refuse, reject } from '../server/refusals.ts';
+import { propose, type Reply, route } from '../server/route.ts';
 import { findJobOrInstance, findJobToStart, type Services } from '../server/services.ts';
 import { repeatedBy, repetitionsOf } from './repetitions.ts';
 
@@ -98,30 +102,72 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
     ],
   },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ path, query }, services: Reads) {
+  handle({ path, query }, services: Reads & Pick<Services, 'after'>) {
     const job = findJobOrInstance(services, path.job);
-    const dueTimes = dueTimesOf(services, job, rangeIn(query, services, job));
-    const results = statesOf(services, job, dueTimes);
+    const range = rangeIn(query, services, job);
+    if (job.perNode === true) return withInstanceTimes(services, matchedInstances(services.state, job.name), range);
     const backfill = readBackfill(services.state, job.name);
-    const repetitionOf = repetitionsOf(services, job.name);
-    const waiting = new Map(services.state.waitingWork(job.name).map((work) => [work.scheduledAtMs, work]));
     return {
-      due_times: dueTimes.map(({ instant, offsetSeconds }) => {
-        const dueMs = wallMsOfInstant(instant);
-        const work = waiting.get(dueMs);
-        const result = results.get(dueMs) ?? 'unknown';
-        return {
-          time: formatInstant(instant, offsetSeconds),
-          state: result === 'uncertain' ? 'unknown' : result,
-          may_have_succeeded: result === 'uncertain' || undefined,
-          next_attempt: work && shownAttempt(services, work),
-          repeated_by: repetitionOf(dueMs, null),
-        };
-      }),
+      due_times: dueTimesJson(services, job, range),
       under_way: backfill ? { total: backfill.total, left: backfill.left.length, running: backfill.running } : null,
     };
   },
 });
+
+function dueTimesJson(services: Reads, job: JobRecord, range: Range) {
+  const dueTimes = dueTimesOf(services, job, range);
+  const results = statesOf(services, job, dueTimes);
+  const repetitionOf = repetitionsOf(services, job.name);
+  const waiting = new Map(services.state.waitingWork(job.name).map((work) => [work.scheduledAtMs, work]));
+  return dueTimes.map(({ instant, offsetSeconds }) => {
+    const dueMs = wallMsOfInstant(instant);
+    const work = waiting.get(dueMs);
+    const result = results.get(dueMs) ?? 'unknown';
+    return {
+      time: formatInstant(instant, offsetSeconds),
+      state: result === 'uncertain' ? ('unknown' as const) : result,
+      may_have_succeeded: result === 'uncertain' || undefined,
+      next_attempt: work && shownAttempt(services, work),
+      repeated_by: repetitionOf(dueMs, null),
+    };
+  });
+}
+
+type DueTime = ReturnType<typeof dueTimesJson>[number];
+
+/** If several nodes were due at the same time, the first of their states in this list is shown. */
+const worstFirst: readonly State[] = [
+  'failed',
+  'lost',
+  'missed',
+  'stopped',
+  'running',
+  'skipped',
+  'succeeded',
+  'unknown',
+];
+const INSTANCES_PER_SLICE = 5;
+
+/** Replies with the due times of these instances, and those that were already `found`. */
+function withInstanceTimes(
+  services: Reads & Pick<Services, 'after'>,
+  names: readonly JobName[],
+  range: Range,
+  found = new Map<string, DueTime>(),
+): Reply<{ due_times: DueTime[]; under_way: null }> {
+  const instances = names.slice(0, INSTANCES_PER_SLICE).flatMap((name) => services.state.job(name) ?? []);
+  for (const due of instances.flatMap((instance) => dueTimesJson(services, instance, range))) {
+    const known = found.get(due.time) ?? due;
+    found.set(due.time, worstFirst.indexOf(due.state) < worstFirst.indexOf(known.state) ? due : known);
+  }
+  if (found.size > limits.backfillDueTimes) reject('from', tooManyTimes);
+  const rest = names.slice(INSTANCES_PER_SLICE);
+  if (rest.length > 0)
+    return ({ reply }) => services.after(0, () => reply(() => withInstanceTimes(services, rest, range, found)));
+  return { due_times: [...found.values()].sort((a, b) => Date.parse(a.time) - Date.parse(b.time)), under_way: null };
+}
+
+const tooManyTimes = `the period contains more than ${limits.backfillDueTimes} due times: choose a shorter period`;
 
 interface Range {
   readonly fromMs: WallMs;
@@ -174,8 +220,7 @@ function dueTimesOf(services: Reads, job: JobRecord, { fromMs, toMs }: Range): r
   for (const atMs of missedTimes(services, job, { fromMs, toMs })) {
     if (!known.has(atMs)) dueTimes.push({ instant: instantOfMs(atMs), offsetSeconds: zone.offsetMs(atMs) / 1_000 });
   }
-  if (dueTimes.length > most)
-    reject('from', `the period contains more than ${most} due times: choose a shorter period`);
+  if (dueTimes.length > most) reject('from', tooManyTimes);
   return dueTimes.sort((a, b) => compareInstants(a.instant, b.instant));
 }
 
@@ -256,6 +301,7 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
     'job_disabled',
     'job_is_heartbeat',
     'backfill_running',
+    'per_node_conflict',
     'limit_reached',
     'servers_too_old',
     ...writeCodes,
@@ -265,6 +311,7 @@ const beginBackfill = route('POST /v1/jobs/:job/backfill', {
     services: Reads & Pick<Services, 'writes'>,
   ) {
     const job = findJobToStart(services, caller, path.job);
+    if (job.perNode === true) refuse('per_node_conflict', reasonText(because('job_is_per_node', job.name)));
     if (times.length === 0) reject('due_times', 'due_times must contain at least one due time');
     if (times.length > limits.backfillDueTimes)
       reject('due_times', `due_times can contain at most ${limits.backfillDueTimes} due times`);

@@ -1,5 +1,6 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, startOfMinute, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { nameForTimes } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { ListedJob } from '../../../src/state/jobs/listed-job.ts';
 import type { RunEntry } from '../../../src/state/machine/reads.ts';
 import { describeReason } from '../../../src/state/runs/explanations/reason-texts.ts';
@@ -147,14 +148,14 @@ interface Found {
 }
 
 function* addUpcoming(
-  { rules }: Sources,
+  { state, rules }: Sources,
   { fromMs, toMs, hasFrequent }: AgendaQuery,
   { scheduled }: AgendaJobs,
   { entries, hidden, nowMs }: Found,
 ): TimeSliced<void> {
   let steps = 0;
   for (const { timing, name, jobs } of scheduled) {
-    const due = new DueMinutes(rules, timing, name);
+    const due = new DueMinutes(rules, timing, nameForTimes(state, name));
     const isHidden = !hasFrequent && due.isFrequentAt(nowMs);
     steps += STEPS_PER_SCHEDULE;
     if (isHidden) for (const job of jobs) hidden.add(job);

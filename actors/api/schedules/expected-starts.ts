@@ -1,4 +1,5 @@
 import { type JobName, jobName, type NodeName, type Stamp, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { nameForTimes } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import { timingText } from '../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
@@ -111,7 +112,7 @@ export class ExpectedStarts {
   #scheduled(job: JobRecord, pauseEndMs: WallMs, dueTimes: number | 'all'): RegularRuns {
     const { nowMs, toMs, hasFrequent } = this.#period;
     const { rules } = this.#sources;
-    const due = new DueMinutes(rules, timingText(job), job.name);
+    const due = new DueMinutes(rules, timingText(job), nameForTimes(this.#sources.state, job.name));
     if (dueTimes === 'all' && !hasFrequent && due.isFrequentAt(nowMs)) return { ...none, isHidden: true };
     if (isPausedByFailures(job)) return none;
     const skippedUntilMs = skippedDueMs(rules, job, nowMs) ?? job.movedUntilMs;

@@ -12,10 +12,16 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant, type ZonedInstant } from '../../../src/encoding/json-time.ts';
 import { clockChangeRules } from '../../../src/schedule/zone-table.ts';
-import { type LeftOutTime, nameError, type Timing } from '../../../src/state/jobs/definition/job-rules.ts';
+import {
+  isJobOrInstanceName,
+  type LeftOutTime,
+  nameError,
+  type Timing,
+} from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { mayAccessJob } from '../access/authentication.ts';
+import { firstDueInstance } from '../jobs/nodes/instance-views.ts';
 import { Refusal, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
@@ -53,7 +59,11 @@ const previewSchedule = route('GET /v1/schedule/preview', {
     tz: { ...text, description: "The job's timezone." },
     n: { ...integer(1, jobLimits.previewedDueTimes), default: 5, description: 'Number of due times.' },
     from: { ...instant, description: 'Only due times after this time. Default: now.' },
-    name: { ...text, description: "The job's name, which affects ~ and H in schedules." },
+    name: {
+      ...text,
+      description:
+        "The job's name, which affects ~ and H in schedules. With `per_node`, the times are those of the node that is due first.",
+    },
     clock_change: { ...oneOf(clockChangeRules), description: "The job's clock_change." },
     except: { ...text, description: 'Calendars whose days are skipped, separated by commas.' },
     only: { ...text, description: 'Calendars on whose days the job runs, separated by commas.' },
@@ -64,14 +74,15 @@ const previewSchedule = route('GET /v1/schedule/preview', {
   errors: ['query_invalid', 'schedule_invalid'],
   handle({ query, caller }, { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
     const { spec: schedule = '', name = '', tz: timezone = '', n: count } = query;
-    const badName = name === '' ? null : nameError(name);
+    const badName = name === '' || isJobOrInstanceName(name) ? null : nameError(name);
     if (badName !== null) reject('name', badName);
     const badZone = rules.timezoneError(timezone);
     if (badZone !== null) reject('tz', `tz: ${badZone}`);
     const after = query.from ?? instantOfMs(nowMs());
-    const stored = name !== '' && mayAccessJob(caller, name) ? state.job(jobName(name)) : undefined;
+    const named = name !== '' && mayAccessJob(caller, name) ? state.job(jobName(name)) : undefined;
+    const stored = named && firstDueInstance({ state, rules, nowMs }, named);
     const timing: Timing = (schedule === '' ? stored : undefined) ?? {
-      name,
+      name: stored?.name ?? name,
       schedule,
       timezone,
       startsAt: query.starts_at ?? null,

@@ -22,6 +22,7 @@ import {
   withRemark,
 } from '../../../src/notifications/notifications.ts';
 import { describeDelay, errorOfRun, titleOfCause, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { instanceName } from '../../../src/state/jobs/instances/names.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { findBlockedJobs, hasStartedDespite } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf, namedValuesOf, shorten } from '../../../src/state/problems/causes.ts';
@@ -141,7 +142,8 @@ function writeTrouble(
   const input = sources.inputOf(name, runStamp);
   const plain = failureNotification(run, { isAgain: isRelapse, others: evidence.others });
   const failure = input.length === 0 ? plain : withRemark(plain, `with ${shorten(input.join(', '))}`);
-  const job = sources.job(name);
+  const own = sources.job(name);
+  const job = own?.perNode === true ? sources.job(instanceName(name, evidence.node)) : own;
   return job !== undefined && isPausedByFailures(job) && (part !== undefined || evidence.row?.hasPaused === true)
     ? withPause(failure, job.failuresInRow)
     : failure;

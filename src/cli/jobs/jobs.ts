@@ -31,7 +31,7 @@ import { addPlannedCommand, plannedRunWarnings } from '../runs/planned-runs.ts';
 import { addRunCommand } from '../runs/start-run.ts';
 import { healthText, owedWorkWarnings } from '../runs/unrepeated.ts';
 import { addMoveCommand } from '../schedules/move.ts';
-import { addNextCommand, isPaused, markedNext, pausedText, timingText } from '../schedules/next.ts';
+import { addNextCommand, isPaused, isPausedAnywhere, markedNext, pausedText, timingText } from '../schedules/next.ts';
 import { lineDifferences } from '../show/line-differences.ts';
 import { type Cell, type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
@@ -59,7 +59,7 @@ export function jobDocument(job: AnyJob, time: TimeFormat): string {
     ['last success', time(textOf(job, 'last_success'))],
     ['last error', time(textOf(job, 'last_error'))],
     ['next', markedNext(job, time)],
-    ['paused', isPaused(job) ? pausedText(job) : ''],
+    ['paused', isPausedAnywhere(job) ? pausedText(job) : ''],
     ['waiting deliveries', job.waiting_deliveries === undefined ? '' : String(job.waiting_deliveries)],
     ['children', children.join(', ')],
   ] as const;
@@ -227,6 +227,8 @@ function jobRow(job: AnyJob, nowMs: number, time: TimeFormat, pauseEnds: PauseEn
 function pauseCell(job: AnyJob, until: string): Cell | null {
   if (job.disabled === true) return null;
   if (isPaused(job)) return { text: 'paused', style: 'yellow' };
+  if (until === '' && job.paused_nodes !== undefined)
+    return { text: `paused on ${quantity(job.paused_nodes, 'node')}`, style: 'yellow' };
   return until === '' ? null : { text: `paused until ${until}`, style: 'yellow' };
 }
 

@@ -19,7 +19,7 @@ import {
 } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
-import { isPaused } from '../schedules/next.ts';
+import { isPausedAnywhere } from '../schedules/next.ts';
 import { someNames } from '../show/groups.ts';
 import { type Column, shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
@@ -202,8 +202,8 @@ async function describeStartingJobs(id: string, client: ApiClient): Promise<stri
 async function resumeJob(name: string, job: AnyJob, client: ApiClient): Promise<boolean> {
   const about = `job ${visible(name)}`;
   if (job.skips_next === true) await client.ask({ method: 'DELETE', path: jobPath(name, '/skip'), about });
-  if (isPaused(job)) await client.ask({ method: 'POST', path: jobPath(name, '/resume'), about });
-  return job.skips_next === true || isPaused(job);
+  if (isPausedAnywhere(job)) await client.ask({ method: 'POST', path: jobPath(name, '/resume'), about });
+  return job.skips_next === true || isPausedAnywhere(job);
 }
 
 /** Returns the IDs of the pauses of a single job. If there are none, `target` is the ID of a pause. */

@@ -66,6 +66,10 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
     if (json) host.output.out(`${JSON.stringify({ next: times, skipped })}\n`);
     else if (due.length > 0) host.output.out(due.map((at) => `${at}${at === skipped ? skippedMark : ''}\n`).join(''));
     else host.output.error(`${visible(name)} ${idle ?? expiryText(job)}\n`);
+    if (!json && due.length > 0 && job.next_until !== undefined)
+      host.output.error(
+        `These are the times of the first node. The last one is next due at ${job.next_until}. For one node: carillon jobs next ${visible(name)}@NODE\n`,
+      );
   });
 }
 
@@ -75,6 +79,9 @@ export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat)
   if (isOnWebhook(job) && job.disabled !== true && !isPaused(job)) return `Next run: ${timingText(job)}`;
   const idle = reasonWithoutTimes(job, time);
   if (idle !== null) return `${name} ${idle}`;
+  const last = job.next_until === undefined ? '' : ` on the first node, ${time(job.next_until)} on the last`;
+  const next = time(shownNext(job)) + last;
+  if (isPausedAnywhere(job)) return `Next run: ${next}. Paused ${pausedText(job)}`;
   const query = new URLSearchParams({ at: nextDue(job) });
   const answer = await client.ask({
     method: 'GET',
@@ -84,7 +91,7 @@ export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat)
   const explanation = objectIn(answer);
   // The job is due, but can't run, for example because of a pause.
   const isPrevented = ['leader', 'nodes', 'pause'].includes(textOf(explanation, 'decided_by'));
-  return `Next run: ${isPrevented ? textOf(explanation, 'answer') : time(shownNext(job))}`;
+  return `Next run: ${isPrevented ? textOf(explanation, 'answer') : next}`;
 }
 
 /** Returns why the job has no due times. Null if it has some. */
@@ -143,9 +150,13 @@ export const isBefore = (time: string, end: string): boolean => end === '' || Da
 /** Whether the schedule is paused because the job has failed too often. */
 export const isPaused = (job: AnyJob): boolean => job.paused_after_failures !== undefined;
 
+/** Like `isPaused`, but also true if a job with `per_node` is only paused on some nodes. */
+export const isPausedAnywhere = (job: AnyJob): boolean => isPaused(job) || job.paused_nodes !== undefined;
+
 export function pausedText(job: AnyJob): string {
-  const failures = numberOf(job, 'paused_after_failures');
-  return `after ${quantity(failures, 'failure')} in a row; to resume: carillon resume ${textOf(job, 'name')}`;
+  const failures = numberOf(job, isPaused(job) ? 'paused_after_failures' : 'pause_after_failures');
+  const where = isPaused(job) ? '' : `on ${quantity(numberOf(job, 'paused_nodes'), 'node')} `;
+  return `${where}after ${quantity(failures, 'failure')} in a row; to resume: carillon resume ${textOf(job, 'name')}`;
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { JobName } from '../../common/units.ts';
+import { instanceName } from '../jobs/instances/names.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { forDueTime, isSameWork } from '../runs/launch/purposes.ts';
@@ -18,11 +19,21 @@ export function findRunAfterPause(
   return records.find((paused) => paused?.isOwed === true);
 }
 
-export const runsAfterPause = (
-  state: Pick<StateReads, 'get'>,
+/** With `per_node`, whether any instance does. */
+export function runsAfterPause(
+  state: Pick<StateReads, 'get' | 'scan'>,
   pauses: readonly SchedulePause[],
   job: JobName,
-): boolean => findRunAfterPause(state, pauses, job) !== undefined;
+): boolean {
+  let isOwed = findRunAfterPause(state, pauses, job) !== undefined;
+  if (pauses.length === 0 || state.get('perNodeJobs', job) === undefined) return isOwed;
+  for (const pause of pauses)
+    state.scan('pausedJobs', pausedJobKey(pause, instanceName(job, '')), (_, paused) => {
+      isOwed ||= paused.isOwed;
+      return !isOwed;
+    });
+  return isOwed;
+}
 
 /** Returns the due time or request for which the job runs when its pause ends. */
 export const workAfterPause = ({ purpose, dueMs }: Pick<PausedJob, 'purpose' | 'dueMs'>): WorkRef =>

@@ -1,9 +1,11 @@
 import { executionId, type JobName, type NodeName, stamp, type WallMs, wallMsOfInstant } from '../../common/units.ts';
-import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
+import { instanceName, isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
+import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withResult } from '../runs/node-rows/node-results.ts';
 import type { NodeRow } from '../runs/node-rows/records.ts';
+import { rowKey } from '../runs/node-rows/records.ts';
 import { countingNodes, isCounting, isFailing, limits as spreadLimits } from '../runs/node-rows/spread.ts';
 import type { Run } from '../runs/records.ts';
 import { isFailedResult, lastAttempts } from '../runs/results/run-results.ts';
@@ -34,7 +36,22 @@ export function recordTroubleOf(ledger: Ledger, job: JobRecord, trouble: Trouble
     return;
   }
   const evidence = { ...trouble.evidence, node: nodeOfInstance(job.name) };
-  recordTrouble(ledger.problems, asJob(ledger, job), { ...trouble, evidence }, nowMs);
+  const pauseAfterFailures = isFirstToPause(ledger, job) ? job.pauseAfterFailures : null;
+  recordTrouble(ledger.problems, { ...asJob(ledger, job), pauseAfterFailures }, { ...trouble, evidence }, nowMs);
+}
+
+/** A pause is always news. In an outage, it must not be so for each of a thousand nodes. */
+function isFirstToPause(ledger: Ledger, { name, failuresInRow, pauseAfterFailures }: JobRecord): boolean {
+  if (failuresInRow !== pauseAfterFailures || !ledger.hasRules(release012Level)) return false;
+  let isFirst = true;
+  ledger.reads.scan('nodeRows', rowKey(jobOfInstance(name)), (_, { node, lastFailure }) => {
+    const other = lastFailure === null ? undefined : ledger.job(instanceName(jobOfInstance(name), node));
+    // One command can pause several nodes. Their rows are then updated one after the other.
+    const isKnown = (lastFailure?.stamp ?? 0n) >= (other?.failure?.runStamp ?? 0n);
+    if (other !== undefined && other.name !== name && isKnown && isPausedByFailures(other)) isFirst = false;
+    return isFirst;
+  });
+  return isFirst;
 }
 
 /** Returns an instance under the name of its job. Its row has already decided whether it has failed often enough. */

@@ -1,7 +1,9 @@
 import { type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import type { BulkChange } from '../jobs/bulk-changes.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
+import { matchedInstances } from '../jobs/instances/instance-reads.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
+import { release012Level } from '../machine/command-levels.ts';
 import type { Refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyPlanRun } from '../runs/planned/apply-planned-run.ts';
@@ -41,11 +43,18 @@ export function keepRuns(
   { keptMs }: MoveEffects,
   { id, by }: BulkChange,
 ): Refused | null {
-  if (job.disabled || isPausedByFailures(job)) return null;
+  const hasInstances = job.perNode === true && keptMs.length > 0 && ledger.hasRules(release012Level);
+  const jobs = hasInstances
+    ? matchedInstances(ledger.reads, job.name).flatMap((name) => ledger.job(name) ?? [])
+    : [job];
+  const wanted = jobs
+    .filter((one) => !one.disabled && !isPausedByFailures(one))
+    .flatMap((one) =>
+      keptMs.filter((atMs) => ledger.pauses.covering(one, atMs).length === 0).map((atMs) => ({ atMs, job: one.name })),
+    );
   const planned: PlannedRun[] = [];
-  for (const atMs of keptMs) {
-    if (ledger.pauses.covering(job, atMs).length > 0) continue;
-    const run = { atMs, job: job.name, id, input: null, by: by.who, failure: '' };
+  for (const kept of wanted) {
+    const run = { ...kept, id, input: null, by: by.who, failure: '' };
     const result = applyPlanRun(ledger, { run });
     if (result.type === 'refused') {
       for (const earlier of planned) applyCancelPlannedRun(ledger, earlier, []);

@@ -111,7 +111,9 @@ export class JobTimes {
     this.#name = name;
     this.#deleted = changes[0]?.type === 'deleted' ? changes[0].by : null;
     const oldestFromMs = state.jobChanges(name).at(-1)?.formerFromMs ?? state.job(name)?.effectiveFromMs ?? 0;
-    this.#versions = versionsOf(changes, oldestFromMs);
+    const versions = versionsOf(changes, oldestFromMs);
+    // An instance has the versions of its job, but `H` depends on its own name.
+    this.#versions = isInstanceName(name) ? versions.map((one) => ({ ...one, job: { ...one.job, name } })) : versions;
     this.#nowMs = nowMs();
     this.#outcomes = new StoredOutcomes(state, name, rules);
     this.#runs = state.runs(name);

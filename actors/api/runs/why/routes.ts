@@ -1,4 +1,4 @@
-import { executionId, instantOfMs, type JobName, jobName, type WallMs } from '../../../../src/common/units.ts';
+import { executionId, instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -19,7 +19,7 @@ import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instanc
 import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
-import { LocalTimes, readLocalTime } from '../../../../src/state/schedules/local-time.ts';
+import { LocalTimes, readLocalTime, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
 import { unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
@@ -121,7 +121,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   answers: { 200: ['The answer, and the facts that led to it.', explanation] },
   errors: ['query_invalid', 'job_not_found'],
   handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'> & RequestSources) {
-    const name = instanceToExplain(services.state, path.job);
+    const name = instanceToExplain(services, path.job, query.at);
     // Nothing but the results is stored of an ephemeral job that has succeeded.
     const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
@@ -182,10 +182,26 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 
 export const whyRoutes = [explainRun];
 
-/** A job with `per_node` has no runs. People usually ask because of a node that fails, so that one stands for it. */
-function instanceToExplain(state: Services['state'], given: string): JobName {
+/**
+ * A job with `per_node` has no runs. People usually ask because of a node that fails, so that one stands for it.
+ * If only some nodes are due at the given time, it is one of these.
+ */
+function instanceToExplain(
+  { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  given: string,
+  at: string | undefined,
+): JobName {
   const name = jobName(given);
-  const rows = isJobOrInstanceName(name) && state.get('perNodeJobs', name) !== undefined ? rowsOf(state, name) : [];
+  const job = isJobOrInstanceName(name) ? state.job(name) : undefined;
+  if (job?.perNode !== true) return name;
+  const all = rowsOf(state, name);
+  const atMs = at === undefined ? null : readLocalTime(at, zoneOfJob(rules, job), nowMs(), 'today');
+  const due = all.filter(({ node }) => {
+    if (atMs === null) return false;
+    const [dueMs] = rules.dueTimes({ ...job, name: instanceName(name, node) }, job.anchorMs, wallMs(atMs - 1));
+    return dueMs === atMs;
+  });
+  const rows = due.length > 0 ? due : all;
   const row = rows.find(({ failuresInRow }) => failuresInRow > 0) ?? rows[0];
   return row === undefined ? name : instanceName(name, row.node);
 }

@@ -11,6 +11,8 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'blocked_by',
   'blocked_nodes',
   'failing_nodes',
+  'paused_nodes',
+  'next_until',
   'not_repeated',
   'undone_due_time',
   'undone_for',

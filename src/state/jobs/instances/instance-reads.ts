@@ -1,8 +1,11 @@
-import { type JobName, jobName } from '../../../common/units.ts';
+import { type JobName, jobName, type WallMs } from '../../../common/units.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { childrenOf, parentsOf } from '../../runs/chains/after.ts';
+import { rowKey } from '../../runs/node-rows/records.ts';
 import type { JobRecord } from '../records.ts';
+import { isPausedByFailures, type Progress } from '../records.ts';
 import { instanceName } from './names.ts';
+import { sumOf } from './summed-progress.ts';
 
 interface Jobs {
   job(name: JobName): JobRecord | undefined;
@@ -32,3 +35,41 @@ export const chainFrom = (jobs: Jobs, job: JobRecord): readonly JobRecord[] => [
   job,
   ...childrenOf(jobs, job).flatMap((child) => chainFrom(jobs, child)),
 ];
+
+type Tables = Pick<TableReader, 'get' | 'scan'>;
+
+/** Returns the names of the instances whose nodes match. The others are never due. */
+export function matchedInstances(reads: Tables, job: JobName, limit = Number.POSITIVE_INFINITY): readonly JobName[] {
+  const names: JobName[] = [];
+  reads.scan('nodeRows', rowKey(job), (_, { node }) => names.push(instanceName(job, node)) < limit);
+  return names;
+}
+
+/** Returns the latest time at which a job was due, with `per_node` on any of its nodes. 0 if it never was. */
+export function lastDueMs(reads: Tables, job: JobRecord): WallMs {
+  const names = job.perNode === true ? matchedInstances(reads, job.name) : [];
+  const instances = names.flatMap((name) => reads.get('progress', name) ?? []);
+  return sumOf('highWaterMs', instances) ?? job.highWaterMs;
+}
+
+/** Returns the progress of the instances that `pause_after_failures` has paused. */
+export function pausedInstances(
+  reads: Tables,
+  { name, pauseAfterFailures }: Pick<JobRecord, 'name' | 'pauseAfterFailures'>,
+  limit = Number.POSITIVE_INFINITY,
+): readonly Progress[] {
+  if (pauseAfterFailures === null) return [];
+  const paused: Progress[] = [];
+  reads.scan('nodeRows', rowKey(name), (_, { node, failuresInRow }) => {
+    const progress = failuresInRow > 0 ? reads.get('progress', instanceName(name, node)) : undefined;
+    if (progress !== undefined && isPausedByFailures({ ...progress, pauseAfterFailures })) paused.push(progress);
+    return paused.length < limit;
+  });
+  return paused;
+}
+
+/** `H` in a schedule depends on the name. Where a view has one time for a job with `per_node`, it is that of the first node. */
+export function nameForTimes(reads: Tables, job: string): string {
+  const isPerNode = job !== '' && reads.get('perNodeJobs', job) !== undefined;
+  return (isPerNode ? matchedInstances(reads, jobName(job), 1)[0] : undefined) ?? job;
+}

@@ -2,12 +2,13 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { type JobName, type LogIndex, type NodeName, type WallMs, ZERO_INSTANT } from '../../../common/units.ts';
 import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { bindingOf } from '../../nodes/targets.ts';
 import { endStaleAlarms, relieveJob } from '../../problems/instance-problems.ts';
 import { dropRows } from '../../problems/spreading-failures.ts';
 import { emptyRow } from '../../runs/node-rows/records.ts';
-import { applyDeleteJob, applySetJob } from '../apply-job.ts';
+import { applyDeleteJob, applySetDisabled, applySetJob } from '../apply-job.ts';
 import { isSameDefinition } from '../job-codec.ts';
 import { changedJob } from '../job-fields.ts';
 import type { JobRecord, SubmittedJob } from '../records.ts';
@@ -119,6 +120,7 @@ export function updateInstances(ledger: Ledger, first: number, edit: Edit, isRes
     if (change?.type !== 'jobSet' || isInstanceName(change.schedule.name)) continue;
     const job = ledger.job(change.schedule.name);
     if (job?.perNode !== true) continue;
+    if (change.how === 'enabled') enableInstances(ledger, job, edit);
     const root = firstOfChain(ledger, job);
     if (!isRestore && !hasKeyWith(ledger, 'jobIds', instanceName(job.name, ''))) {
       if (job !== root) copyRows(ledger, job);
@@ -127,6 +129,15 @@ export function updateInstances(ledger: Ledger, first: number, edit: Edit, isRes
     }
     for (const step of job === root ? chainFrom(ledger, job) : [job])
       for (const node of nodesOf(ledger, step.name)) saveInstance(ledger, step, root, node, edit);
+  }
+}
+
+/** Unlike an edit, enabling a job also ends its pause after failures. */
+function enableInstances(ledger: Ledger, job: JobRecord, { nowMs, index, out }: Edit): void {
+  if (!ledger.hasRules(release012Level)) return;
+  for (const name of instanceNames(ledger.reads, job.name)) {
+    const isMatched = ledger.nodeRows.row(job.name, nodeOfInstance(name)) !== undefined;
+    applySetDisabled(ledger, { nowMs, name, disabled: false, next: isMatched ? job.next : null }, out, index);
   }
 }
 

@@ -340,10 +340,12 @@ function useRuns({ name, retention, per_node: isOff = false }: ListedJob, isLink
 
 /** Says that the schedule is paused because the job has failed too often, and offers to resume it. */
 function Paused({ job, renew }: { readonly job: ListedJob; readonly renew: () => void }) {
-  const { name, paused_after_failures: failures } = job;
+  const { name, paused_nodes: nodes } = job;
+  const failures = job.paused_after_failures ?? (nodes && job.pause_after_failures);
+  const where = nodes === undefined ? '' : ` on ${countText(nodes, 'node')}`;
   const mayResume = useRefusal('operator', name) === null;
   const { attempt, error } = useAttempt();
-  if (failures === undefined || job.disabled) return null;
+  if (failures == null || job.disabled) return null;
   const resume = (): void =>
     attempt(async () => {
       await request('POST /v1/jobs/{job}/resume', { path: { job: name } });
@@ -351,7 +353,7 @@ function Paused({ job, renew }: { readonly job: ListedJob; readonly renew: () =>
     });
   return (
     <Notice
-      title={`The schedule is paused after ${countText(failures, 'failure')} in a row.`}
+      title={`The schedule is paused${where} after ${countText(failures, 'failure')} in a row.`}
       {...(mayResume ? { action: { label: 'Resume', run: resume } } : {})}
     >
       {error ?? 'It also resumes when a manual run succeeds.'}

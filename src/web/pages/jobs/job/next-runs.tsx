@@ -10,7 +10,7 @@ import { useAttempt } from '../../../components/use-attempt.ts';
 import { afterWords, awaitedBy } from '../../../format/after.ts';
 import { nextRun } from '../../../format/job-state.ts';
 import { unscheduledWords } from '../../../format/schedule.ts';
-import { whenWords } from '../../../format/time-of-day.ts';
+import { minuteWords, whenWords } from '../../../format/time-of-day.ts';
 
 const few = 2;
 const many = 20;
@@ -59,6 +59,9 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
         {times.length > 0 && next !== null && <SkipNext job={job} next={job.first_due ?? next} renew={renew} />}
       </div>
       {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} />}
+      {times.length > 0 && job.next_until !== undefined && (
+        <p className="quiet">These are the times of the first node. Last node: {minuteWords(job.next_until)}</p>
+      )}
       {times.length === 0 && <p className="quiet">{whyNone(job, data !== undefined)}</p>}
       {count === few && (data?.next.length ?? 0) > few && (
         <button className="row-button link" type="button" onClick={() => setCount(many)}>
