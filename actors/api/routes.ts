@@ -20,6 +20,7 @@ import { jobNameRoutes } from './jobs/job-names.ts';
 import { jobRoutes } from './jobs/jobs.ts';
 import { latestJobChangeRoutes } from './jobs/latest-job-changes.ts';
 import { jobNodeRoutes } from './jobs/nodes/routes.ts';
+import { orphanedPlanRoutes } from './jobs/orphaned-plans.ts';
 import { rehearsalRoutes } from './jobs/rehearsals.ts';
 import { cordonRoutes } from './nodes/cordons.ts';
 import { drainRoutes } from './nodes/drains.ts';
@@ -123,6 +124,7 @@ export const routes: readonly Route[] = [
   ...runRoutes,
   ...failedNodeRoutes,
   ...jobChangeRoutes,
+  ...orphanedPlanRoutes,
   ...jobNameRoutes,
   ...jobFileSchemaRoutes,
   ...jobActionRoutes,

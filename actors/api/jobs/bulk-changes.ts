@@ -1,3 +1,4 @@
+import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName } from '../../../src/common/units.ts';
 import {
   count,
@@ -28,13 +29,14 @@ import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
+import { countPlannedRuns } from '../pauses/paused-jobs.ts';
 import { limitOfRequester } from '../reruns/passed-pauses.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
-import { propose, route } from '../server/route.ts';
+import { propose, type Reply, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
 import { checkChannelSecrets, eachSchema, editOf, patchSchema, previewEdit, previewSchema } from './bulk-edits.ts';
 import { limitSelector, maySelect, selectorJson } from './job-selection.ts';
@@ -70,6 +72,10 @@ export const changeSchema = objectOf({
   refused: { ...count, description: 'Number of jobs that could not be changed.' },
   refusal: { ...nullable(text), description: 'Reason for the first job that could not be changed.' },
   undoes: { ...nullable(text), description: 'ID of the earlier bulk change that this one undoes.' },
+  planned_runs: optional({
+    ...count,
+    description: 'Only in the response to `disable`: the number of planned runs of the jobs. Omitted if it is 0.',
+  }),
 });
 
 const changeInvalid = describeError('bulk_change_invalid', 400, 'The bulk change is invalid: see the message.');
@@ -214,7 +220,7 @@ const undoBulkChange = route('POST /v1/bulk-changes/:change/undo', {
 
 export const bulkChangeRoutes = [listBulkChanges, changeJobs, previewChange, undoBulkChange];
 
-type Changing = Pick<Services, 'state' | 'uuid' | 'nowMs' | 'writes' | 'secrets'>;
+type Changing = Pick<Services, 'state' | 'uuid' | 'nowMs' | 'writes' | 'secrets' | 'after'>;
 type RequestedChange = Pick<BulkChange, 'action' | 'selector' | 'names' | 'named' | 'undoes' | 'edit'>;
 
 interface GivenEdit {
@@ -249,13 +255,25 @@ function readEdit(call: Call, services: Changing, { selector, names, settings, e
   return { ...named, selector: limited, names: [], named: 0, undoes: '', edit };
 }
 
-function begin({ caller, address }: Call, { uuid, nowMs, writes, state }: Changing, requested: RequestedChange) {
+function begin(
+  { caller, address }: Call,
+  { uuid, nowMs, writes, state, after }: Changing,
+  requested: RequestedChange,
+): Reply<ValueOf<typeof changeSchema>> {
   const runnable = limitOfRequester(state, caller);
   const by = { who: caller?.name ?? local.name, from: address, atMs: nowMs(), ...(runnable && { runnable }) };
   const id = uuid().slice(0, 8);
   const progress = { handledTo: '', isComplete: false, changed: 0, refused: 0, refusal: '' };
   const change: BulkChange = { id, ...requested, by, ...progress };
-  return propose(writes, { type: 'beginBulkChange', change }, () => changeJson(change));
+  const start = (planned: number): Reply<ValueOf<typeof changeSchema>> =>
+    propose(writes, { type: 'beginBulkChange', change }, () => ({
+      ...changeJson(change),
+      planned_runs: planned || undefined,
+    }));
+  if (change.action !== 'disable' || change.undoes !== '') return start(0);
+  const selector = change.named === 0 ? change.selector : { ...change.selector, names: change.names.toSorted() };
+  const counting = countPlannedRuns(state, { selector, fromMs: by.atMs });
+  return ({ reply }) => runInSlices(counting, after, (planned) => reply(() => start(planned)));
 }
 
 interface NamedJobs {

@@ -15,11 +15,12 @@ import type { Requester } from '../../../src/state/access/records.ts';
 import { undecidedFlags } from '../../../src/state/jobs/definition/defined-part.ts';
 import { draftOfStored, versionJson } from '../../../src/state/jobs/definition/job-json.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { findDeletion } from '../../../src/state/jobs/deleted-names.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { readVersion } from '../../../src/state/jobs/job-changes.ts';
 import { definitionFields, keyOf, namedFields } from '../../../src/state/jobs/job-fields.ts';
 import type { JobDefinition, JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
-import type { JobChange } from '../../../src/state/machine/reads.ts';
+import type { DeletedJob, JobChange } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { Caller } from '../access/authentication.ts';
 import { timeOf } from '../server/answers.ts';
@@ -264,7 +265,15 @@ type ChangeInput = Pick<Input<'job' | 'change'>, 'path' | 'caller' | 'call'>;
 function findChange({ state }: Pick<Services, 'state'>, { job, change: wanted }: ChangeInput['path']): ShownChange {
   const changes = findChanges(state, job);
   const change = wanted === 'latest' ? changes[0] : changes.find(({ id }) => String(id) === wanted);
-  return change ?? refuse('change_not_found');
+  if (change !== undefined) return change;
+  const { index: id, id: jobId, by, former } = findDeletion(state, job, Number(wanted)) ?? refuse('change_not_found');
+  if (state.get('jobIds', job) === jobId) refuse('change_not_found', 'This deletion was already undone.');
+  if (state.job(jobName(job)) !== undefined)
+    refuse(
+      'change_not_found',
+      `This change deleted an earlier job with this name. First delete the current one: carillon jobs delete ${job}`,
+    );
+  return { id, type: 'deleted', by, before: readVersion(former), after: null };
 }
 
 const changed = {
@@ -362,7 +371,7 @@ function setVersion(
   const { path, caller } = input;
   const stored = storedJob(services, input);
   const version = { ...given, name: stored?.name ?? given.name };
-  const removed = services.state.deletedJob(jobName(path.job));
+  const removed = stored === undefined ? deletionIn(services.state, path) : undefined;
   const latest = stored ?? (removed && readVersion(removed.former));
   const failure = isSameDefinition(latest, version)
     ? null
@@ -372,8 +381,14 @@ function setVersion(
     return;
   }
   const job: SubmittedJob = { ...version, id: '' };
-  const deleted = stored === undefined ? removed : undefined;
-  services.writes.setJob(job, computeNextRun(services, job), done, replaces, deleted);
+  services.writes.setJob(job, computeNextRun(services, job), done, replaces, removed);
+}
+
+/** Returns the deletion that the path names. It is usually the last one of a job with this name. */
+function deletionIn(state: StateReads, { job, change }: ChangeInput['path']): DeletedJob | undefined {
+  const last = state.deletedJob(jobName(job));
+  if (change === 'latest' || change === String(last?.index)) return last;
+  return findDeletion(state, job, Number(change)) ?? last;
 }
 
 /**

@@ -48,7 +48,10 @@ export function* countHeldDeliveries(
 }
 
 /** Counts the planned runs of a pause's jobs that have yet to start, or to be retried. */
-export function* countPlannedRuns(state: StateReads, { selector, fromMs }: SchedulePause): TimeSliced<number> {
+export function* countPlannedRuns(
+  state: StateReads,
+  { selector, fromMs }: Pick<SchedulePause, 'selector' | 'fromMs'>,
+): TimeSliced<number> {
   const isSelected = oncePerKey((name: JobName) => {
     const job = state.job(name);
     return job !== undefined && selectsJob(selector, job);

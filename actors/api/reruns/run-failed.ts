@@ -64,7 +64,7 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
   ),
   isBodyOptional: true,
   invalid: 'run_invalid',
-  errors: [...running.errors, 'rerun_overlaps'],
+  emptyErrors: [...running.emptyErrors, 'rerun_overlaps'],
   handle(input, services: Repeating) {
     const job = findJobToStart(services, input.caller, input.path.job);
     if (job.perNode === true) {

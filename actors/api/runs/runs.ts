@@ -2,6 +2,7 @@ import { findNearest } from '../../../src/common/nearest-word.ts';
 import { type NodeName, nodeName, type Stamp, wallNsOf } from '../../../src/common/units.ts';
 import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
 import { flag, listOf, readJson, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { configKeys } from '../../../src/state/jobs/executor-keys.ts';
 import {
@@ -16,6 +17,7 @@ import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
+import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import type { Caller } from '../access/authentication.ts';
@@ -136,6 +138,7 @@ function runEachNode(request: RunningInput, services: Running, job: JobRecord, {
   const unknown = chosen?.find((name) => services.state.get('nodeRows', rowKey(job.name, name)) === undefined);
   if (unknown !== undefined)
     reject('nodes', `the node ${JSON.stringify(unknown)} doesn't match the tags of job ${job.name}`);
+  const warnings = checkAvailability(services, job, chosen);
   const given = {
     ...(chosen && { nodes: chosen }),
     ...(input && { input: shared }),
@@ -150,9 +153,26 @@ function runEachNode(request: RunningInput, services: Running, job: JobRecord, {
           call.json(200, shownJob(services, job), [
             ['Location', call.request.target],
             ['Carillon-Rerun', result.type === 'launched' ? String(result.runStamp) : ''],
+            ...warnings.map((warning): Header => ['Carillon-Warning', headerText(warning)]),
           ]),
       ),
     );
+}
+
+/** Refuses a run of instances if none of their nodes is available. If only some aren't, returns a warning. */
+function checkAvailability(
+  { state, cluster }: Running,
+  job: JobRecord,
+  chosen: readonly NodeName[] | undefined,
+): readonly string[] {
+  const nodes = chosen ?? rowsOf(state, job.name).map(({ node }) => node);
+  const members = cluster.regionMembers().filter(({ status, cordon }) => status === 'alive' && cordon === undefined);
+  const available = new Set(members.map(({ name }) => name));
+  const away = nodes.filter((node) => !available.has(node));
+  if (away.length === 0 || job.disabled) return [];
+  const absence = `${describeNames(away)} ${away.length === 1 ? 'is' : 'are'} offline or cordoned`;
+  if (away.length === nodes.length) refuse('no_targets', `the job was not run: ${absence}`);
+  return [`${absence}. To complete the run later: carillon run ${job.name} --failed-nodes`];
 }
 
 type Wish = Omit<ManualRunRequest, 'name' | 'tags'>;

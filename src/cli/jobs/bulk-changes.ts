@@ -98,6 +98,11 @@ export async function requestBulkChange(
     });
     const change = await untilInterrupted(host, (signal) => completion(client, objectIn(answer), host, signal));
     host.output.out(options.json ? `${JSON.stringify(change)}\n` : describe(change));
+    const { planned_runs: planned } = objectIn(answer);
+    if (planned !== undefined)
+      host.output.error(
+        `Note: ${quantity(planned, 'planned run')} can't start while the job is disabled, and will be listed as not done when due. To make them wait instead: carillon pause JOB --until TIME --hold-planned, and enable the job\n`,
+      );
     const refused = numberOf(change, 'refused');
     if (refused > 0)
       throw new CliError(

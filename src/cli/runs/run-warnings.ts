@@ -23,6 +23,8 @@ export interface WarningOptions {
   readonly env?: string;
   readonly at?: string;
   readonly failedNodes?: true;
+  /** Undefined for all nodes of the job. */
+  readonly nodes?: readonly string[] | undefined;
   readonly yes?: true;
 }
 
@@ -55,7 +57,7 @@ export async function confirmRun(
   if (!isTrial) warnOfPausedSteps(job, host);
   const settlesDueRun = options.failedNodes === true || job.latest_only === true;
   const undone = settlesDueRun ? undefined : await undoneWarning(client, job);
-  const active = options.at === undefined && job.per_node !== true ? await activeWarning(client, job) : undefined;
+  const active = options.at === undefined ? await activeWarning(client, job, options) : undefined;
   for (const text of [undone ?? [], active ?? []].flat()) warn(text);
   const isDoubtful = active !== undefined || (undone !== undefined && job.undone_for !== undefined && !isTrial);
   if (!isDoubtful || options.yes === true || host.terminal.ask === null) return;
@@ -87,12 +89,24 @@ async function undoneWarning(client: ApiClient, job: JobWithHealth): Promise<str
   return `${describeUndoneDueRun(dueTime)}. ${advice}`;
 }
 
-/** As in Dkron, `concurrency` doesn't apply to manual runs. With `per_node`, each node waits for its own run instead. */
-async function activeWarning(client: ApiClient, { name, concurrency }: JobWithHealth): Promise<string | undefined> {
+/** Number of running attempts among which those on the chosen nodes are searched. */
+const searchedAttempts = 1_000;
+
+/** As in Dkron, `concurrency` doesn't apply to manual runs. With `per_node`, only runs on the same node overlap. */
+async function activeWarning(
+  client: ApiClient,
+  { name, concurrency, per_node: isPerNode }: JobWithHealth,
+  { nodes, failedNodes }: WarningOptions,
+): Promise<string | undefined> {
   if (concurrency === 'allow' || concurrency === '') return undefined;
-  const path = `v1/executions?state=running&_end=1&job=${encodeURIComponent(name)}` as const;
+  // The steps of a rerun wait for other runs.
+  if (isPerNode && failedNodes) return undefined;
+  const chosen = isPerNode ? nodes : undefined;
+  const path =
+    `v1/executions?state=running&_end=${chosen === undefined ? 1 : searchedAttempts}&job=${encodeURIComponent(name)}` as const;
   const answer = await client.send({ method: 'GET', path, about: `job ${visible(name)}` });
-  const [active] = answer.status === 200 ? objectsIn(answer) : [];
+  const running = answer.status === 200 ? objectsIn(answer) : [];
+  const active = running.find((attempt) => chosen?.includes(textOf(attempt, 'node_name')) ?? true);
   if (active === undefined) return undefined;
   const since = (await timeFormatFor(client, name))(textOf(active, 'started_at'));
   const run = `run ${textOf(active, 'run')} has been active on ${textOf(active, 'node_name')} since ${since}`;

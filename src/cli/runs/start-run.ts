@@ -118,13 +118,13 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
         exitCodes.refused,
       );
     const job = await readHealth(client, name);
-    if (job !== undefined) await confirmRun(client, job, options, host);
+    const group = options.node?.length === 1 ? undefined : options.node;
+    const nodes = options.nodeTag === undefined ? group : await chosenNodes(client, job, options.nodeTag);
+    if (job !== undefined) await confirmRun(client, job, { ...options, nodes: nodes ?? options.node }, host);
     if (at !== undefined) {
       await planRun(client, name, { ...input, at }, options, host);
       return;
     }
-    const group = options.node?.length === 1 ? undefined : options.node;
-    const nodes = options.nodeTag === undefined ? group : await chosenNodes(client, job, options.nodeTag);
     if (job?.per_node === true)
       await runInstances(client, name, nodes ? { ...input, node: undefined, nodes } : input, options, host);
     else if (nodes !== undefined) await runOnEach(client, name, nodes, input, options, host);

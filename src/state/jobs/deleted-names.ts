@@ -38,6 +38,22 @@ export class DeletedNames {
     const key = this.#keys.get(name);
     if (key === undefined) return undefined;
     const record = this.#state.get('deletedJobs', key);
-    return record?.name === name ? { index: Number(key.split('\0')[0]), ...record } : 'stale';
+    return record?.name === name ? { index: indexOfDeletion(key), ...record } : 'stale';
   }
+}
+
+/** Returns the ID of the change from a key of the table `deletedJobs`. */
+export const indexOfDeletion = (key: string): number => Number(key.split('\0')[0]);
+
+/** Finds a deletion by the ID of its change, even if a later job has had the same name. */
+export function findDeletion(state: Pick<TableReader, 'scan'>, name: string, index: number): DeletedJob | undefined {
+  let found: DeletedJob | undefined;
+  let isOutdated = false;
+  state.scan('deletedJobs', '', (key, record) => {
+    // The job was restored since, and deleted again.
+    isOutdated ||= record.id === found?.id;
+    if (record.name === name && indexOfDeletion(key) === index) found = { index, ...record };
+    return true;
+  });
+  return isOutdated ? undefined : found;
 }

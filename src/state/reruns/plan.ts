@@ -438,6 +438,7 @@ class PlanDraft {
       notes: [
         ...notes,
         ...[...this.#childNotes.values()].flat(),
+        ...restoredPlans(this.#listed.values()),
         ...this.#warnings(steps),
         ...this.#pausedJobs(triggered),
       ],
@@ -620,6 +621,17 @@ function* addDeletedJobs(
     for (const { scheduledAtMs, settled } of yield* findPastRuns(sources, past, request))
       if (settled === null) leftOut.add(name, scheduledAtMs, `can't be repeated: the job was deleted${byWhom(by)}`);
   }
+}
+
+/** Only the application knows what has become of its planned runs between a backup and its restore. */
+function restoredPlans(listed: Iterable<UnrepeatedRun>): RerunPlan['notes'] {
+  const isRestored = ({ reason }: UnrepeatedRun): boolean =>
+    reason?.code === 'passed_before_restore' || reason?.code === 'open_in_backup';
+  const restored = [...listed].filter((run) => isRestored(run) && planKeyOf(run) !== undefined);
+  return [...byJob(restored)].map(([job, { length }]) => {
+    const runs = length === 1 ? '1 planned run' : `${length.toLocaleString('en')} planned runs`;
+    return { job, message: `${runs} may have been sent or cancelled since the backup` };
+  });
 }
 
 /** A manual run has its own time and settles no other work, but whoever started it may have meant to. */

@@ -20,6 +20,7 @@ import { refuseFormerNames } from '../rename.ts';
 import { findFirstRuns } from './first-runs.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
+import { orphanNotes } from './orphan-notes.ts';
 import { pauseNotes } from './pause-notes.ts';
 import {
   countsOf,
@@ -194,7 +195,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const firstRuns = await findFirstRuns(plan, read.settings, client, wallMs(host.clock.nowMs()));
     const rehearsals = new Map([...firstRuns.effects, ...(await rehearsePlan(plan, client))]);
     showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
-    for (const readNotes of [pauseNotes, ownerNotes])
+    for (const readNotes of [pauseNotes, ownerNotes, orphanNotes])
       for (const note of await readNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);
     host.output.error(firstRuns.notes.map((note) => `Note: ${visible(note)}\n`).join(''));
     noteScopes(plan, files, options, host);

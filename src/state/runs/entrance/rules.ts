@@ -5,6 +5,7 @@ import { canHoldCycle, isDeliveredCycle } from '../../inbound/held-deliveries.ts
 import { mayHaveMissedPing } from '../../inbound/outages.ts';
 import { findParameterWithoutValue } from '../../jobs/params.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../jobs/records.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { activePauses } from '../../pauses/pause-rules.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -266,8 +267,10 @@ function checkForbid(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obs
   return overlaps ? stoppedBy(because('overlap')) : null;
 }
 
-function checkTurn(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+function checkTurn(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
   if (!isExclusive(job)) return null;
+  // These steps are manual runs, to which `concurrency` doesn't apply.
+  if (origin.type === 'rerun' && origin.kind === 'nodes' && ledger.hasRules(release012Level)) return null;
   const runsAfterPause = ledger.pauses.endedFor(job.name, wallMsOf(run.nowNs)).length > 0;
   return job.openRuns > 0 || runsAfterPause ? { type: 'turn' } : null;
 }

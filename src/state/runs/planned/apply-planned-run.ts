@@ -2,6 +2,7 @@ import { type WallMs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { runnableOf } from '../../pauses/pause-rules.ts';
 import { checkRequestedRun } from '../launch/check-run.ts';
 import { reusedKeyMessage } from '../launch/run-keys.ts';
 import type { PlannedRun } from '../records.ts';
@@ -53,7 +54,7 @@ function releaseKey(ledger: Ledger, known: PlannedRecord): void {
 export const otherTimeMessage = 'this Idempotency-Key belongs to a run at another time: to move it, use PUT on its URL';
 
 function storePlan(ledger: Ledger, holder: Plan | undefined, { run: given, timeText }: PlanRequest): CommandResult {
-  const plain = recordOfPlan(given, ledger.idOf(given.job));
+  const plain = { ...recordOfPlan(given, ledger.idOf(given.job)), ...runnableOf(ledger) };
   const run = timeText === undefined ? plain : { ...plain, plan: { ...plain.plan, timeText } };
   if (!ledger.runs.plans.change(holder, 'plan', run)) return refused('planned_run_started', '');
   if (holder !== undefined) releaseKey(ledger, holder.run);

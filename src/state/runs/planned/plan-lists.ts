@@ -186,3 +186,14 @@ export function* savedPlansOf(snapshot: StoredTables, job: JobName): Generator<P
     if (isPlanned(run)) yield { ...run, job };
   }
 }
+
+/** Yields how many runs of deleted jobs wait for an undo, by their IDs. An ID can occur many times, and other jobs have 0. */
+export function* countOrphans(state: Reads): Generator<readonly [jobId: string, runs: number]> {
+  for (const [run, count] of countUpcoming(state, null)) yield [run.plan.jobId, hasJob(state, run) ? 0 : count];
+  for (const ref of firstOfEachJob(state, planLists.allAsleep)) {
+    const run = readPlan(state, ref);
+    const list = planLists.asleepOf(ref.jobId);
+    if (run === undefined || hasJob(state, run)) yield [ref.jobId, 0];
+    else for (const _ of keysOf(state, list, list)) yield [ref.jobId, 1];
+  }
+}

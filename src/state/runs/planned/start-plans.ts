@@ -80,6 +80,15 @@ function startPlan(ledger: Ledger, own: Plan, nowNs: WallNs, out: Change[]): voi
   }
   const { job, scheduledAtMs, input = { params: {} }, startedBy = { how: 'plan', who: '' } } = planned;
   const { state: _, ...plan } = planned.plan;
-  const run = { job, cause: 'manual', scheduledAtMs, nowNs, input, plan, startedBy } as const;
+  const run = {
+    job,
+    cause: 'manual',
+    scheduledAtMs,
+    nowNs,
+    input,
+    plan,
+    startedBy,
+    runnable: planned.runnable,
+  } as const;
   enterRun(ledger, { origin: { type: 'plan', planned }, run }, out);
 }

@@ -24,12 +24,18 @@ function withPausedStep(prefixes: readonly string[], level?: number) {
   };
   const post = (path: string, body: object) =>
     JSON.parse(textOf(api.send('POST', path, { headers, body: JSON.stringify(body) })));
-  const started = (): readonly string[] => world.pass(10).map((line) => line.split(' ')[0] ?? '');
+  const started = (): readonly string[] => {
+    const early = world.pass(1);
+    world.state.startPlans();
+    return [...early, ...world.pass(10)].map((line) => line.split(' ')[0] ?? '');
+  };
   return { post, started, resume: () => world.resume(pause.id) };
 }
 
 describe.each([
   ['/v1/jobs/b/run', {}],
+  ['/v1/jobs/b/planned-runs', { at: '1m' }],
+  ['/v1/bulk-changes', { action: 'run', names: ['b'] }],
   ['/v1/jobs/b/run-failed', {}],
   ['/v1/jobs/b/backfill', { due_times: ['2027-03-01T01:00:00Z'] }],
   ['/v1/reruns', { runs: [{ job: 'b', scheduled_at: '2027-03-01T01:00:00Z' }] }],

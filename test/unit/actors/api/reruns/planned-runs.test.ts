@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
-import { idOfStamp, wallNsOf } from '../../../../../src/common/units.ts';
+import { idOfStamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
+import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 
 const keys = Array.from({ length: 70 }, (_, at) => `k${String(at).padStart(2, '0')}`);
 
@@ -134,4 +136,17 @@ it.each([null, true])('a plan reads a few records for each failed run, with late
     expect(latestOnly ? plan.left_out[0].runs : plan.steps.length).toBeGreaterThanOrEqual(failed);
     expect(store.reads + store.visits - before).toBeLessThan(20 * failed);
   }
+});
+
+it('after a restore, the plan says that planned runs may have been sent', () => {
+  const before = new ReminderWorld();
+  before.put('running');
+  before.put('due', '10m');
+  before.start(60_000);
+  const api = new ApiHarness();
+  const { state } = api;
+  state.nowMs = wallMs(before.state.nowMs + 2 * HOUR_MS);
+  restoreBytes(state, backupBytes(before.state), (command) => state.apply(command));
+  const plan = api.send('POST', '/v1/reruns/plan', { body: '{"not_repeated":true}' });
+  expect(textOf(plan)).toContain('2 planned runs may have been sent or cancelled since the backup');
 });

@@ -445,6 +445,7 @@ const nodeCases: Case[] = [
   ...failing('POST /v1/jobs/ended/rename', ['job_exists', 'backfill_running', 'servers_too_old', ...writes], {
     body: newName,
   }),
+  { ask: 'GET /v1/orphaned-planned-runs' },
   { ask: 'GET /v1/former-names', given: withFormerName },
   { ask: 'DELETE /v1/former-names/ended', given: withFormerName },
   { ask: 'DELETE /v1/former-names/none', code: 'former_name_not_found' },
@@ -679,6 +680,7 @@ const jobCases: Case[] = [
   { ask: 'POST /v1/jobs/none/run-failed', code: 'job_not_found' },
   { ask: 'POST /v1/jobs/off/run-failed', code: 'run_invalid' },
   ...failing('POST /v1/jobs/lost/run-failed', [
+    'rerun_overlaps',
     'job_disabled',
     'job_is_heartbeat',
     'no_targets',
@@ -793,9 +795,13 @@ const backfillCases: Case[] = [
   { ask: 'POST /v1/jobs/ended/backfill', body: '{}', code: 'run_invalid' },
   { ask: 'POST /v1/jobs/ended/backfill', body: pastTimes, given: runsAgain, code: 'backfill_running' },
   { ask: 'POST /v1/jobs/off/backfill', body: pastTimes, code: 'job_disabled' },
-  ...failing('POST /v1/jobs/ended/backfill', ['job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writes], {
-    body: pastTimes,
-  }),
+  ...failing(
+    'POST /v1/jobs/ended/backfill',
+    ['per_node_conflict', 'job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writes],
+    {
+      body: pastTimes,
+    },
+  ),
   { ask: 'DELETE /v1/jobs/ended/backfill', given: runsAgain },
   { ask: 'DELETE /v1/jobs/ended/backfill', code: 'backfill_not_found' },
   ...failing('DELETE /v1/jobs/ended/backfill', writes),
@@ -1396,10 +1402,12 @@ describe('GET /v1/openapi.json', () => {
       paused_after_failures: failures,
       skips_next: skips,
       waiting_deliveries: held,
+      next_until: lastNext,
+      paused_nodes: pausedNodes,
       ...kept
     } = Job?.properties ?? {};
     expect(kept).toEqual(SubmittedJob?.properties);
-    expect([awaited, failures, skips, held]).not.toContain(undefined);
+    expect([awaited, failures, skips, held, lastNext, pausedNodes]).not.toContain(undefined);
     expect(errorsOf(SubmittedJob ?? {}, richJob)).toEqual([]);
     expect(errorsOf(SubmittedJob ?? {}, { ...richJob, name: 1, retries: -1 })).toHaveLength(2);
   });

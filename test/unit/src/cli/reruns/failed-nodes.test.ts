@@ -176,10 +176,19 @@ describe('a job with per_node', () => {
     expect(finish()).toEqual([]);
   });
 
-  it('says which nodes wait for their own runs, and warns of no overlap', async () => {
+  it('only warns of an overlap on the chosen nodes, and starts beside that run', async () => {
     const { state, run } = await start({ per_node: true, concurrency: 'forbid' });
     runInstances(state, 'purge', ['db-1'], DAY_MS, () => undefined);
-    expect((await run()).error).toMatch(/^purge: waiting on db-1; started on db-\[2–3\]/);
+    expect((await run('--node', 'db-2')).error).toMatch(/^purge: started on db-2/);
+    expect((await run('--node', 'db-1')).error).toMatch(/^Warning: .* active on db-1 .*\npurge: started on db-1/);
+  });
+
+  it('names nodes that are offline, and is refused without any other', async () => {
+    const { api, run, finish } = await start({ per_node: true });
+    api.members = api.members.map((one) => (one.name === 'db-1' ? { ...one, status: 'failed' } : one));
+    expect((await run('--node', 'db-1')).error).toContain('not run: db-1 is offline');
+    expect(finish()).toEqual([]);
+    expect((await run()).error).toContain('Warning: db-1 is offline');
   });
 
   it('shows the output and the result of each node', async () => {
