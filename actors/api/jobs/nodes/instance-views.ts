@@ -12,6 +12,8 @@ import type { Services } from '../../server/services.ts';
 const limits = {
   /** Number of nodes among which a list of jobs searches the next run of a job with `per_node`. */
   sampledNodes: 20,
+  /** The same for a single job. So many nodes nearly always include the first and the last minute of an hour. */
+  comparedNodes: 300,
 } as const;
 
 type Sources = Pick<Services, 'state' | 'rules' | 'nowMs'>;
@@ -35,8 +37,12 @@ function nextOfInstance({ rules, nowMs }: Sources, job: JobRecord, name: JobName
 /** Returns the instances that are due again, earliest first. If all have the same times, it only reads a few. */
 export function readNextRuns(sources: Sources, job: JobRecord, isSample = false): readonly NextRun[] {
   if (job.perNode !== true || job.parentJob !== '') return [];
-  const readsAll = !isSample && /\bH\b|~|@every/.test(job.schedule);
-  const runs = matchedInstances(sources.state, job.name, readsAll ? undefined : limits.sampledNodes).flatMap((name) => {
+  const readsMany = !isSample && /\bH\b|~|@every/.test(job.schedule);
+  const runs = matchedInstances(
+    sources.state,
+    job.name,
+    readsMany ? limits.comparedNodes : limits.sampledNodes,
+  ).flatMap((name) => {
     const progress = sources.state.get('progress', name);
     return progress === undefined ? [] : { name, next: nextOfInstance(sources, job, name, progress) };
   });
