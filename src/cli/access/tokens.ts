@@ -4,9 +4,10 @@ import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { roles } from '../../state/access/records.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, storeLogin, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, storeLogin, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseDurationMs, showList } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
+import { jobPath } from '../runs/execution-requests.ts';
 import type { Column } from '../show/table.ts';
 
 const columns: readonly Column[] = ['TOKEN', 'ROLE', 'JOBS', 'CREATED', 'EXPIRES'];
@@ -59,7 +60,25 @@ async function createToken(name: string, { api, json, ...options }: CreateOption
       host.output.error(
         `Store this token now: it cannot be shown again. ${expires === null ? 'It never expires' : `It expires at ${expires}`}\n`,
       );
+    if (jobs !== '') host.output.error(await describeMatches(client, jobs));
   });
+}
+
+/** Number of matching jobs that are named. */
+const listedJobs = 10;
+
+/** `--jobs deploy` looks like the name of one job, but also includes `deploy-prod`. */
+async function describeMatches(client: ApiClient, prefix: string): Promise<string> {
+  const about = 'the jobs';
+  const query = new URLSearchParams({ _sort: 'name', _order: 'ASC', after: prefix, _end: String(listedJobs + 1) });
+  const later = await client.send({ method: 'GET', path: `v1/jobs?${query}`, about });
+  const rule = `It applies to all jobs whose names begin with ${visible(prefix)}, including future ones`;
+  if (later.status !== 200) return `${rule}\n`;
+  const exact = await client.send({ method: 'GET', path: jobPath(prefix), about });
+  const jobs = [...(exact.status === 200 ? [objectIn(exact)] : []), ...objectsIn(later)];
+  const names = jobs.map(({ name }) => name).filter((name) => name.startsWith(prefix));
+  const more = names.length > listedJobs ? ' and more' : '';
+  return `${rule}. Now: ${visible(names.slice(0, listedJobs).join(', ') || 'none')}${more}\n`;
 }
 
 /** Parses the lifetime of a token. Null if it never expires. */
