@@ -91,6 +91,17 @@ function ignoredTags(tags: StringMap): Notice | null {
   return { level: 'warn', message };
 }
 
+/** Returns a warning for each tag whose value a later one has replaced. */
+function replacedTags(given: readonly string[], tags: StringMap): readonly Notice[] {
+  return given.flatMap((tag) => {
+    const [key = ''] = tag.split('=');
+    const used = `${key}=${tags[key]}`;
+    return tag === used
+      ? []
+      : { level: 'warn', message: `ignoring the tag ${tag}, because a tag has only one value: using ${used}` };
+  });
+}
+
 /**
  * Returns the configured tags. If tags are given with `--tag`, its environment variable or the key `tag` in the file,
  * the `tags` map in the file is ignored. As in Dkron, only `--tag` preserves upper case in keys.
@@ -355,6 +366,7 @@ class ConfigReader {
     if (result.ok) {
       const ignored = ignoredTags(result.tags);
       if (ignored !== null) this.notices.push(ignored);
+      this.notices.push(...replacedTags(this.#settings.list('tag'), result.tags));
       return Object.fromEntries(Object.entries(result.tags).filter(([name]) => !isReservedTag(name)));
     }
     this.#problems.push(result.problem);

@@ -164,6 +164,7 @@ export function locateWarnings(
     ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
     ...findUnusedKeys(job).map(({ key, text, isHarmless }) => ({ text, field: key, isNote: isHarmless })),
     ...latestOnlyNotes(job),
+    ...placeNotes(job, nodes),
     ...timeNotes(job, rules, nowMs).map((note) => ({ ...note, isNote: true })),
     ...retentionNotes(job, rules, nowMs),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
@@ -202,6 +203,18 @@ function ignoredScheduleWarnings({ after, schedule, parentJob }: CheckedJob): re
   return [
     `schedule is ignored, so the job runs after each run of ${parentJob}. To run it only at these times, give the schedule to a further job, and add that job to after`,
   ];
+}
+
+/** Settings that seem to depend on the job's nodes, or to select them, and don't. */
+function* placeNotes({ timezone, placement, tags }: CheckedJob, nodes: WarningContext['nodes']): Generator<JobWarning> {
+  if (timezone === 'Local' && nodes?.length !== 1) {
+    const text = 'timezone: Local means the default time zone of the cluster, not that of each node';
+    yield { text, field: 'timezone', isNote: true };
+  }
+  if (placement === 'parent' && Object.keys(tags ?? {}).length > 0) {
+    const text = 'tags select no nodes, because a job with placement: parent runs wherever its parent ran';
+    yield { text, field: 'tags', isNote: true };
+  }
 }
 
 function latestOnlyNotes(job: CheckedJob): readonly JobWarning[] {

@@ -2,6 +2,7 @@ import { findNearest } from '../../../common/nearest-word.ts';
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { configKeys, placeholderModeKey } from '../executor-keys.ts';
 import { keyOf, namedFields } from '../job-fields.ts';
+import { describeMisplacedKey } from './misplaced-keys.ts';
 import { config, inUnit, type Meaning, renamedFromKey, seconds, setting, shortKeys } from './short-keys.ts';
 
 /** Names that keys of Carillon have in other tools. They are compared in lower case, without `-` and `_`. */
@@ -158,6 +159,8 @@ export function describeUnknownKey(key: string, executor: string): string {
       ...(configKeys.get(executor) ?? []),
     ]);
     const meant = (Object.hasOwn(shortKeys, key) ? undefined : innerKeys.get(plain(key))) ?? nearest;
+    const misplaced = meant === key ? describeMisplacedKey(key, executor) : null;
+    if (misplaced !== null) return misplaced;
     const advice = meant === undefined ? 'docs/api/jobs.md lists all keys of a job' : `did you mean ${meant}?`;
     return `unknown key ${JSON.stringify(key)}: ${advice}`;
   }

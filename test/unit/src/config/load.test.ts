@@ -157,6 +157,13 @@ describe('a tag that the node sets itself', () => {
     });
   });
 
+  it('two values for the same tag cause a warning', async () => {
+    const { notices } = await load({ tag: ['role=a', 'rack=7', 'rack=7', 'role=b'] });
+    expect(notices.filter(({ level }) => level === 'warn').map(({ message }) => message)).toEqual([
+      'ignoring the tag role=a, because a tag has only one value: using role=b',
+    ]);
+  });
+
   it('configuring a tag that the node sets itself causes a warning', async () => {
     const warnings = async (tag: readonly string[]): Promise<readonly string[]> =>
       (await load({ tag })).notices.filter(({ level }) => level === 'warn').map(({ message }) => message);

@@ -48,6 +48,11 @@ const onFailure = { to: ['failure:mail:ann@example.com'] };
 const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [long('shell', { command: 'rm -f *.tmp' }), set],
   [long('shell', { command: 'first & wait' }), set],
+  [{ ...date, timezone: 'Local' }, () => ({ timezone: 'UTC' })],
+  [
+    { ...date, schedule: undefined, after: 'b', placement: 'parent', tags: { role: 'db' } },
+    () => ({ tags: undefined }),
+  ],
   [long('shell', { command: "echo it's" }), set],
   [{ command: 'rm -f a?.tmp' }, set],
   [

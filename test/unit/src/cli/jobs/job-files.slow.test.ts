@@ -360,7 +360,9 @@ describe('with a server', () => {
     const { out, error } = await apply(child);
     expect(out).toContain('Applied');
     expect(error).toContain('another node than their parent: upload. If they need its files, set placement: parent');
-    expect((await apply(`${child}placement: parent`, '--dry-run')).error).toBe('');
+    expect((await apply(`${child}placement: parent`, '--dry-run')).error).toMatch(
+      /^Note: .* tags select no nodes.*\n$/,
+    );
   });
 
   it.each([
