@@ -14,6 +14,7 @@ import {
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { cordonText, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
+import { findParentNodes, followsParentNodes, unknownParentNode } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
@@ -159,13 +160,19 @@ function runEachNode(request: RunningInput, services: Running, job: JobRecord, {
     );
 }
 
-/** Refuses a run of instances if none of their nodes is available. If only some aren't, returns a warning. */
+/** Refuses a run of instances if none of them can start. If only some nodes are away, returns a warning. */
 function checkAvailability(
   { state, cluster }: Running,
   job: JobRecord,
   chosen: readonly NodeName[] | undefined,
 ): readonly string[] {
   const nodes = chosen ?? rowsOf(state, job.name).map(({ node }) => node);
+  const lacksParentRun = (node: NodeName): boolean => {
+    const instance = state.job(instanceName(job.name, node));
+    return instance !== undefined && findParentNodes(state, instance, {}).length === 0;
+  };
+  if (followsParentNodes(job) && !job.disabled && nodes.every(lacksParentRun))
+    refuse('no_targets', `the job was not run: ${reasonText(unknownParentNode(job))}`);
   const members = cluster.regionMembers().filter(({ status, cordon }) => status === 'alive' && cordon === undefined);
   const available = new Set(members.map(({ name }) => name));
   const away = nodes.filter((node) => !available.has(node));

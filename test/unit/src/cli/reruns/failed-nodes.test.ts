@@ -170,6 +170,16 @@ describe('a job with per_node', () => {
     expect(assign()).toMatchObject([{ job: 'upload@db-3', startedBy: { parents: [{ job: 'purge@db-3' }] } }]);
   });
 
+  it('refuses to run a step until its parent has run', async () => {
+    const { state, cli, post, finish } = await start({ per_node: true });
+    post('/v1/jobs', { name: 'upload', after: 'purge', per_node: true, placement: 'parent', command: 'work' });
+    expect((await cli('run', 'upload', '--detach')).error).toContain('not run: it runs where purge ran');
+    runInstances(state, 'purge', hosts, DAY_MS, () => null);
+    finish();
+    await cli('run', 'upload', '--detach');
+    expect(finish()).toHaveLength(3);
+  });
+
   it('refuses to run an instance on another node', async () => {
     const { cli, finish } = await start({ per_node: true });
     expect((await cli('run', 'purge@db-1', '--node', 'db-2', '--detach')).error).toContain('use purge@db-2');
