@@ -24,6 +24,8 @@ export interface SimulationOptions {
   readonly startWallMs: number;
   /** A run with more events is considered an endless loop. */
   readonly maxEvents: number;
+  /** Whether events are added to the trace hash, which takes time. */
+  readonly isTraced: boolean;
   /**
    * Replaces the codec of the network. Returns null if the message can't be sent. By default, `structuredClone`, which
    * leaves references to actors unchanged.
@@ -37,6 +39,7 @@ const DEFAULTS: SimulationOptions = {
   delays: { betweenThreads: [10, 200], betweenNodes: [100, 2_000], scheduling: [1, 30] },
   startWallMs: Date.UTC(2026, 0, 1),
   maxEvents: 10_000_000,
+  isTraced: true,
   networkCodec: (envelope) => structuredClone(envelope),
 };
 
@@ -175,6 +178,7 @@ export class Simulation {
 
   /** Adds something that happened to the trace hash. */
   trace(...what: readonly unknown[]): void {
+    if (!this.options.isTraced) return;
     this.#trace.add(this.#nowUs);
     for (const value of what) this.#trace.add(value);
   }

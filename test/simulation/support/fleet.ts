@@ -5,7 +5,7 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import { type NodeName, nodeName, wallMs } from '../../../src/common/units.ts';
 import { hashOfSecret } from '../../../src/outbound/token-text.ts';
 import type { Envelope } from '../../../src/runtime/envelope.ts';
-import { Simulation } from '../host/simulation.ts';
+import { Simulation, type SimulationOptions } from '../host/simulation.ts';
 import type { SimulationTable } from '../host/table.ts';
 import { EtcdTwin } from './etcd-twin.ts';
 import { registrationSecret } from './node-table.ts';
@@ -30,6 +30,9 @@ export interface FleetShape {
   readonly hasLogOnly?: boolean;
   /** All nodes run their jobs in keepers. */
   readonly hasKeepers?: boolean;
+  /** See `RosterConfig`. */
+  readonly greetMs?: number;
+  readonly simulation?: Partial<SimulationOptions>;
   /** If this is given, the servers have notifiers. */
   readonly receivers?: Receivers;
   /** Returns the command level that a server is seen to announce, so that it can pose as one of an earlier release. */
@@ -65,7 +68,10 @@ export class Fleet {
     const { keepsFewEntries = false, hasLogOnly = false, onEnded = () => undefined, adapt = (table) => table } = shape;
     this.#adapt = adapt;
     this.hasKeepers = shape.hasKeepers === true;
-    this.simulation = new Simulation(seed, { networkCodec: (envelope, to) => carry(envelope, to, shape.levelOf) });
+    this.simulation = new Simulation(seed, {
+      ...shape.simulation,
+      networkCodec: (envelope, to) => carry(envelope, to, shape.levelOf),
+    });
     this.etcd = isInEtcd ? new EtcdTwin(this.simulation, this.simulation.random.fork('etcd')) : null;
     const log = this.etcd === null ? {} : { etcd: this.etcd };
     const names = (letter: string, count: number): NodeName[] =>
@@ -83,6 +89,7 @@ export class Fleet {
         keepsFewEntries,
         hasLogOnly,
         receivers: shape.receivers,
+        greetMs: shape.greetMs,
         adapt,
         hasKeepers: this.hasKeepers,
         hasHub: outbound > 0,

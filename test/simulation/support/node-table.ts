@@ -45,6 +45,8 @@ export interface NodePlace {
   /** Whether this server accepts outbound agents. */
   readonly hasHub?: boolean;
   readonly hasKeepers?: boolean | undefined;
+  /** See `RosterConfig`. */
+  readonly greetMs?: number | undefined;
   /** Changes the table of the node's actors. */
   readonly adapt?: (table: SimulationTable) => SimulationTable;
 }
@@ -149,7 +151,7 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
           id: 'membership',
           ...cluster,
           definition: rosterDefinition,
-          config: { nodeName: name, nodes, tags },
+          config: { nodeName: name, nodes, tags, greetMs: place.greetMs },
         });
   const worker = simulationRow({ id: 'executor', ...work, definition: executorActor, config: executor });
   if (place.outbound !== undefined) {

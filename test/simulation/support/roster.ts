@@ -10,12 +10,15 @@ export interface RosterConfig {
   readonly nodeName: NodeName;
   readonly nodes: readonly NodeName[];
   readonly tags: Member['tags'];
+  /** Time between two greetings. They are most of the work of an idle cluster. */
+  readonly greetMs?: number | undefined;
 }
 
 type RosterCommand = MembershipCommand | { readonly type: 'random'; readonly member: Member };
 
 const GREET_MS = 200;
-const FAILED_MS = 1_000;
+/** A node counts as failed when this number of its greetings is missing. */
+const MISSED_GREETINGS = 5;
 
 /**
  * Takes the place of gossip in a simulated cluster. Each node regularly sends a greeting to all others, and a silent
@@ -24,6 +27,7 @@ const FAILED_MS = 1_000;
 class Roster {
   readonly #context: Context<RosterCommand>;
   readonly #config: RosterConfig;
+  readonly #greetMs: number;
   readonly #watchers = new Map<string, Extract<MembershipCommand, { type: 'watchMembers' }>>();
   readonly #outbound = new OutboundMembers();
   readonly #heard = new Map<NodeName, { readonly member: Member; readonly atMs: MonoMs }>();
@@ -34,6 +38,7 @@ class Roster {
   constructor(context: Context<RosterCommand>, config: RosterConfig) {
     this.#context = context;
     this.#config = config;
+    this.#greetMs = config.greetMs ?? GREET_MS;
     const { nodeName: name, tags } = config;
     const store = { storeId: null, clusterId: null, commandLevel: tags.server === 'true' ? 0 : commandLevel };
     this.#self = { name, address: '127.0.0.1', port: 8946, tags, status: 'alive', epoch: epoch(0), ...store };
@@ -104,13 +109,14 @@ class Roster {
       this.#context.send({ actor: 'membership', node }, { type: 'random', member: this.#self });
     }
     this.#tell();
-    this.#context.arm('greet', monoMs(this.#context.monoNow() + GREET_MS));
+    this.#context.arm('greet', monoMs(this.#context.monoNow() + this.#greetMs));
   }
 
   #members(): readonly Member[] {
     const now = this.#context.monoNow();
     const others = [...this.#heard.values()].map(
-      ({ member, atMs }): Member => (now - atMs < FAILED_MS ? member : { ...member, status: 'failed' }),
+      ({ member, atMs }): Member =>
+        now - atMs < MISSED_GREETINGS * this.#greetMs ? member : { ...member, status: 'failed' },
     );
     return [this.#self, ...others].sort((a, b) => (a.name < b.name ? -1 : 1));
   }

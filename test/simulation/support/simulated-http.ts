@@ -5,6 +5,7 @@ import type {
   HttpRequest,
   HttpServer,
   HttpServerFactory,
+  RequestHeaders,
   WebSocketListener,
 } from '../../../actors/api/server/http.ts';
 import { assert } from '../../../src/common/assert.ts';
@@ -68,12 +69,16 @@ export class SimulatedHttp {
   }
 
   /** Like `request`, with a binary body or with the headers of a webhook. */
-  send(request: Omit<HttpRequest, 'headers'>, ended: (end: HttpEnd) => void): () => void {
+  send(
+    request: Omit<HttpRequest, 'headers'>,
+    ended: (end: HttpEnd) => void,
+    headers: Partial<RequestHeaders> = {},
+  ): () => void {
     if (this.#server === null) {
       ended({ type: 'unreachable' });
       return () => undefined;
     }
-    return this.#server.accept({ ...request, headers: noHeaders }, ended, null);
+    return this.#server.accept({ ...request, headers: { ...noHeaders, ...headers } }, ended, null);
   }
 
   /** The requests that `send` makes arrive in the same turn of the server's event loop. */

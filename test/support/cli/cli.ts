@@ -29,7 +29,7 @@ export const noPauses: CliClock = { nowMs: () => 0, pause: () => new Promise((re
 /** Runs a command line in this process, with `input` as its stdin. An agent exits immediately with `agentExitCode`. */
 export async function cli(
   args: readonly string[],
-  { nowMs = 0, ...machine }: FakeMachine & { readonly nowMs?: number } = {},
+  { nowMs = 0, clock, ...machine }: FakeMachine & { readonly nowMs?: number; readonly clock?: CliClock } = {},
   agentExitCode = 0,
   terminal: Terminal = noTerminal,
   input: string | Uint8Array = '',
@@ -47,7 +47,7 @@ export async function cli(
     runAgent,
     recover,
     terminal,
-    clock: { ...noPauses, nowMs: () => nowMs },
+    clock: clock ?? { ...noPauses, nowMs: () => nowMs },
     configHost: fakeConfigHost(machine),
     input: {
       pieces: async function* () {

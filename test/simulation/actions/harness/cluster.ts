@@ -1,0 +1,237 @@
+import { setImmediate } from 'node:timers/promises';
+import { assert } from '../../../../src/common/assert.ts';
+import type { ExecutionRequest } from '../../../../src/state/jobs/executors.ts';
+import type { CliResult } from '../../../support/cli/cli.ts';
+import { Fleet } from '../../support/fleet.ts';
+import type { OneNode } from '../../support/one-node.ts';
+import { Receivers, type Sent } from '../../support/receivers.ts';
+import type { HttpEnd } from '../../support/simulated-http.ts';
+import { SimulatedCommand } from './command-line.ts';
+import { MIDNIGHT_MS, type Outcome, type Start, startOf } from './starts.ts';
+
+interface ClusterOptions {
+  readonly seed?: number;
+  /** The agents are a1 to aN, and have the tags `kind: agent` and `node: NAME`. The server is s1. */
+  readonly agents: number;
+}
+
+export interface Printed extends CliResult {
+  /** Standard output, followed by standard error. */
+  readonly text: string;
+}
+
+export interface Response {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** An item of `GET /v1/not-repeated-runs`. */
+export interface NotDone {
+  readonly job: string;
+  readonly state: string;
+  readonly scheduled_at: string;
+  readonly params?: Readonly<Record<string, string>>;
+  readonly nodes?: readonly string[];
+}
+
+/** A new cluster is ready after this time. */
+export const BOOT_MS = 5_000;
+/** With this interval, a silent node counts as failed after about ten seconds. */
+const GREET_MS = 2_000;
+/** The promises of the notifier are settled this often. */
+const TURN_MS = 500;
+const MAX_WAIT_MS = 600_000;
+
+/** The settings that the flags of `npm start` give a new cluster, and a person who gets its alerts. */
+const settings = {
+  untagged_jobs: 'one',
+  clock_change: 'once',
+  catchup_window: 'half_interval',
+  default_recipients: ['mail:ops@example.com'],
+};
+
+/** A simulated cluster as its users see it: the command line, the routes, what the jobs did, and the alerts. */
+export class Cluster {
+  /** All attempts so far, including those in clusters that were replaced. */
+  readonly starts: Start[] = [];
+  /** The commands so far, with their times and outputs. */
+  readonly transcript: string[] = [];
+  /** Decides what each attempt does. */
+  script: (start: Start) => Outcome = () => ({});
+  readonly #options: ClusterOptions;
+  readonly #receivers = new Receivers(
+    () => this.nowMs,
+    () => null,
+  );
+  #fleet: Fleet;
+
+  private constructor(options: ClusterOptions) {
+    this.#options = options;
+    this.#fleet = this.#createFleet(0);
+  }
+
+  static async start(options: ClusterOptions): Promise<Cluster> {
+    const cluster = new Cluster(options);
+    await cluster.#boot();
+    return cluster;
+  }
+
+  /** Time since `MIDNIGHT_MS`. */
+  get nowMs(): number {
+    const { options, nowMs } = this.#fleet.simulation;
+    return options.startWallMs - MIDNIGHT_MS + nowMs;
+  }
+
+  /** The emails and webhooks that were sent. */
+  get messages(): readonly Sent[] {
+    return this.#receivers.sent;
+  }
+
+  get #server(): OneNode {
+    return this.#fleet.node('s1');
+  }
+
+  async runTo(atMs: number): Promise<void> {
+    let isReached = false;
+    this.#fleet.simulation.after(Math.max(0, atMs - this.nowMs), () => {
+      isReached = true;
+    });
+    await this.runUntil(() => isReached, Number.POSITIVE_INFINITY);
+  }
+
+  async runFor(durationMs: number): Promise<void> {
+    await this.runTo(this.nowMs + durationMs);
+  }
+
+  /** The condition is checked after each event of the simulation. */
+  async runUntil(isMet: () => boolean, withinMs = MAX_WAIT_MS): Promise<void> {
+    const limitMs = this.nowMs + withinMs;
+    while (!isMet()) {
+      assert(this.nowMs < limitMs, `a wait must end within ${withinMs} ms, after:\n${this.transcript.join('\n')}`);
+      const turnEndMs = this.nowMs + TURN_MS;
+      this.#fleet.simulation.runUntil(() => isMet() || this.nowMs >= turnEndMs);
+      if (!isMet()) await setImmediate();
+    }
+    for (const { node } of this.#fleet.all)
+      for (const event of node.events)
+        if (event.type === 'actorFailed') throw new Error(`an actor of ${node.name} has failed: ${event.error}`);
+  }
+
+  /** Runs `carillon`. A text is split at its spaces. */
+  async cli(line: string | readonly string[], input: string | Uint8Array = ''): Promise<Printed> {
+    const words = typeof line === 'string' ? line.split(' ') : line;
+    this.transcript.push(`${(this.nowMs / 1_000).toFixed(1)} s $ carillon ${words.join(' ')}`);
+    const result = await new SimulatedCommand(this.#server).run(words, input, (isMet) => this.runUntil(isMet));
+    const text = words[0] === 'backup' ? result.error : result.out + result.error;
+    this.transcript.push(text.trimEnd());
+    return { ...result, text };
+  }
+
+  /** Like `cli`, but throws unless the exit code is 0. */
+  async must(line: string | readonly string[], input: string | Uint8Array = ''): Promise<Printed> {
+    const printed = await this.cli(line, input);
+    assert(printed.exitCode === 0, `carillon ${line} must succeed, but printed: ${printed.text}`);
+    return printed;
+  }
+
+  /** Applies a job file with this content. */
+  apply(file: object, ...options: readonly string[]): Promise<Printed> {
+    return this.must(['apply', '-', '--yes', ...options], JSON.stringify(file));
+  }
+
+  /** `headers` are only for pings and webhooks, and have names in lower case. */
+  async request(
+    method: string,
+    target: string,
+    json?: object,
+    headers: Readonly<Record<string, string>> = {},
+  ): Promise<Response> {
+    const ends: HttpEnd[] = [];
+    const body = Buffer.from(json === undefined ? '' : JSON.stringify(json));
+    this.#server.http.send({ method, target, body, allHeaders: new Map(Object.entries(headers)) }, (end) =>
+      ends.push(end),
+    );
+    await this.runUntil(() => ends.length > 0);
+    const [end] = ends;
+    assert(end?.type === 'answered', `${method} ${target} must get a response`);
+    return { status: end.answer.status, text: Buffer.from(end.answer.body).toString() };
+  }
+
+  /** Returns the body of the response. Throws if the request is refused. */
+  async ask<Body>(method: string, target: string, json?: object): Promise<Body> {
+    const { status, text } = await this.request(method, target, json);
+    assert(status < 300, `${method} ${target} must succeed, but got ${status} ${text}`);
+    return JSON.parse(text || '{}') as Body;
+  }
+
+  async notDone(): Promise<readonly NotDone[]> {
+    const { runs } = await this.ask<{ runs: readonly NotDone[] }>('GET', '/v1/not-repeated-runs?limit=10000');
+    return runs;
+  }
+
+  /** Switches a host off, together with its running attempts. */
+  crashHost(name: string): void {
+    this.#fleet.node(name).crashMachine();
+  }
+
+  /** Begins an orderly shutdown of a node. */
+  stopHost(name: string): void {
+    this.#fleet.node(name).stop();
+  }
+
+  startHost(name: string): void {
+    this.#fleet.node(name).node.start();
+  }
+
+  async backup(): Promise<Uint8Array> {
+    const { bytes } = await this.must('backup -o -');
+    return bytes;
+  }
+
+  /**
+   * Destroys all hosts. After `downMs`, new ones with the same names form a new cluster, which gets the backup `BOOT_MS`
+   * later. Returns what `carillon restore` has printed.
+   */
+  async restoreIntoNewCluster(backup: Uint8Array, downMs = 0): Promise<Printed> {
+    for (const host of this.#fleet.all) if (host.node.running) host.crashMachine();
+    this.#fleet = this.#createFleet(Math.ceil(this.nowMs + downMs));
+    await this.#boot();
+    return await this.must('restore -', backup);
+  }
+
+  #createFleet(atMs: number): Fleet {
+    const { seed = 1, agents } = this.#options;
+    const simulation = { startWallMs: MIDNIGHT_MS + atMs, isTraced: false };
+    // The ID of a cluster depends on its seed.
+    const fleet = new Fleet(seed + atMs, {
+      servers: 1,
+      agents,
+      receivers: this.#receivers,
+      greetMs: GREET_MS,
+      simulation,
+    });
+    for (const { node, machine } of fleet.all) machine.behave = (request) => this.#begin(node.name, request);
+    return fleet;
+  }
+
+  async #boot(): Promise<void> {
+    const readyMs = this.nowMs + BOOT_MS;
+    await this.runFor(BOOT_MS / 2);
+    for (const [name, value] of Object.entries(settings)) await this.ask('PUT', '/v1/settings', { [name]: value });
+    await this.runTo(readyMs);
+  }
+
+  #begin(node: string, request: ExecutionRequest) {
+    const start = startOf(request, node, this.nowMs);
+    const { runMs = 300, fails = false, output = '' } = this.script(start);
+    this.starts.push(start);
+    const ends = { exit: fails ? 'failure' : 'success', signal: 'stopped', crash: 'vanished' } as const;
+    return {
+      config: { run_ms: String(runMs), exit_code: fails ? '1' : '0', output },
+      ended: (how: keyof typeof ends): void => {
+        start.end = ends[how];
+        start.endMs = this.nowMs;
+      },
+    };
+  }
+}

@@ -1,0 +1,57 @@
+import type { ExecutionRequest } from '../../../../src/state/jobs/executors.ts';
+
+/** What a job could write to a file about one of its attempts. Times are in ms since `MIDNIGHT_MS`. */
+export interface Start {
+  readonly id: string;
+  readonly run: string;
+  /** The name that the job had at the start, without the node of an instance. */
+  readonly job: string;
+  /** Unlike the name, the command survives a rename, and shows an edit. */
+  readonly command: string;
+  readonly node: string;
+  readonly attempt: number;
+  readonly cause: string;
+  /** Empty unless it is a planned run. */
+  readonly key: string;
+  readonly params: Readonly<Record<string, string>>;
+  /** The outputs of its parents, and the body of its webhook. */
+  readonly inputs: readonly string[];
+  readonly scheduledMs: number;
+  readonly startMs: number;
+  endMs: number;
+  end: 'running' | 'success' | 'failure' | 'stopped' | 'vanished';
+}
+
+/** What an attempt does. By default, it succeeds after 300 ms without any output. */
+export interface Outcome {
+  readonly runMs?: number;
+  readonly fails?: boolean;
+  readonly output?: string;
+}
+
+/** When each simulation begins. */
+export const MIDNIGHT_MS = Date.UTC(2026, 0, 1);
+
+export const timeText = (atMs: number): string => new Date(MIDNIGHT_MS + atMs).toISOString();
+export const msOfTime = (text: string): number => Date.parse(text) - MIDNIGHT_MS;
+
+export function startOf(request: ExecutionRequest, node: string, startMs: number): Start {
+  const { run, parents = [], webhookBody } = request;
+  const bodies = webhookBody === undefined ? [] : [Buffer.from(webhookBody).toString()];
+  return {
+    id: request.executionId,
+    run: run?.id ?? '',
+    job: request.jobName.replace(/@.*/, ''),
+    command: request.config.command ?? '',
+    node,
+    attempt: request.attempt,
+    cause: run?.cause ?? '',
+    key: run?.key ?? '',
+    params: request.params ?? {},
+    inputs: [...parents.map(({ output }) => output), ...bodies],
+    scheduledMs: request.scheduledAtMs - MIDNIGHT_MS,
+    startMs,
+    endMs: Number.POSITIVE_INFINITY,
+    end: 'running',
+  };
+}
