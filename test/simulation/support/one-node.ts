@@ -182,7 +182,7 @@ export class OneNode {
       case 'relay':
         return { store };
       case 'dispatcher':
-        return this.#hasHub ? { store, secretKeys: simulatedKeys() } : { store };
+        return { store, rules: localRules(this.#localZone), ...(this.#hasHub && { secretKeys: simulatedKeys() }) };
       case 'hub':
         return { store, tlsOf: ({ fingerprint }: ClusterIdentity) => simulatedTls(fingerprint) };
       case 'transport':

@@ -8,6 +8,8 @@ export interface Start {
   readonly job: string;
   /** Unlike the name, the command survives a rename, and shows an edit. */
   readonly command: string;
+  /** The variables of `env` that contain placeholders. */
+  readonly variables: Readonly<Record<string, string>>;
   readonly node: string;
   readonly attempt: number;
   readonly cause: string;
@@ -43,6 +45,7 @@ export function startOf(request: ExecutionRequest, node: string, startMs: number
     run: run?.id ?? '',
     job: request.jobName.replace(/@.*/, ''),
     command: request.config.command ?? '',
+    variables: request.variables ?? {},
     node,
     attempt: request.attempt,
     cause: run?.cause ?? '',
