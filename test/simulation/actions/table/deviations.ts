@@ -1,0 +1,197 @@
+import type { ActionName } from './actions.ts';
+import type { Cell } from './cells.ts';
+import type { KindName } from './kinds.ts';
+import type { Fate, PartState, Phase } from './terms.ts';
+
+/** Cells that differ from the expectation of their action, because the manual says so. */
+export interface Deviation {
+  readonly actions: readonly ActionName[];
+  readonly kinds: readonly KindName[];
+  /** By default, all phases. */
+  readonly phases?: readonly Phase[];
+  /** What becomes of the parts in these states instead. */
+  readonly fates?: Readonly<Partial<Record<PartState, Fate>>>;
+  readonly isRefused?: true;
+  /** A file in `docs`, and its words. Links are quoted without their targets. */
+  readonly page: string;
+  readonly quote: string;
+}
+
+const stops = ['stop', 'stop --waiting'] as const;
+const pauses = ['pause', 'pause --hold-planned', 'pause --on-resume skip'] as const;
+const manualRuns = ['a manual run', 'a manual run on all nodes', 'a manual run with per_node'] as const;
+
+/** The first one that names the state of a part applies. */
+export const deviations: readonly Deviation[] = [
+  {
+    actions: ['stop'],
+    kinds: ['planned runs'],
+    phases: ['running'],
+    fates: { waiting: 'done' },
+    page: 'api/jobs.md',
+    quote: 'Without `--waiting`, other waiting runs and the later steps of a rerun still start',
+  },
+  {
+    actions: ['stop'],
+    kinds: ['a backfill'],
+    fates: { 'later step': 'done' },
+    page: 'api/jobs.md',
+    quote: 'Without `--waiting`, other waiting runs and the later steps of a rerun still start',
+  },
+  {
+    actions: stops,
+    kinds: ['a delivery', 'planned runs'],
+    fates: { waiting: 'listed', running: 'listed' },
+    page: 'api/jobs.md',
+    quote: 'Stopped deliveries and planned runs are listed as not done',
+  },
+  {
+    actions: stops,
+    kinds: ['a step of a chain'],
+    fates: { waiting: 'listed', running: 'listed' },
+    page: 'api/jobs.md',
+    quote: 'If you stop a run of a job that has a parent or a child, it is listed as not done',
+  },
+  {
+    actions: stops,
+    kinds: ['a rollout'],
+    phases: ['sleeping'],
+    fates: { waiting: 'listed' },
+    page: 'api/reruns.md',
+    quote:
+      'Work is owed for each due time, request or delivery, and for each node if the job runs on all matching nodes',
+  },
+  {
+    actions: [...stops, 'skip'],
+    kinds: ['a heartbeat'],
+    fates: { upcoming: 'done', waiting: 'done', running: 'done' },
+    page: 'api/jobs.md',
+    quote: 'the job runs elsewhere: at each due time, Carillon expects a ping instead of starting something',
+  },
+  {
+    actions: pauses,
+    kinds: [...manualRuns, 'a backfill'],
+    fates: { upcoming: 'done', waiting: 'done', 'later step': 'done' },
+    page: 'reference/pauses.md',
+    quote: 'a rerun or a backfill | It starts',
+  },
+  {
+    actions: ['pause'],
+    kinds: ['planned runs'],
+    fates: { upcoming: 'done', waiting: 'done' },
+    page: 'reference/pauses.md',
+    quote: 'a planned run, a rerun or a backfill | It starts',
+  },
+  {
+    actions: pauses,
+    kinds: ['a rollout'],
+    phases: ['running', 'sleeping'],
+    fates: { waiting: 'done' },
+    page: 'reference/pauses.md',
+    quote: 'A run that has started | It continues',
+  },
+  {
+    actions: [...pauses, 'skip the run after a pause'],
+    kinds: ['a heartbeat'],
+    fates: { upcoming: 'done', waiting: 'done' },
+    page: 'reference/pings-and-webhooks.md',
+    quote: 'Pings for a paused time are recorded, without an alarm',
+  },
+  {
+    actions: ['pause --on-resume skip'],
+    kinds: ['a delivery', 'planned runs'],
+    fates: { upcoming: 'listed', waiting: 'listed' },
+    page: 'reference/pauses.md',
+    quote: 'None starts, and none is listed | They are listed as not done',
+  },
+  {
+    actions: ['resume after failures'],
+    kinds: ['a backfill'],
+    isRefused: true,
+    page: 'api/jobs.md',
+    quote: "Its failures don't count for `pause_after_failures`",
+  },
+  {
+    actions: ['disable'],
+    kinds: ['a rollout', 'a manual run on all nodes'],
+    phases: ['running', 'sleeping'],
+    fates: { waiting: 'listed' },
+    page: 'api/jobs.md',
+    quote: 'If it has already run on some of its nodes, the status of this run is `partially_failed`',
+  },
+  {
+    actions: ['disable'],
+    kinds: ['a step of a chain'],
+    fates: { sleeping: 'done' },
+    page: 'api/jobs.md',
+    quote: 'As in Dkron, a disabled job that runs after others still gets its retries',
+  },
+  {
+    actions: ['disable'],
+    kinds: ['a delivery'],
+    fates: { waiting: 'listed' },
+    page: 'api/jobs.md',
+    quote: 'Its waiting deliveries, and planned runs that become due, are listed as not done',
+  },
+  {
+    actions: ['disable'],
+    kinds: ['planned runs'],
+    fates: { upcoming: 'listed', waiting: 'listed' },
+    page: 'api/jobs.md',
+    quote: 'Its waiting deliveries, and planned runs that become due, are listed as not done',
+  },
+  {
+    actions: ['repeat'],
+    kinds: ['a heartbeat'],
+    fates: { 'not done': 'listed' },
+    page: 'api/jobs.md',
+    quote: 'Carillon expects a ping instead of starting something',
+  },
+  {
+    actions: ['rename'],
+    kinds: ['per_node', 'a manual run with per_node'],
+    isRefused: true,
+    page: 'api/jobs.md',
+    quote: "Such a job can't be renamed",
+  },
+  {
+    actions: ['delete'],
+    kinds: ['planned runs'],
+    fates: { upcoming: 'held' },
+    page: 'api/jobs.md',
+    quote: 'After an undone deletion, runs that are up to an hour late start',
+  },
+  {
+    actions: ['delete'],
+    kinds: ['a backfill'],
+    fates: { 'later step': 'dropped' },
+    page: 'api/reruns.md',
+    quote: 'A step is cancelled if its job was deleted or disabled in the meantime',
+  },
+  {
+    actions: ['delete'],
+    kinds: ['a heartbeat'],
+    fates: { running: 'listed' },
+    page: 'reference/pings-and-webhooks.md',
+    quote: 'A start without an end is lost',
+  },
+  {
+    actions: ['delete', 'restore'],
+    kinds: ['a heartbeat'],
+    fates: { waiting: 'dropped' },
+    page: 'reference/pings-and-webhooks.md',
+    quote: 'After a restore or an undone deletion, a ping that was already due is no longer expected',
+  },
+  {
+    actions: ['restore'],
+    kinds: ['a backfill'],
+    fates: { 'later step': 'dropped' },
+    page: 'api/backup.md',
+    quote: "A backup doesn't contain: - unfinished reruns",
+  },
+];
+
+export const deviationsOf = ({ action, kind, phase }: Cell): readonly Deviation[] =>
+  deviations.filter(
+    (one) => one.actions.includes(action) && one.kinds.includes(kind) && (one.phases?.includes(phase) ?? true),
+  );

@@ -1,0 +1,86 @@
+import type { Cluster, NotDone } from '../harness/cluster.ts';
+import { msOfTime, type Start, timeText } from '../harness/starts.ts';
+import { heartbeat } from './heartbeat.ts';
+import { type Kind, nodes, type Stage, URL_SECRET } from './stage.ts';
+
+const DAY_MS = 86_400_000;
+const onAllNodes = { tags: { kind: 'agent' } };
+const withParameter = { schedule: '@manually', params: [{ name: 'order', default: 'none' }] };
+const order = () => ({ order: 'A7' });
+
+const byNode = {
+  agents: nodes.length,
+  parts: {
+    names: nodes,
+    ofStart: ({ node }: Start) => node,
+    ofListed: ({ job, nodes: listed = nodes }: NotDone) => (job.includes('@') ? job.split('@').slice(1) : listed),
+  },
+};
+
+const manually = {
+  paramsOf: order,
+  request: ({ cluster, job }: Stage) => cluster.cli(`run ${job} --param order=A7 --detach --yes`),
+};
+
+/** Lists of the API have pages of 100 items. One run is already done in most phases. */
+const keys = Array.from({ length: 103 }, (_, at) => `customer-${at}`);
+
+const plan = (cluster: Cluster, key: string, atMs: number) =>
+  cluster.ask('PUT', `/v1/jobs/work/planned-runs/${key}?create`, { at: timeText(atMs), params: { order: key } });
+
+const pastNoons = [2.5, 1.5, 0.5].map((days) => timeText(-days * DAY_MS));
+
+const columns = {
+  'a due time': { keys: {} },
+  'a manual run': { ...manually, keys: withParameter },
+  'all nodes': { ...byNode, keys: onAllNodes, poolSize: nodes.length },
+  'a rollout': {
+    ...byNode,
+    keys: { ...onAllNodes, rollout: { at_once: 1 } },
+    // Then the rollout never reaches its last node. In other phases, this limit would do the work of a stop.
+    keysIfFailing: { rollout: { at_once: 1, stop_after: 1 } },
+    poolSize: nodes.length,
+  },
+  per_node: { ...byNode, keys: { ...onAllNodes, per_node: true } },
+  'a manual run on all nodes': { ...byNode, ...manually, keys: { ...onAllNodes, ...withParameter } },
+  'a manual run with per_node': { ...byNode, ...manually, keys: { ...onAllNodes, ...withParameter, per_node: true } },
+  'a step of a chain': { keys: { schedule: undefined, after: 'parent' }, hasParent: true, inputs: ['rows'] },
+  'a delivery': {
+    keys: { ...withParameter, schedule: undefined, trigger: { from: 'url', params: { order: 'order' } } },
+    paramsOf: order,
+    inputs: [JSON.stringify(order())],
+    prepare: ({ cluster }) => cluster.ask('POST', '/v1/jobs/work/url', { uuid: URL_SECRET }),
+    request: ({ cluster }) =>
+      cluster.request('POST', `/hooks/${URL_SECRET}`, order(), { 'idempotency-key': `push-${cluster.nowMs}` }),
+  },
+  'planned runs': {
+    keys: withParameter,
+    poolSize: 10,
+    parts: { names: keys, ofStart: ({ key }) => key, ofListed: ({ params }) => [params?.order ?? ''] },
+    paramsOf: (key) => ({ order: key }),
+    prepare: async ({ cluster, dueMs, nextMs }) => {
+      for (const key of keys) await plan(cluster, key, dueMs);
+      await plan(cluster, 'next', nextMs);
+    },
+  },
+  'a backfill': {
+    keys: { ...withParameter, schedule: '0 12 * * *' },
+    parts: {
+      names: pastNoons,
+      ofStart: ({ scheduledMs }) => timeText(scheduledMs),
+      ofListed: ({ scheduled_at }) => [timeText(msOfTime(scheduled_at))],
+    },
+    paramsOf: order,
+    hasSteps: true,
+    dateOf: msOfTime,
+    request: ({ cluster, job }) =>
+      cluster.request('POST', `/v1/jobs/${job}/backfill`, { due_times: pastNoons, at_once: 1, params: order() }),
+    requestNext: manually.request,
+  },
+  'a heartbeat': heartbeat,
+} satisfies Record<string, Kind>;
+
+export type KindName = keyof typeof columns;
+
+/** The columns of the table. */
+export const kinds: Readonly<Record<KindName, Kind>> = columns;

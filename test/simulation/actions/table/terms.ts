@@ -1,0 +1,56 @@
+import type { Start } from '../harness/starts.ts';
+
+/** What the work is doing when the action is taken. */
+export const phases = ['upcoming', 'waiting', 'running', 'sleeping', 'not done'] as const;
+export type Phase = (typeof phases)[number];
+
+/**
+ * Work consists of parts: one for each node, key or date. They can be in different states. For example, while a rollout
+ * is running, one node is done, one is running, and one is waiting. A `later step` of a backfill waits too, but has no run yet.
+ */
+export type PartState = Phase | 'later step' | 'done';
+
+/** What has become of a part. */
+export type Fate =
+  /** It has succeeded once, without waiting for the action to be undone. */
+  | 'done'
+  /** It has started after the action was undone, and has succeeded once. */
+  | 'held'
+  /** Nothing more has started, and it is listed as not done. */
+  | 'listed'
+  /** Nothing more has started, and it isn't listed. */
+  | 'dropped';
+
+export interface Part {
+  readonly name: string;
+  readonly state: PartState;
+  readonly fate: Fate | 'done twice' | 'done, but listed' | 'unfinished';
+  /** Whether an attempt was ended from outside. */
+  readonly isInterrupted: boolean;
+}
+
+/** What a command has printed is compared with this. */
+export interface Effects {
+  readonly parts: readonly Part[];
+  /** The attempts that have started since the action. */
+  readonly starts: readonly Start[];
+  /** By how many runs the list of work that is not done has grown, without blocked ones. */
+  readonly newlyListed: number;
+  readonly hasPlannedRuns: boolean;
+}
+
+/** The course of each cell, in ms since midnight. */
+export const times = {
+  dueMs: 7_000,
+  actionMs: 12_000,
+  /** When the work is due in the phase `upcoming`. */
+  upcomingMs: 14_000,
+  /** The pool gets free, long attempts end, and retries are due. */
+  releaseMs: 16_000,
+  undoMs: 21_000,
+  /** The fates are read, and the listed work is repeated. */
+  verdictMs: 28_000,
+  /** The job gets its next work, which no action may affect. */
+  nextMs: 35_000,
+  endMs: 37_000,
+} as const;
