@@ -73,14 +73,14 @@ export const deviations: readonly Deviation[] = [
     kinds: [...manualRuns, 'a backfill'],
     fates: { upcoming: 'done', waiting: 'done', 'later step': 'done' },
     page: 'reference/pauses.md',
-    quote: 'a rerun or a backfill | It starts',
+    quote: 'A manual run, a rerun or a backfill | It starts',
   },
   {
     actions: ['pause'],
     kinds: ['planned runs'],
     fates: { upcoming: 'done', waiting: 'done' },
     page: 'reference/pauses.md',
-    quote: 'a planned run, a rerun or a backfill | It starts',
+    quote: 'A planned run, or its retry | It starts',
   },
   {
     actions: pauses,
@@ -98,8 +98,22 @@ export const deviations: readonly Deviation[] = [
     quote: 'Pings for a paused time are recorded, without an alarm',
   },
   {
+    actions: ['pause --hold-planned'],
+    kinds: ['planned runs'],
+    fates: { sleeping: 'held' },
+    page: 'reference/pauses.md',
+    quote: 'A planned run, or its retry | It starts. With `--hold-planned` (`hold_planned`), it is accepted, and waits',
+  },
+  {
     actions: ['pause --on-resume skip'],
-    kinds: ['a delivery', 'planned runs'],
+    kinds: ['planned runs'],
+    fates: { upcoming: 'listed', waiting: 'listed', sleeping: 'listed' },
+    page: 'reference/pauses.md',
+    quote: 'With `--on-resume skip`, they are listed as not done instead',
+  },
+  {
+    actions: ['pause --on-resume skip'],
+    kinds: ['a delivery'],
     fates: { upcoming: 'listed', waiting: 'listed' },
     page: 'reference/pauses.md',
     quote: 'None starts, and none is listed | They are listed as not done',
@@ -109,7 +123,7 @@ export const deviations: readonly Deviation[] = [
     kinds: ['a backfill'],
     isRefused: true,
     page: 'api/jobs.md',
-    quote: "Its failures don't count for `pause_after_failures`",
+    quote: "Failures for earlier days don't count for `pause_after_failures`",
   },
   {
     actions: ['disable'],
@@ -131,14 +145,14 @@ export const deviations: readonly Deviation[] = [
     kinds: ['a delivery'],
     fates: { waiting: 'listed' },
     page: 'api/jobs.md',
-    quote: 'Its waiting deliveries, and planned runs that become due, are listed as not done',
+    quote: 'Its waiting deliveries are listed as not done',
   },
   {
     actions: ['disable'],
     kinds: ['planned runs'],
     fates: { upcoming: 'listed', waiting: 'listed' },
     page: 'api/jobs.md',
-    quote: 'Its waiting deliveries, and planned runs that become due, are listed as not done',
+    quote: 'The job is disabled | Planned runs that become due are listed as not done',
   },
   {
     actions: ['repeat'],
@@ -157,9 +171,9 @@ export const deviations: readonly Deviation[] = [
   {
     actions: ['delete'],
     kinds: ['planned runs'],
-    fates: { upcoming: 'held' },
+    fates: { upcoming: 'held', waiting: 'held', sleeping: 'held' },
     page: 'api/jobs.md',
-    quote: 'After an undone deletion, runs that are up to an hour late start',
+    quote: 'They wait. After an undone deletion, runs that are up to an hour late start',
   },
   {
     actions: ['delete'],

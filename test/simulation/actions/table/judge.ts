@@ -132,8 +132,10 @@ export class Verdict {
     const effects = {
       parts: this.#parts,
       starts: this.#kind.runsElsewhere ? [] : startsBetween(beforeAction, afterAction),
+      listed: countListed(afterAction),
       newlyListed: countListed(afterAction) - countListed(beforeAction),
       hasPlannedRuns: this.#cell.kind === 'planned runs',
+      runsElsewhere: this.#kind.runsElsewhere === true,
     };
     const text = printed.map((one) => one.text).join('');
     const statements = actions[this.#cell.action].says({ text, isRefused }, effects);

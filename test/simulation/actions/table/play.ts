@@ -25,7 +25,8 @@ export interface Observations {
   readonly transcript: string;
 }
 
-const SHORT_RUN_MS = 5;
+/** Long enough that a command which reports the remaining work still sees such an attempt. */
+const SHORT_RUN_MS = 100;
 const helpers: ReadonlySet<string> = new Set(['parent', 'blocker']);
 
 /** Brings work into a phase, takes an action, repeats what is then listed, and lets the job do its next work. */

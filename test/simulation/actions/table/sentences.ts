@@ -17,12 +17,17 @@ export const containing =
   (sentence: string): Check =>
   ({ text, isRefused }) => ({ [`it says "${sentence}"`]: !isRefused && text.includes(sentence) });
 
-export const ofStop: Check = ({ text, isRefused }, { parts }) => {
-  const due = parts.filter(isDue);
+export const ofStop: Check = ({ text, isRefused }, { parts, listed, hasPlannedRuns, runsElsewhere }) => {
+  const due = parts.filter((part) => (runsElsewhere ? part.state === 'running' : isDue(part)));
+  if (due.length === 0) return { 'it names nothing as stopped': !text.includes('was stopped') };
   const continuing = due.filter(({ fate }) => fate === 'done');
+  const counts = [/Still running: (\d+)/, /Will still start: (\d+)/, /(\d+) attempts? may still be running/];
+  const remaining = counts.reduce((sum, pattern) => sum + numberIn(text, pattern), 0);
   return {
-    'it succeeds exactly if it ends something': isRefused === (continuing.length === due.length),
-    'it says whether due work still starts': isRefused || /still/i.test(text) === continuing.length > 0,
+    'it names what it has stopped': !isRefused && text.includes('was stopped'),
+    'it counts the due work that continues': remaining === continuing.length,
+    'it counts the runs that are not done': numberIn(text, /Not done: (\d+)/) === listed,
+    'it counts the run that is planned for later': text.includes('Planned for later: 1 run') === hasPlannedRuns,
   };
 };
 

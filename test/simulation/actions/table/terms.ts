@@ -34,9 +34,11 @@ export interface Effects {
   readonly parts: readonly Part[];
   /** The attempts that have started since the action. */
   readonly starts: readonly Start[];
-  /** By how many runs the list of work that is not done has grown, without blocked ones. */
+  /** The number of runs that are not done, without blocked ones, and by how much it has grown. */
+  readonly listed: number;
   readonly newlyListed: number;
   readonly hasPlannedRuns: boolean;
+  readonly runsElsewhere: boolean;
 }
 
 /** The course of each cell, in ms since midnight. */
