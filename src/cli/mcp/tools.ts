@@ -1,9 +1,10 @@
 import type { ToolAnnotations } from '@modelcontextprotocol/sdk/types.js';
 import { z } from 'zod';
-import { isJsonObject, type JsonObject } from '../../encoding/json-object.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import type { Role } from '../../state/access/records.ts';
 import { endedStatuses } from '../../state/runs/records.ts';
 import { type ApiClient, codeOf, objectIn, refusalOf } from '../client/api-client.ts';
+import { CliError } from '../program/types.ts';
 import { executionPath, jobPath } from '../runs/execution-requests.ts';
 
 /** A tool for an assistant. It sends requests to the public API, so the server checks the permissions of the token. */
@@ -172,13 +173,22 @@ export const assistantTools: readonly AssistantTool[] = [
   tool({
     name: 'stop_run',
     title: 'Stop a run',
-    description: 'Stops a run and all of its processes, or cancels its next attempt.',
+    description:
+      'Stops a run with its processes, its remaining nodes and its retries. `remaining` counts what the job still runs or will start.',
     input: { job, run },
     role: 'runner',
     isIdempotent: true,
     async call(client, { job, run }) {
-      const path = executionPath(job, run, '/stop');
-      return (await client.ask({ method: 'POST', path, about: `run ${run}` })).text;
+      const about = `run ${run}`;
+      // list_runs_of_job returns the IDs of attempts, which end with the name of a node.
+      const attempt = run.includes('-')
+        ? await client.ask({ method: 'GET', path: executionPath(job, run, '?run'), about })
+        : null;
+      const body = JSON.stringify({ run: attempt === null ? run : textOf(objectIn(attempt), 'run') });
+      const answer = await client.ask({ method: 'POST', path: jobPath(job, '/stop'), body, about });
+      const { found, stopped, elsewhere, remaining } = objectIn(answer);
+      if (!found) throw new CliError(`${about} is neither running nor waiting`);
+      return JSON.stringify({ ...stopped[0], elsewhere, remaining });
     },
   }),
   tool({
@@ -190,10 +200,11 @@ export const assistantTools: readonly AssistantTool[] = [
       owner: z.string().min(1).optional().describe('Only jobs of this team'),
       until: time,
       reason: z.string().min(1).describe('Shown to everybody who looks at these jobs'),
+      hold_planned: z.boolean().default(true).describe('Whether planned runs, such as reminders, wait too'),
     },
     role: 'operator',
-    async call(client, { jobs, owner, until, reason }) {
-      const body = JSON.stringify({ selector: { jobs, owner }, until, reason });
+    async call(client, { jobs, owner, until, reason, hold_planned }) {
+      const body = JSON.stringify({ selector: { jobs, owner }, until, reason, hold_planned });
       return (await client.ask({ method: 'POST', path: 'v1/schedule-pauses', body, about: 'pause' })).text;
     },
   }),
@@ -208,7 +219,7 @@ export const assistantTools: readonly AssistantTool[] = [
   tool({
     name: 'end_pause',
     title: 'End a pause',
-    description: 'Ends a pause of schedules early.',
+    description: 'Ends a pause of schedules early. `still_paused_by` names other pauses that hold some of its jobs.',
     input: { pause: z.string().describe('ID of the pause, as returned by list_pauses') },
     role: 'operator',
     isIdempotent: true,

@@ -51,3 +51,26 @@ it('an assistant can replace the parents of a job by a schedule, or by other par
   await save('load', { owner: 'billing' });
   expect(api.state.job('load')).toMatchObject({ parentJob: 'extract', owner: 'billing' });
 });
+
+async function useTool(api: ApiHarness, name: string, input: object): Promise<unknown> {
+  const tool = assistantTools.find((one) => one.name === name) ?? expect.fail(name);
+  return JSON.parse(await tool.call(clientOf(api), z.object(tool.input).parse(input)));
+}
+
+it('an assistant that stops a rollout also stops its remaining nodes', async () => {
+  const api = new ApiHarness();
+  api.state.adoptRules();
+  api.state.setJob('deploy', { rollout: { atOnce: 1, stopAfter: null } });
+  api.state.launch('deploy', 10_000, ['n0', 'n1']);
+  const [{ id }] = JSON.parse(textOf(api.send('GET', '/v1/jobs/deploy/executions')));
+  const stopped = await useTool(api, 'stop_run', { job: 'deploy', run: id });
+  expect(stopped).toMatchObject({ id, remaining: { running: 0, waiting: 0 } });
+});
+
+it('the pause of an assistant holds planned runs by default', async () => {
+  const api = new ApiHarness();
+  api.state.adoptRules();
+  const pause = { until: '1h', reason: 'upgrade' };
+  expect(await useTool(api, 'pause_jobs', pause)).toHaveProperty('hold_planned', true);
+  expect(await useTool(api, 'pause_jobs', { ...pause, hold_planned: false })).not.toHaveProperty('hold_planned');
+});
