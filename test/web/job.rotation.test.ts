@@ -52,6 +52,7 @@ describe('a job in the web UI', needsBrowser, () => {
           const dialog = page.getByRole('dialog', { name: 'Stop waits?' });
           await dialog.getByText("The run has not started yet, and won't start.").waitFor();
           await dialog.getByRole('button', { name: 'Stop run' }).click();
+          await page.getByRole('button', { name: 'Let them run' }).click();
         };
         await rows.last().getByRole('button', { name: 'Stop…' }).click();
         await confirm();

@@ -1,4 +1,6 @@
 import type { Operations } from '../../../dist/api-types.d.ts';
+import { jobName } from '../../common/units.ts';
+import { jobOfInstance } from '../../state/jobs/instances/names.ts';
 
 type ListedRun = Operations['GET /v1/executions']['answer'][number];
 
@@ -6,8 +8,9 @@ type ListedRun = Operations['GET /v1/executions']['answer'][number];
 export interface ActiveRun {
   readonly id: string;
   readonly job: string;
-  /** What must be stopped to end the run: the IDs of its executions or, if one of them still waits, its own ID. */
-  readonly toStop: readonly string[];
+  readonly jobOrInstance: string;
+  /** Whether one of its attempts has yet to start. */
+  readonly isWaiting: boolean;
   /** False if it is known that the job's schedule or another job has started the run. */
   readonly isManual: boolean;
 }
@@ -22,16 +25,17 @@ export interface StartedRuns {
   readonly earlier: ReadonlySet<string>;
 }
 
-/** Returns the active runs of these jobs. `listed` contains running executions, followed by waiting ones. */
+/** Returns the active runs of these jobs and their instances. `listed` has running executions before waiting ones. */
 export function activeRunsIn(listed: readonly ListedRun[], jobs: readonly string[]): readonly ActiveRun[] {
   const wanted = new Set(jobs);
   const runs = new Map<string, ActiveRun>();
   for (const entry of listed) {
-    if (!('run' in entry) || entry.run === undefined || !wanted.has(entry.job_name)) continue;
-    const { run: id, job_name: job } = entry;
-    const { toStop = [], isManual = true } = runs.get(id) ?? {};
-    if ('id' in entry) runs.set(id, { id, job, toStop: [...toStop, entry.id], isManual: entry.cause === 'manual' });
-    else runs.set(id, { id, job, toStop: [id], isManual });
+    if (!('run' in entry) || entry.run === undefined) continue;
+    const { run: id } = entry;
+    const job = jobOfInstance(jobName(entry.job_name));
+    if (!wanted.has(job)) continue;
+    const isManual = 'id' in entry ? entry.cause === 'manual' : (runs.get(id)?.isManual ?? true);
+    runs.set(id, { id, job, jobOrInstance: entry.job_name, isWaiting: !('id' in entry), isManual });
   }
   return [...runs.values()];
 }
@@ -42,8 +46,8 @@ export const startedIn = (active: readonly ActiveRun[], { earlier }: StartedRuns
 
 /** Returns those of the runs in `stopping` that have not ended. `active` contains all runs that are active now. */
 export function notEnded(stopping: readonly ActiveRun[], active: readonly ActiveRun[]): readonly ActiveRun[] {
-  const running = new Set(active.flatMap(({ id, toStop }) => [id, ...toStop]));
-  return stopping.filter(({ toStop }) => toStop.some((execution) => running.has(execution)));
+  const activeIds = new Set(active.map(({ id }) => id));
+  return stopping.filter(({ id }) => activeIds.has(id));
 }
 
 /** Names the jobs of these runs: "report" or, if it has several, "report (2 runs)". */

@@ -1,5 +1,5 @@
 import { type ActiveRun, activeRunsIn, notEnded } from './active-runs.ts';
-import { codeOf, messageOf, request } from './client.ts';
+import { messageOf, request } from './client.ts';
 import { listedLaunches } from './server-limits.ts';
 
 export async function loadActiveRuns(jobs: readonly string[], signal?: AbortSignal): Promise<readonly ActiveRun[]> {
@@ -12,9 +12,9 @@ export async function loadActiveRuns(jobs: readonly string[], signal?: AbortSign
 
 interface Refusal {
   readonly job: string;
-  readonly execution: string;
-  readonly code: string;
-  readonly message: string;
+  readonly run: string;
+  /** Null if the run had already ended. */
+  readonly message: string | null;
 }
 
 export interface StopResult {
@@ -42,12 +42,10 @@ export async function stopRuns(runs: readonly ActiveRun[], progress: (ended: num
   let failed: readonly Refusal[] | null = null;
   const showProgress = () => pause().then(loadActive).then(nothing, nothing);
   while (failed === null) failed = await Promise.race([sending, showProgress()]);
-  const notStopped = new Set(failed.map(({ execution }) => execution));
-  const stopped = runs
-    .map((run) => ({ ...run, toStop: run.toStop.filter((execution) => !notStopped.has(execution)) }))
-    .filter(({ toStop }) => toStop.length > 0);
+  const notStopped = new Set(failed.map(({ run }) => run));
+  const stopped = runs.filter(({ id }) => !notStopped.has(id));
   while (notEnded(stopped, await loadActive()).length > 0) await pause();
-  return { stopped: stopped.length, refusals: failed.filter(({ code }) => code !== 'execution_ended') };
+  return { stopped: stopped.length, refusals: failed.filter(({ message }) => message !== null) };
 }
 
 const requestsAtOnce = 8;
@@ -55,14 +53,16 @@ const requestsAtOnce = 8;
 /** Asks the server to stop the runs, a few at a time. Returns the requests that it has refused. */
 async function requestStops(runs: readonly ActiveRun[]): Promise<readonly Refusal[]> {
   // Runs that wait come first. Otherwise, they could start as soon as the others have ended.
-  const inOrder = runs.toSorted((a, b) => Number(b.toStop.includes(b.id)) - Number(a.toStop.includes(a.id)));
-  const paths = inOrder.flatMap(({ job, toStop }) => toStop.map((execution) => ({ job, execution }))).values();
+  const inOrder = runs.toSorted((a, b) => Number(b.isWaiting) - Number(a.isWaiting)).values();
   const refusals: Refusal[] = [];
   const work = async (): Promise<void> => {
-    for (const path of paths) {
-      await request('POST /v1/jobs/{job}/executions/{execution}/stop', { path }).catch((error: unknown) =>
-        refusals.push({ ...path, code: codeOf(error), message: messageOf(error) }),
-      );
+    for (const { jobOrInstance: job, id: run } of inOrder) {
+      try {
+        const { body } = await request('POST /v1/jobs/{job}/stop', { path: { job }, body: { run } });
+        if (!body.found) refusals.push({ job, run, message: null });
+      } catch (error) {
+        refusals.push({ job, run, message: messageOf(error) });
+      }
     }
   };
   await Promise.all(Array.from({ length: requestsAtOnce }, work));

@@ -6,6 +6,7 @@ interface Props {
   readonly children: ReactNode;
   /** The label of the confirmation button, such as "Delete 2 jobs". */
   readonly label: string;
+  readonly closeLabel?: string;
   readonly onConfirm: () => void;
   readonly onClose: () => void;
   /** Whether the action deletes and stops nothing. */
@@ -13,13 +14,21 @@ interface Props {
 }
 
 /** Asks for confirmation before an action that can't be undone. */
-export function Confirm({ title, children, label, onConfirm, onClose, isHarmless = false }: Props) {
+export function Confirm({
+  title,
+  children,
+  label,
+  closeLabel = 'Cancel',
+  onConfirm,
+  onClose,
+  isHarmless = false,
+}: Props) {
   return (
     <Dialog className="dialog" open onClose={onClose} backdrop={<div className="backdrop" />}>
       <DialogHeading>{title}</DialogHeading>
       <DialogDescription render={<div />}>{children}</DialogDescription>
       <div className="dialog-buttons">
-        <DialogDismiss className="button">Cancel</DialogDismiss>
+        <DialogDismiss className="button">{closeLabel}</DialogDismiss>
         <button
           className={`button ${isHarmless ? 'main' : 'danger-main'}`}
           type="button"

@@ -1,7 +1,9 @@
 import { useQuery, useQueryClient } from '@tanstack/react-query';
-import type { RecentExecution, WaitingExecution } from '../../../dist/api-types.d.ts';
+import { useState } from 'react';
+import type { Operations, RecentExecution, WaitingExecution } from '../../../dist/api-types.d.ts';
 import { messageOf, request } from '../api/client.ts';
 import { roughly } from '../format/duration.ts';
+import { countText } from '../format/formats.ts';
 import { ActionButton } from './action-button.tsx';
 import { Confirm } from './confirm.tsx';
 import { Problem } from './dialog-parts.tsx';
@@ -11,23 +13,39 @@ import { createQuestion } from './question.ts';
 interface ActiveRun {
   /** ID of the execution or, if it still waits, of the run. */
   readonly id: string;
+  /** ID of the run, if the caller knows it. */
+  readonly run?: string;
   readonly job_name: string;
   /** Undefined if the run waits. */
   readonly started_at?: string;
   /** Only if the run has failed, and will be retried. */
   readonly next_attempt?: unknown;
+  /** Only if the work runs elsewhere. */
+  readonly awaits_until?: string;
 }
 
-interface Asked {
-  readonly run: ActiveRun;
-  /** Why the server refused to stop the run. Null if it hasn't refused. */
-  readonly error: string | null;
-}
+type StopRoute = Operations['POST /v1/jobs/{job}/stop'];
+
+type Asked = {
+  readonly job: string;
+  /** Why the server has refused the stop. */
+  readonly error?: string;
+} & (
+  | { readonly type: 'run'; readonly run: ActiveRun }
+  | { readonly type: 'job' }
+  /** After a stop, the job still has work. */
+  | { readonly type: 'rest'; readonly remaining: StopRoute['answer']['remaining'] }
+);
+type AskedFor<Type> = Extract<Asked, { readonly type: Type }>;
 
 const { ask, useQuestion } = createQuestion<Asked>();
+const close = (): void => ask(null);
 
-/** Stops a run if the user confirms it. */
-export const askToStop = (run: ActiveRun): void => ask({ run, error: null });
+/** Stops a run, with its other nodes and its retries, if the user confirms it. */
+export const askToStop = (run: ActiveRun): void => ask({ type: 'run', job: run.job_name, run });
+
+/** Stops a job on all of its nodes if the user confirms it. */
+export const askToStopJob = (job: string): void => ask({ type: 'job', job });
 
 interface StopProps {
   readonly run: RecentExecution;
@@ -57,7 +75,7 @@ interface WaitingProps {
 export function StopWaiting({ run, className }: WaitingProps) {
   const { job_name: job, run: id, attempts } = run;
   if (id === undefined) return null;
-  const stop = (): void => askToStop({ id, job_name: job, next_attempt: attempts });
+  const stop = (): void => askToStop({ id, run: id, job_name: job, next_attempt: attempts });
   return (
     <ActionButton needs="runner" job={job} className={className} onClick={stop}>
       Stop…
@@ -67,32 +85,112 @@ export function StopWaiting({ run, className }: WaitingProps) {
 
 /** The dialog that `askToStop` opens. It is rendered on all pages. */
 export function StopRunDialog() {
-  const shown = useQuestion();
-  return shown && <Question key={shown.run.id} {...shown} />;
+  const asked = useQuestion();
+  if (asked === null) return null;
+  if (asked.type === 'run') return <RunQuestion key={asked.run.id} {...asked} />;
+  return asked.type === 'job' ? <JobQuestion {...asked} /> : <RestQuestion {...asked} />;
 }
 
-function Question({ run, error }: Asked) {
-  const { job_name: job, id: execution } = run;
+/** Returns a function that sends a stop. If the server refuses it, the question is shown again with the reason. */
+function useConfirmation(asked: Asked, stop: () => Promise<unknown>): () => void {
   const client = useQueryClient();
-  const { data: followers } = useQuery({
-    queryKey: ['followers', job],
-    queryFn: ({ signal }) => loadFollowers(job, signal),
+  return () =>
+    void stop()
+      .catch((refusal: unknown) => ask({ ...asked, error: messageOf(refusal) }))
+      .then(() => client.invalidateQueries());
+}
+
+async function stopJob(job: string, body: NonNullable<StopRoute['body']>): Promise<void> {
+  const { found, remaining } = (await request('POST /v1/jobs/{job}/stop', { path: { job }, body })).body;
+  if (!found) throw new Error('The run has already ended.');
+  if (remaining.running + remaining.waiting > 0) ask({ type: 'rest', job, remaining });
+}
+
+async function loadRunId({ job_name: job, id: execution, run }: ActiveRun): Promise<string> {
+  if (run !== undefined) return run;
+  const path = { job, execution };
+  const { body } = await request('GET /v1/jobs/{job}/executions/{execution}', { path, query: { run: true } });
+  return body.run ?? execution;
+}
+
+/** Whether the run of a running attempt also runs on other nodes, or waits for them. */
+async function hasOtherNodes(attempt: ActiveRun): Promise<boolean> {
+  const { body } = await request('GET /v1/runs/{run}', { path: { run: await loadRunId(attempt) } });
+  return body.attempts.filter(({ state }) => state === 'running' || state === 'waiting').length > 1;
+}
+
+const useFollowers = (job: string): string | undefined =>
+  useQuery({ queryKey: ['followers', job], queryFn: ({ signal }) => loadFollowers(job, signal), gcTime: 0 }).data;
+
+function RunQuestion(asked: AskedFor<'run'>) {
+  const { job, run, error = null } = asked;
+  const followers = useFollowers(job);
+  const [isOnlyAttempt, setOnlyAttempt] = useState(false);
+  const { data: isShared } = useQuery({
+    queryKey: ['other nodes', run.id],
+    queryFn: () => hasOtherNodes(run),
+    enabled: isRunning(run),
     gcTime: 0,
   });
-  const stop = async (): Promise<void> => {
-    try {
-      await request('POST /v1/jobs/{job}/executions/{execution}/stop', { path: { job, execution } });
-    } catch (refusal) {
-      ask({ run, error: messageOf(refusal) });
-    }
-    await client.invalidateQueries();
-  };
+  const confirm = useConfirmation(asked, async () =>
+    isOnlyAttempt
+      ? request('POST /v1/jobs/{job}/executions/{execution}/stop', { path: { job, execution: run.id } })
+      : stopJob(job, { run: await loadRunId(run) }),
+  );
   return (
-    <Confirm title={`Stop ${job}?`} label="Stop run" onClose={() => ask(null)} onConfirm={() => void stop()}>
+    <Confirm
+      title={`Stop ${job}?`}
+      label={isOnlyAttempt ? 'Stop attempt' : 'Stop run'}
+      onClose={close}
+      onConfirm={confirm}
+    >
       <p>
-        {stateWords(run)} {followers}
+        {stateWords(run)} {isShared && `The run ${isOnlyAttempt ? 'continues' : 'also ends'} on its other nodes.`}{' '}
+        {followers}
       </p>
-      {isRunning(run) && <p className="quiet">The process is asked to exit, and is killed if it doesn't.</p>}
+      {isShared && (
+        <label className="choice">
+          <input type="checkbox" checked={isOnlyAttempt} onChange={({ target }) => setOnlyAttempt(target.checked)} />
+          Only stop it on this node
+        </label>
+      )}
+      {isRunning(run) && <p className="quiet">{run.awaits_until === undefined ? PROCESS_ENDS : CONTINUES_ELSEWHERE}</p>}
+      <Problem error={error} />
+    </Confirm>
+  );
+}
+
+const PROCESS_ENDS = "The process is asked to exit, and is killed if it doesn't.";
+const CONTINUES_ELSEWHERE = 'The work runs elsewhere, and may continue. Carillon only stops waiting for its result.';
+
+function JobQuestion(asked: AskedFor<'job'>) {
+  const { job, error = null } = asked;
+  const followers = useFollowers(job);
+  const confirm = useConfirmation(asked, () => stopJob(job, { all: true }));
+  return (
+    <Confirm title={`Stop ${job}?`} label="Stop on all nodes" onClose={close} onConfirm={confirm}>
+      <p>Running attempts end, and the nodes that still wait won't start. {followers}</p>
+      <Problem error={error} />
+    </Confirm>
+  );
+}
+
+function RestQuestion(asked: AskedFor<'rest'>) {
+  const { job, remaining, error = null } = asked;
+  const confirm = useConfirmation(asked, () => stopJob(job, { all: true, waiting: true }));
+  return (
+    <Confirm
+      title={`Stopped, but ${job} has more runs`}
+      label="Stop these too"
+      closeLabel="Let them run"
+      onClose={close}
+      onConfirm={confirm}
+    >
+      {remaining.running > 0 && <p>Still running: {countText(remaining.running, 'attempt')}.</p>}
+      {remaining.waiting > 0 && <p>Will still start: {countText(remaining.waiting, 'waiting run')}.</p>}
+      <p className="quiet">
+        The schedule continues, and runs that are planned for later stay. To hold them, pause the job.
+      </p>
       <Problem error={error} />
     </Confirm>
   );

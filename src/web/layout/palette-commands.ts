@@ -6,7 +6,7 @@ import { request } from '../api/client.ts';
 import { allows } from '../api/job-actions.ts';
 import { type Role, refusalOf, useWho } from '../api/session.ts';
 import type { IconName } from '../components/icon.tsx';
-import { askToStop } from '../components/stop-run.tsx';
+import { askToStop, askToStopJob } from '../components/stop-run.tsx';
 import { countText, locale } from '../format/formats.ts';
 import { jobPath, jobState, runPath, whyPath } from '../format/job-state.ts';
 import { nodePath } from '../format/member.ts';
@@ -171,7 +171,12 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
       unrepeated !== undefined &&
       action(`Rerun ${countText(unrepeated, 'run')} of ${name}…`, 'unrepeated', rerun, 'runner'),
     latest?.state === 'running' &&
-      action(`Stop ${name}…`, 'stopped', () => askToStop({ job_name: name, ...latest }), 'runner'),
+      action(
+        `Stop ${name}…`,
+        'stopped',
+        () => (job.per_node ? askToStopJob(name) : askToStop({ job_name: name, ...latest })),
+        'runner',
+      ),
     action(`${disabled ? 'Enable' : 'Disable'} ${name}`, disabled ? 'enable' : 'disabled', toggle, 'operator'),
     action(`Why did ${name} run, or not?`, 'clock', go(whyPath(name))),
     action(`Edit ${name}`, 'more', go(`${jobPath(name)}/edit`), 'operator'),

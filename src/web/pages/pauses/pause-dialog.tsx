@@ -35,13 +35,20 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
   const [until, setUntil] = useState(() => fieldTime(Date.now() + hourMs));
   const [reason, setReason] = useState('');
   const [rule, setRule] = useState<Rule>('run-once');
+  const [holdsPlanned, setHoldsPlanned] = useState(true);
   const { attempt, error, isBusy } = useAttempt();
   const chosen = { all: everyJob, team: { ...everyJob, owner: selection.owner }, some: selection }[scope];
   const submit = (event: FormEvent): void => {
     event.preventDefault();
     attempt(async () => {
       const selector = selectorOf(listedOnly(chosen, prefix));
-      const body = { selector, until: new Date(until).toISOString(), reason, on_resume: rule };
+      const body = {
+        selector,
+        until: new Date(until).toISOString(),
+        reason,
+        on_resume: rule,
+        hold_planned: holdsPlanned,
+      };
       await request('POST /v1/schedule-pauses', { body });
       client.invalidateQueries({ queryKey: ['GET /v1/schedule-pauses'] }).catch(() => undefined);
       onClose();
@@ -65,6 +72,15 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
           />
         </div>
         <RuleField value={rule} set={setRule} />
+        <div className="field">
+          <label className="choice">
+            <input type="checkbox" checked={holdsPlanned} onChange={({ target }) => setHoldsPlanned(target.checked)} />
+            <span>
+              Also hold planned runs, such as reminders
+              <span className="quiet small">{holdsPlanned ? afterHold[rule] : 'They start during the pause'}</span>
+            </span>
+          </label>
+        </div>
         <div className="sunken">
           <p>
             <Matching selection={chosen} /> Runs that nodes already have continue, and you can still run jobs manually.
@@ -216,6 +232,11 @@ const rules = [
   ['run-once', 'Run once when resumed', 'One run per job, however many were due'],
   ['skip', 'Skip', 'Marked as skipped'],
 ] as const;
+
+const afterHold: Readonly<Record<Rule, string>> = {
+  'run-once': 'They all start when resumed',
+  skip: 'Those that were due are listed as not done when resumed',
+};
 
 function RuleField({ value, set }: { readonly value: Rule; readonly set: (rule: Rule) => void }) {
   const id = useId();

@@ -35,14 +35,21 @@ export function Pauses() {
   const selection = usePauseSelection();
   const pauses = usePauses();
   const [isWhole, setWhole] = useState(false);
-  const hidden = isWhole ? 0 : Math.max(0, pauses.length - few);
+  /** The pauses that still hold some jobs of the one that the user has ended. */
+  const [remaining, setRemaining] = useState<readonly string[]>([]);
+  const hidden = isWhole || remaining.length > 0 ? 0 : Math.max(0, pauses.length - few);
   return (
     <>
       {pauses.length > 0 && (
         <aside className="banner" aria-label="Paused schedules">
           <ul>
             {pauses.slice(0, pauses.length - hidden).map((pause) => (
-              <Entry key={pause.id} pause={pause} />
+              <Entry
+                key={pause.id}
+                pause={pause}
+                holdsResumedJobs={remaining.includes(pause.id)}
+                onResumed={setRemaining}
+              />
             ))}
           </ul>
           {hidden > 0 && (
@@ -65,7 +72,13 @@ interface Plan {
   readonly total: number;
 }
 
-function Entry({ pause }: { readonly pause: Pause }) {
+interface EntryProps {
+  readonly pause: Pause;
+  readonly holdsResumedJobs: boolean;
+  readonly onResumed: (stillPausedBy: readonly string[]) => void;
+}
+
+function Entry({ pause, holdsResumedJobs, onResumed }: EntryProps) {
   const { id, selector, reason, on_resume: rule } = pause;
   // Without tokens, the server doesn't know who started the pause.
   const by = pause.by === 'local' ? '' : pause.by;
@@ -75,7 +88,8 @@ function Entry({ pause }: { readonly pause: Pause }) {
   /** The jobs that will start if the user confirms it. Null if the dialog is closed. */
   const [plan, setPlan] = useState<Plan | null>(null);
   const resume = async (): Promise<void> => {
-    await request('DELETE /v1/schedule-pauses/{pause}', { path: { pause: id } });
+    const { body } = await request('DELETE /v1/schedule-pauses/{pause}', { path: { pause: id } });
+    onResumed(body.still_paused_by ?? []);
     await client.invalidateQueries({ queryKey: ['GET /v1/schedule-pauses'] });
   };
   const ask = async (): Promise<void> => {
@@ -95,8 +109,14 @@ function Entry({ pause }: { readonly pause: Pause }) {
             {rule === 'skip'
               ? 'Runs that are due during the pause are skipped'
               : 'When resumed, each job that was due runs once'}
+            {pause.hold_planned && '. Planned runs wait too'}
           </span>
         </span>
+        {holdsResumedJobs && (
+          <span className="refused" role="alert">
+            This pause still holds jobs that you have resumed.
+          </span>
+        )}
         {error !== null && (
           <span className="refused" role="alert">
             {error}

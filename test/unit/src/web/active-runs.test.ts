@@ -8,26 +8,29 @@ const running = (job: string, run: string, node = 'a', cause = 'manual') =>
 const waiting = (job: string, run?: string, attempts?: number) =>
   ({ job_name: job, state: 'waiting', run, attempts }) as Listed;
 const toStop = (...listed: readonly Listed[]) =>
-  Object.fromEntries(activeRunsIn(listed, ['report', 'backup']).map((run) => [run.id, run.toStop]));
+  activeRunsIn(listed, ['report', 'backup']).map(
+    (run) => `${run.jobOrInstance} ${run.id}${run.isWaiting ? ' waits' : ''}`,
+  );
 
 describe('the runs that can be stopped together', () => {
-  it('only runs of the selected jobs are stopped', () => {
-    expect(toStop(running('report', '1'), running('other', '2'), running('backup', '3'))).toEqual({
-      1: ['1-a'],
-      3: ['3-a'],
-    });
+  it('only runs of the selected jobs and their instances are stopped', () => {
+    expect(toStop(running('report', '1'), running('other', '2'), running('backup@a', '3'))).toEqual([
+      'report 1',
+      'backup@a 3',
+    ]);
   });
 
-  it('a run on several nodes counts once, and is stopped on each of them', () => {
-    expect(toStop(running('report', '1'), running('report', '1', 'b'))).toEqual({ 1: ['1-a', '1-b'] });
+  it('a run on several nodes counts once', () => {
+    expect(toStop(running('report', '1'), running('report', '1', 'b'), waiting('report', '1'))).toEqual([
+      'report 1 waits',
+    ]);
   });
 
-  it('a run that waits is stopped as a whole, unless it has not been launched yet', () => {
-    expect(toStop(waiting('report', '1', 3), waiting('backup', '2'), waiting('backup'))).toEqual({
-      1: ['1'],
-      2: ['2'],
-    });
-    expect(toStop(running('report', '1'), waiting('report', '1'))).toEqual({ 1: ['1'] });
+  it('a run that waits is stopped, unless it has not been launched yet', () => {
+    expect(toStop(waiting('report', '1', 3), waiting('backup', '2'), waiting('backup'))).toEqual([
+      'report 1 waits',
+      'backup 2 waits',
+    ]);
   });
 
   it('names each job once, with the number of its runs', () => {

@@ -25,6 +25,7 @@ import {
 } from '../../problems/words.ts';
 import { NotRepeated, useNotRepeated } from '../../reruns/not-repeated.tsx';
 import { failingWords, RerunFailing } from './nodes/failing-nodes.tsx';
+import { StopNodes } from './nodes/stop-nodes.tsx';
 import { Repair, UndoneWords } from './undone-work.tsx';
 
 interface Props {
@@ -69,6 +70,7 @@ export function Status(props: Props) {
         </div>
         <div className="do">
           {cause && <ProblemActions cause={cause} runbook={job.metadata?.runbook ?? ''} />}
+          {nodes !== undefined && <StopNodes job={job.name} />}
           {hasFailingNodes && <RerunFailing nodes={nodes} hasParents={job.parent_job !== ''} />}
           {!hasFailingNodes && undone && <Repair job={job} undone={undone} />}
         </div>
