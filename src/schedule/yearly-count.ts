@@ -91,3 +91,32 @@ function countCron(schedule: Schedule, days: readonly number[]): number {
   for (let atMs = firstFrom(first * DAY_MS); atMs < (first + 1) * DAY_MS; atMs = firstFrom(atMs + 1)) timesOfDay += 1;
   return dueDays.length * timesOfDay;
 }
+
+/** The days on which a schedule is due, without time zones and calendars. */
+export interface DueDays {
+  /** Equal for schedules with the same days. */
+  readonly pattern: string;
+  readonly shortestGapMs: number;
+}
+
+const knownDueDays = new Map<string, DueDays>();
+
+export function dueDaysOf(schedule: string): DueDays {
+  const known = knownDueDays.get(schedule);
+  if (known !== undefined) return known;
+  const compiled = compileSchedule({ schedule, timezone: '' }, options);
+  const days = compiled.ok ? daysOfFirstYear(compiled.schedule) : [];
+  const gaps = days.slice(1).map((day, at) => day - (days[at] ?? 0));
+  const found = { pattern: days.join(), shortestGapMs: Math.min(DAYS, ...gaps) * DAY_MS };
+  keepRecent(knownDueDays, schedule, found, CACHED_SCHEDULES);
+  return found;
+}
+
+function daysOfFirstYear(schedule: Schedule): readonly number[] {
+  const firstFrom = (day: number): number =>
+    Math.floor((nextDueMs(schedule, wallMs(day * DAY_MS - 1), wallMs(0)) ?? Number.POSITIVE_INFINITY) / DAY_MS);
+  const days: number[] = [];
+  const first = firstFrom(FIRST_DAY);
+  for (let day = first; day < first + DAYS; day = firstFrom(day + 1)) days.push(day);
+  return days;
+}

@@ -97,7 +97,7 @@ const markDone = route('POST /v1/jobs/:job/done', {
     const step = findDatedStep({ state, rules, nowMs: nowMs() }, job, body.for);
     if (typeof step === 'string') return refuse('step_not_found', step);
     const { purpose, follows, localTime } = step;
-    const error = markDoneError(state, job, purpose);
+    const error = markDoneError(state, job, purpose, values);
     if (error !== null) refuse('step_conflict', error);
     const next = nextSteps(services, job).filter((child) => mayAccessJob(caller, child.job));
     const shown = { job: job.name, for: localTime, values, next };

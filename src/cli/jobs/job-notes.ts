@@ -27,8 +27,10 @@ import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
-import { awaitsAll, getParentWaitMs, parentsOf } from '../../state/runs/chains/after.ts';
+import { awaitsAll, offsetOf, parentsOf, waitForPairMs } from '../../state/runs/chains/after.ts';
 import { neverMeet } from '../../state/runs/chains/closest-due-times.ts';
+import { usualDistanceMs } from '../../state/runs/chains/leaders.ts';
+import { outdatedOffsets } from '../../state/runs/chains/learned-offsets.ts';
 import { shownFailure } from '../../state/runs/explanations/shown-failure.ts';
 import { findReferencedSecrets } from '../../state/secrets/stored-secrets.ts';
 import { untaggedRules } from '../../state/settings/records.ts';
@@ -189,7 +191,9 @@ function joinWarnings(
     const scheduled = parents.filter(
       (job) => firstParentOf(job) === '' && hasFixedDueTimes(job.schedule) && !job.schedule.includes('@every'),
     );
-    if (scheduled.length < 2 || !neverMeet(rules, scheduled, getParentWaitMs(after), nowMs)) return [];
+    const usualMs = scheduled.map((parent) => Math.abs(offsetOf({ after }, parent.name)) + usualDistanceMs(parent));
+    const withinMs = waitForPairMs(after, [0, ...usualMs]);
+    if (scheduled.length < 2 || !neverMeet(rules, scheduled, withinMs, nowMs)) return [];
     const which = listed(scheduled.map((parent) => parent.name));
     return `${working.has(name) ? 'Note' : 'Warning'}: job ${visible(name)}: its parents ${which} are never due within ${after?.within} of each other, so it only runs if one of them ends late. Raise after.within\n`;
   });
@@ -219,6 +223,17 @@ function stepNotes(jobs: readonly SubmittedJob[], stored: readonly JsonObject[],
       ({ isWarning, text }) => `${isWarning ? 'Warning' : 'Note'}: job ${visible(`${job.name}: ${text}`)}\n`,
     );
   });
+  const dueMsOf = (root: SubmittedJob): number =>
+    Number(rules.dueTimes(root, nowMs, nowMs)[Symbol.iterator]().next().value);
+  for (const { name } of stored.filter(({ after }) => isJsonObject(after) && after.offsets !== undefined)) {
+    const join = storedJob(String(name));
+    if (join === null || filed.get(join.name)?.after?.offsets != null) continue;
+    const before = outdatedOffsets({ job: (one) => storedJob(one) ?? undefined }, join, dueMsOf);
+    for (const parent of outdatedOffsets(chains, join, dueMsOf).filter((one) => !before.includes(one)))
+      lines.push(
+        `Note: job ${visible(`${name}: the offset of ${parent}`)} doesn't fit the new schedules. If an upgrade has added it, it is removed, and the closest due times are paired\n`,
+      );
+  }
   const more = lines.length > maxWarnings ? `Note: and ${lines.length - maxWarnings} more notes like these\n` : '';
   return lines.slice(0, maxWarnings).join('') + more;
 }

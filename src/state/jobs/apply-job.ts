@@ -29,7 +29,7 @@ import { neededTags } from '../nodes/targets.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
 import { childrenOf, findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after.ts';
 import { keepRemainingResults } from '../runs/chains/changed-parents.ts';
-import { withLearnedOffsets } from '../runs/chains/learned-offsets.ts';
+import { reviewLearnedOffsets, withLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { forgetSteps } from '../runs/chains/step-inputs.ts';
 import { forgetCycles } from '../runs/chains/stored-cycles.ts';
 import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
@@ -149,6 +149,8 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
   for (const parent of parents) if (!oldParents.includes(parent)) addChild(ledger, parent, job.name);
+  if (stored !== undefined && !hasSameTiming(stored, submitted))
+    reviewLearnedOffsets(ledger, job, (join) => putAndNotify(ledger, join, 'updated', out));
   // The list of a deleted job returns as it was, also with the parts that a later success has left out.
   const wasLatestOnly = stored === undefined ? hasList : stored.latestOnly === true;
   if (job.latestOnly === true && !wasLatestOnly) settleWorkBeforeSuccess(ledger, job.name);

@@ -343,8 +343,8 @@ export const progressFields = {
   /** Set if the job couldn't start in its latest cycle. `parents`: the positions of those that have not succeeded. */
   blocked: later(record({ forMs: amount<WallMs>(), parents: listOf(count()) }), null),
   /**
-   * Set if some parents have the required results. `parents`: the positions of the others. `expiresMs`: when the next of
-   * the waiting results expires.
+   * Set if some parents have the required results. `parents`: the positions of the others. `expiresMs`: the deadline of
+   * the job under the rules of release 0.11.
    */
   waitsFor: later(
     record({ parents: listOf(count()), sinceMs: amount<WallMs>(), expiresMs: later(amount<WallMs>()) }),

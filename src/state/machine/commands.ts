@@ -15,7 +15,7 @@ import { pauseCommands } from '../pauses/commands.ts';
 import { poolCommands } from '../pools/commands.ts';
 import { problemCommands } from '../problems/commands.ts';
 import { rerunCommands } from '../reruns/commands.ts';
-import { reviewLeaders } from '../runs/chains/changed-joins.ts';
+import { reviewCycles } from '../runs/chains/changed-joins.ts';
 import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { runCommands } from '../runs/commands.ts';
 import { scheduleCommands } from '../schedules/commands.ts';
@@ -67,9 +67,9 @@ export const commands = {
         storeLearnedOffsets(ledger, (job) => putAndNotify(ledger, job, 'updated', out));
       // The offsets decide which of the results that still wait belong together.
       if (level >= release08Level && !ledger.hasRules(release08Level)) leaveEarlyRules(ledger, index);
-      const mayChangeLeaders = level >= release012Level && !ledger.hasRules(release012Level);
+      const getsNewCycleRules = level >= release012Level && !ledger.hasRules(release012Level);
       ledger.adoptRules(level);
-      if (mayChangeLeaders) reviewLeaders(ledger);
+      if (getsNewCycleRules) reviewCycles(ledger);
       return DONE;
     },
   }),

@@ -19,13 +19,7 @@ export const disagreeingSeeds: readonly DisagreeingSeed[] = [
       'part of the first backfill as a separate run, which the model takes for the second backfill. No host runs more often ' +
       'than was requested.',
   },
-  {
-    seed: 11008,
-    rule: 'a message is missing (missed)',
-    known:
-      'Probably a gap in the model. A run of a job with `latest_only: true` waits for its retry when a later one succeeds, so ' +
-      'it is abandoned. The model still expects a cycle of a child with `on: end`, and a message that this cycle was missed.',
-  },
+  
   {
     seed: 13062,
     rule: 'a message is missing (missed)',

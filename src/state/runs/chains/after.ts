@@ -96,6 +96,16 @@ export const defaultWithin = '12h';
 export const getParentWaitMs = (after: AfterRule | null): number =>
   goDurationMs(after?.within ?? '') ?? jobLimits.maxParentWaitMs;
 
+/** By default, the last parent of a cycle has at least this time for its run. */
+const TIME_TO_RUN_MS = 6 * 3_600_000;
+
+/** The same for parents that are due at these times. The default grows with their distance. */
+export function waitForPairMs(after: AfterRule | null, dueMs: readonly number[]): number {
+  const withinMs = getParentWaitMs(after);
+  if (after?.within !== defaultWithin) return withinMs;
+  return Math.max(withinMs, Math.max(...dueMs) - Math.min(...dueMs) + TIME_TO_RUN_MS);
+}
+
 /** Returns a parent's entry in `after.offsets`, in ms. */
 export function offsetOf({ after }: Pick<JobDefinition, 'after'>, parent: string): number {
   const offsets = after?.offsets ?? {};
@@ -117,7 +127,13 @@ export function awaitedParents({ after, waitsFor }: Pick<JobRecord, 'after' | 'w
   return {
     jobs: parents.flatMap((at) => after.jobs[at] ?? []),
     sinceMs,
-    untilMs: wallMs(sinceMs + getParentWaitMs(after)),
+    untilMs: wallMs(
+      sinceMs +
+        waitForPairMs(
+          after,
+          after.jobs.map((parent) => offsetOf({ after }, parent)),
+        ),
+    ),
   };
 }
 

@@ -1,9 +1,10 @@
+import { assert, assertNever } from '../../../common/assert.ts';
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { findPeriodReason } from '../launch/launch-rules.ts';
 import {
   eachPurposeOf,
   forDelivery,
@@ -18,20 +19,22 @@ import {
 import { because } from '../reasons/reasons.ts';
 import type { EndedRun, RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
-import { eachCounts, isCountingDelivery } from '../unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
-import { block, unblock } from './blocked-runs.ts';
+import { block, isExpectedToRun, unblock } from './blocked-runs.ts';
+import { endOfCycle, type Occasion } from './cycle-end.ts';
 import { reopenLaterSteps } from './later-steps.ts';
 import { OpenCycles } from './open-cycles.ts';
+import { takePreviousDeadline } from './previous-deadlines.ts';
 import type { Cycle, ParentResult } from './records.ts';
-import { parentRunOf } from './records.ts';
+import { parentRunOf, resultOf } from './records.ts';
 import { keepStep } from './step-inputs.ts';
 
 /*
  * What the end of a parent's work means for its children: they start, wait for their other parents, or are blocked.
- * `open-cycles.ts` collects the results of several parents, and `pairs.ts` decides which belong together.
+ * `open-cycles.ts` collects the results of several parents, `pairs.ts` decides which belong together, and
+ * `cycle-end.ts` how their cycle ends.
  */
 
 /** How some work of a job has ended. */
@@ -127,13 +130,14 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
 
 /** For a child that waits for all of its parents. */
 function joinParents(ledger: Ledger, child: JobRecord, parent: JobName, end: WorkEnd, out: Change[]): Effects {
-  const { laterMs = [], isCorrection: _, ...first } = end;
+  const { laterMs = [], isCorrection = false, ...first } = end;
   const cycles = new OpenCycles(ledger, child);
   const effects = eachPurposeOf(first.purpose, laterMs).flatMap((purpose): Effects => {
     const result = { ...first, purpose, parent: parentsOf(child).indexOf(parent) };
-    const complete = cycles.add(result).filter((cycle) => cycles.isComplete(cycle));
-    const decided = complete.flatMap((cycle) => decide(ledger, child, cycles, cycle, result, out));
-    if (cycles.isWanted(result) && !decided.some((effect) => 'follows' in effect)) {
+    if (!isCorrection) cycles.replaceStandIns(result);
+    const complete = cycles.add(result).filter((cycle) => cycles.join.isComplete(cycle));
+    const decided = complete.flatMap((cycle) => decide(cycles, cycle, { type: 'result', last: result }, out));
+    if (cycles.join.isWanted(result) && !decided.some((effect) => 'follows' in effect)) {
       const { job: _, ...run } = parentRunOf(parent, result);
       out.push({ type: 'parentEnded', job: child.name, parent, ...run });
     }
@@ -143,63 +147,48 @@ function joinParents(ledger: Ledger, child: JobRecord, parent: JobName, end: Wor
   return effects;
 }
 
-/** Called when each parent has a result in a cycle. `arrived`: the last one. */
-function decide(
-  ledger: Ledger,
-  child: JobRecord,
-  cycles: OpenCycles,
-  cycle: Cycle,
-  arrived: ParentResult,
-  out: Change[],
-): Effects {
-  const { results } = cycle;
-  const nameOf = ({ parent }: ParentResult): JobName => jobName(parentsOf(child)[parent] ?? '');
-  const missing = results.filter((result) => !cycles.isWanted(result));
-  const combined = withoutRepair(cycles.purposeOf(cycle));
+/** Applies the rule for the end of a cycle. */
+function decide(cycles: OpenCycles, cycle: Cycle, occasion: Occasion, out: Change[]): Effects {
+  const { join } = cycles;
+  const { ledger, job: child } = join;
+  const endedAtMs = occasion.type === 'deadline' ? occasion.atMs : occasion.last.endedAtMs;
+  const combined = withoutRepair(join.pairs.purposeOf(cycle));
   const known = cycle.blocked ?? cycle.repeats;
   const purpose = known === undefined ? combined : repeating({ ...combined, ...known });
   const follows = parentRunsOf(child, cycle);
-  if (missing.length === 0 && !cycles.hasExpired(cycle, arrived)) {
-    cycles.drop(({ ordinal }) => ordinal === cycle.ordinal);
-    // Another run of a parent may have taken the place of the one that blocked the cycle.
-    const { forks } = combined;
-    const started = { ...purpose, ...(forks && { forks }) };
-    keepStep(ledger, child, started, results, arrived.endedAtMs);
-    return [{ job: child.name, purpose: started, follows }];
+  const end = endOfCycle(join, cycle, occasion);
+  switch (end.type) {
+    case 'starts': {
+      cycles.drop(({ ordinal }) => ordinal === cycle.ordinal);
+      // Another run of a parent may have taken the place of the one that blocked the cycle.
+      const { forks } = combined;
+      const started = { ...purpose, ...(forks && { forks }) };
+      keepStep(ledger, child, started, cycle.results, endedAtMs);
+      return [{ job: child.name, purpose: started, follows }];
+    }
+    case 'blocked': {
+      const blockedBy = end.by.map((parent) => {
+        const { forMs, id } = resultOf(cycle, parent)?.purpose ?? purpose;
+        return { job: join.nameOf(parent), work: { forMs, id } };
+      });
+      const { reason } = end;
+      block(
+        ledger,
+        { job: child.name, purpose, atMs: purpose.forMs, recordedMs: endedAtMs, reason, follows, blockedBy },
+        out,
+      );
+      cycles.put({ ...cycle, blocked: purpose });
+      return [absent(purpose, { endedAtMs })];
+    }
+    case 'waits':
+      cycles.postpone(cycle, Math.max(endedAtMs, ledger.nowMs));
+      return [];
+    case 'lapses':
+      cycles.lapse(cycle);
+      return [];
+    default:
+      return assertNever(end);
   }
-  const isBlocked = child.after?.on !== 'failure' && missing.every(({ outcome }) => blocksChild(child, outcome));
-  if (!isBlocked || !isExpectedToRun(ledger, child, arrived)) return [];
-  const reason =
-    missing.length > 0
-      ? because('blocked', ...missing.map(nameOf))
-      : because('results_expired', child.after?.within ?? '');
-  const blockedBy = missing.map((result) => ({
-    job: nameOf(result),
-    work: { forMs: result.purpose.forMs, id: result.purpose.id },
-  }));
-  block(
-    ledger,
-    { job: child.name, purpose, atMs: purpose.forMs, recordedMs: arrived.endedAtMs, reason, follows, blockedBy },
-    out,
-  );
-  cycles.put({ ...cycle, blocked: purpose });
-  return [absent(purpose, arrived)];
-}
-
-/**
- * A child that is disabled or paused wouldn't have run anyway. If each run counts, it still owes a delivery, and a cycle
- * that could have run after the pause.
- */
-function isExpectedToRun(
-  ledger: Ledger,
-  child: JobRecord,
-  { endedAtMs, purpose }: Pick<WorkEnd, 'endedAtMs'> & Partial<WorkEnd>,
-): boolean {
-  if (purpose !== undefined && isCountingDelivery(child, purpose)) return true;
-  if (child.disabled || findPeriodReason(child, endedAtMs) !== null) return false;
-  const pauses = ledger.pauses.covering(child, endedAtMs);
-  const counts = eachCounts(child, purpose ?? {});
-  return pauses.length === 0 || (counts && pauses.some(({ onResume }) => onResume === 'run-once'));
 }
 
 const absent = (
@@ -233,35 +222,17 @@ export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpo
   }
 }
 
-/**
- * Called when a result with which a job waits has expired. If the missing parent is disabled, or wasn't due in
- * time, the cycle can never be completed, so the job is blocked.
- */
+/** Called at the first deadline of a job's cycles. */
 export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: Change[]): void {
-  const stored = ledger.job(name);
-  if (stored?.waitsFor?.expiresMs !== atMs) return;
-  const { expiresMs: _, ...waitsFor } = stored.waitsFor;
-  const child = ledger.changeProgress(stored, { waitsFor });
+  const child = ledger.hasRules(release012Level) ? ledger.job(name) : takePreviousDeadline(ledger, name, atMs);
+  if (child === undefined) return;
   const cycles = new OpenCycles(ledger, child);
-  const isNeeded = child.after?.on !== 'failure' && isExpectedToRun(ledger, child, { endedAtMs: atMs });
-  const blocked: RunPurpose[] = [];
-  for (const cycle of isNeeded ? cycles.expiredAt(atMs) : []) {
-    const parents = cycles.missingParents(cycle, 'disabled');
-    const distant = cycles.missingParents(cycle, 'distant');
-    if (parents.length + distant.length === 0) continue;
-    const purpose = withoutRepair(cycles.purposeOf(cycle));
-    const blockedBy = parents.map((job) => ({ job, work: { forMs: purpose.forMs, id: purpose.id } }));
-    const follows = parentRunsOf(child, cycle);
-    const reason =
-      parents.length > 0
-        ? because('blocked', ...parents)
-        : because('parents_apart', child.after?.within ?? '', ...distant);
-    block(ledger, { job: name, purpose, atMs: purpose.forMs, recordedMs: atMs, reason, follows, blockedBy }, out);
-    cycles.put({ ...cycle, blocked: purpose });
-    blocked.push(purpose);
-  }
+  const effects = cycles.expiredAt(atMs).flatMap((cycle) => decide(cycles, cycle, { type: 'deadline', atMs }, out));
   cycles.save(atMs);
-  for (const purpose of blocked) passOn(ledger, child, absent(purpose, { endedAtMs: atMs }), out);
+  for (const effect of effects) {
+    assert(!('follows' in effect), 'an incomplete cycle must not start');
+    passOn(ledger, child, effect, out);
+  }
 }
 
 /**
@@ -304,11 +275,11 @@ export function decideChangedCycles(
 ): readonly ChildStart[] {
   const cycles = new OpenCycles(ledger, child);
   const effects = cycles
-    .filter((cycle) => cycles.isComplete(cycle))
+    .filter((cycle) => cycles.join.isComplete(cycle))
     .flatMap((cycle) => {
       const [last] = cycle.results.toSorted((a, b) => b.endedAtMs - a.endedAtMs);
-      // Whoever removes a parent that has failed for a week doesn't expect seven runs. They stay listed.
-      return last === undefined || cycle.blocked !== undefined ? [] : decide(ledger, child, cycles, cycle, last, out);
+      const hasEnded = ['blocked', 'lapsed'].includes(cycles.join.stateOf(cycle));
+      return last === undefined || hasEnded ? [] : decide(cycles, cycle, { type: 'edit', last }, out);
     });
   if (!awaitsAll(child)) cycles.drop(() => true);
   cycles.save(nowMs);

@@ -3,8 +3,10 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { recordAbsence, skippedAt } from '../absences/absences.ts';
+import { findPeriodReason } from '../launch/launch-rules.ts';
 import type { Reason } from '../reasons/reasons.ts';
-import type { WorkRef } from '../records.ts';
+import type { RunPurpose, WorkRef } from '../records.ts';
+import { eachCounts, isCountingDelivery } from '../unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { addUnrepeated, takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
@@ -42,4 +44,20 @@ export function unblock(ledger: Ledger, name: JobName, work: WorkRef): void {
   if (taken !== undefined) ledger.runs.history.markRepeated(name, taken.atMs);
   const job = ledger.job(name);
   if (job?.blocked?.forMs === work.forMs) ledger.changeProgress(job, { blocked: null });
+}
+
+/**
+ * A child that is disabled or paused wouldn't have run anyway. If each run counts, it still owes a delivery, and a cycle
+ * that could have run after the pause.
+ */
+export function isExpectedToRun(
+  ledger: Ledger,
+  child: JobRecord,
+  { endedAtMs, purpose }: { readonly endedAtMs: WallMs; readonly purpose?: RunPurpose },
+): boolean {
+  if (purpose !== undefined && isCountingDelivery(child, purpose)) return true;
+  if (child.disabled || findPeriodReason(child, endedAtMs) !== null) return false;
+  const pauses = ledger.pauses.covering(child, endedAtMs);
+  const counts = eachCounts(child, purpose ?? {});
+  return pauses.length === 0 || (counts && pauses.some(({ onResume }) => onResume === 'run-once'));
 }

@@ -16,8 +16,8 @@ export function continueChangedJoins(ledger: Ledger, nowNs: WallNs, out: Change[
   }
 }
 
-/** Called when the cluster adopts the rules by which calendars decide who leads a join. */
-export function reviewLeaders(ledger: Ledger): void {
+/** Called when the cluster adopts the rules by which calendars decide who leads a join, and each cycle has a deadline. */
+export function reviewCycles(ledger: Ledger): void {
   const names = new Set<string>();
   ledger.overlay.table('cycles').visit('', (key) => {
     names.add(key.slice(0, key.indexOf('\0')));
@@ -26,6 +26,8 @@ export function reviewLeaders(ledger: Ledger): void {
   for (const job of [...names].flatMap((name) => ledger.job(name) ?? [])) {
     const cycles = new OpenCycles(ledger, job);
     cycles.dropServedLeads();
+    // The previous rules have already judged these.
+    for (const cycle of cycles.expiredAt(ledger.nowMs)) cycles.lapse(cycle);
     cycles.save(ledger.nowMs);
   }
 }

@@ -1,6 +1,6 @@
 import { type JobName, jobName } from '../../../common/units.ts';
 import { type CalendarSource, dayNumbers } from '../../../schedule/calendars.ts';
-import { countYearly, countYearlyOn } from '../../../schedule/yearly-count.ts';
+import { countYearly, countYearlyOn, dueDaysOf } from '../../../schedule/yearly-count.ts';
 import type { JobDefinition } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll, isPoll, offsetOf, parentsOf } from './after.ts';
@@ -91,3 +91,10 @@ export const writtenOffsets = (
   job: JobDefinition,
   rhythms: readonly (Rhythm<JobDefinition> | null)[],
 ): readonly (number | null)[] => parentsOf(job).map((name, at) => (rhythms[at] ? offsetOf(job, name) : null));
+
+/** A change of the clocks can move a pair apart by this time. */
+const CLOCK_CHANGE_MS = 3_600_000;
+
+/** Returns how far the closest due time of a job can be from any time, unless a weekend or a calendar is in between. */
+export const usualDistanceMs = ({ schedule }: Pick<JobDefinition, 'schedule'>): number =>
+  dueDaysOf(schedule).shortestGapMs / 2 + CLOCK_CHANGE_MS;

@@ -1,11 +1,13 @@
 import type { JobName } from '../../../common/units.ts';
+import { wallMsOfInstant } from '../../../common/units.ts';
 import { shortGoDuration } from '../../../encoding/go-text.ts';
 import { countYearly } from '../../../schedule/yearly-count.ts';
-import type { JobRecord, SubmittedJob } from '../../jobs/records.ts';
+import type { JobDefinition, JobRecord, SubmittedJob } from '../../jobs/records.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { ParentCycle } from '../records.ts';
-import { awaitsAll, lineOf, parentsOf } from './after.ts';
+import { awaitsAll, childrenOf, lineOf, offsetOf, parentsOf } from './after.ts';
 import { leaderAmong, rhythmsIn } from './leaders.ts';
 
 /* Release 0.10 has learned the distances between the parents of a join from its first cycle. The upgrade must not change its pairs. */
@@ -52,19 +54,68 @@ function offsetsOf(jobs: Jobs, job: JobRecord, learned: ParentCycle): [parent: s
   });
 }
 
-/** Returns the offsets that the upgrade has stored for a job, unless the schedule of one of its parents has changed since. */
-export function keptOffsets(reads: Jobs & Pick<TableReader, 'get'>, { name, after }: JobRecord) {
-  const learned = after?.offsets == null ? undefined : reads.get('parentCycles', name);
-  const isValid = learned?.every(({ job }) => learnedDueMs(reads, learned, job) !== undefined) === true;
-  return isValid ? after?.offsets : undefined;
+/** An offset stays while the distance of its pair differs from it by at most this time. */
+const TOLERANCE_MS = 3 * 3_600_000;
+const DAY_MS = 86_400_000;
+
+/** Returns the parents whose offsets no longer describe their schedules. `dueMsOf` returns any current due time of a job. */
+export function outdatedOffsets<Job extends JobDefinition>(
+  jobs: { readonly job: (name: JobName) => Job | undefined },
+  join: Job,
+  dueMsOf: (root: Job) => number,
+): readonly string[] {
+  const parents = parentsOf(join);
+  const rhythms = parents.map(rhythmsIn(jobs, null));
+  const withoutOffset = rhythms.map((rhythm, at) => (offsetOf(join, parents[at] ?? '') === 0 ? rhythm : null));
+  const base = rhythms[leaderAmong(withoutOffset) ?? -1];
+  return parents.filter((parent, at) => {
+    const [offsetMs, rhythm] = [offsetOf(join, parent), rhythms[at]];
+    if (offsetMs === 0) return false;
+    if (!base || !rhythm) return true;
+    const errorMs = dueMsOf(rhythm.root) - dueMsOf(base.root) - offsetMs;
+    const errorIn = (periodMs: number): number => Math.abs(errorMs - Math.round(errorMs / periodMs) * periodMs);
+    const gapMs = YEAR_MS / rhythm.frequency;
+    // The two due times may belong to different cycles, and the lengths of months differ by a tenth.
+    const hasOtherDay = gapMs > 6 * DAY_MS && errorIn(gapMs) > gapMs / 10;
+    return hasOtherDay || errorIn(Math.min(gapMs, DAY_MS)) > TOLERANCE_MS;
+  });
+}
+
+const nextMsOf = ({ next }: JobRecord): number => wallMsOfInstant(next);
+
+/** Called when a job has got other due times. Removes the offsets of the upgrade that don't fit them. */
+export function reviewLearnedOffsets(ledger: Ledger, moved: JobRecord, save: (job: JobRecord) => void): void {
+  if (!ledger.hasRules(release012Level)) return;
+  const table = ledger.overlay.table('parentCycles');
+  // The map grows while it is iterated.
+  const later = new Map([[moved.name, moved]]);
+  for (const job of later.values()) {
+    for (const child of childrenOf(ledger, job)) later.set(child.name, child);
+    if (job.after?.offsets == null || table.get(job.name) === undefined) continue;
+    const outdated = outdatedOffsets(ledger, job, nextMsOf);
+    const { offsets, ...after } = job.after;
+    const kept = Object.entries(offsets).filter(([parent]) => !outdated.includes(parent));
+    if (kept.length === 0) table.delete(job.name);
+    if (outdated.length > 0)
+      save({ ...job, after: kept.length === 0 ? after : { ...after, offsets: Object.fromEntries(kept) } });
+  }
+}
+
+/** Returns the offsets that the upgrade has stored for a job, while they fit. For release 0.11, no changed schedule fits. */
+export function keptOffsets(reads: Jobs & Pick<TableReader, 'get'>, join: JobRecord, hasCurrentRules = true) {
+  const learned = join.after?.offsets == null ? undefined : reads.get('parentCycles', join.name);
+  if (learned === undefined) return undefined;
+  const isUnchanged = learned.every(({ job }) => learnedDueMs(reads, learned, job) !== undefined);
+  const fit = isUnchanged || (hasCurrentRules && outdatedOffsets(reads, join, nextMsOf).length === 0);
+  return fit ? join.after?.offsets : undefined;
 }
 
 /** The file of such a job doesn't have the key, and applying it again must not pair other days. */
 export function withLearnedOffsets(ledger: Ledger, job: SubmittedJob, stored: JobRecord | undefined): SubmittedJob {
   if (stored?.after?.offsets == null) return job;
   const given = job.after?.offsets ?? undefined;
-  const kept = Object.entries(keptOffsets(ledger.reads, stored) ?? {}).filter(([parent]) =>
-    job.after?.jobs.includes(parent),
+  const kept = Object.entries(keptOffsets(ledger.reads, stored, ledger.hasRules(release012Level)) ?? {}).filter(
+    ([parent]) => job.after?.jobs.includes(parent),
   );
   const offsets = Object.fromEntries(kept);
   if (kept.length > 0 && job.after !== null && given === undefined) return { ...job, after: { ...job.after, offsets } };

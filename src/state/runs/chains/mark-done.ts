@@ -1,8 +1,11 @@
+import type { StringMap } from '../../../common/string-map.ts';
 import type { JobName, WallNs } from '../../../common/units.ts';
+import { sortedMap } from '../../../encoding/json-writer.ts';
 import { listOf, long, record, type Static, sortedStringMap, text } from '../../../encoding/shapes.ts';
 import { noNode } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
@@ -19,7 +22,7 @@ import { attemptsOf } from '../storage/run-ledger.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork } from '../waiting/drop-work.ts';
 import { childrenOf } from './after.ts';
-import { followsParentNodes } from './parent-nodes.ts';
+import { followsParentNodes, nodesOfMarkedStep } from './parent-nodes.ts';
 
 export const markDoneFields = record({
   nowNs: long<WallNs>(),
@@ -45,8 +48,14 @@ export function runsOfWork(reads: Pick<Reads, 'scan'>, job: JobName, work: WorkR
   return runs;
 }
 
-/** Returns why a step can't be marked as done. Null if it can. */
-export function markDoneError(reads: Reads, job: JobRecord, work: WorkRef): string | null {
+/** Returns why a step can't be marked as done. Null if it can. Release 0.11 corrects no values, and knows no nodes. */
+export function markDoneError(
+  reads: Reads,
+  job: JobRecord,
+  work: WorkRef,
+  values: StringMap,
+  hasCurrentRules = true,
+): string | null {
   const { name } = job;
   const runs = runsOfWork(reads, name, work);
   const isRunning = (run: Run): boolean =>
@@ -55,10 +64,22 @@ export function markDoneError(reads: Reads, job: JobRecord, work: WorkRef): stri
   const listed = findUnrepeated(reads, job, work);
   const parents = listed?.blockedBy?.map((parent) => parent.job) ?? [];
   if (parents.length > 0) return `${name} waits for ${parents.join(' and ')}: rerun that first, or mark it as done`;
-  if (listed === undefined && runs.at(-1)?.result === 'succeeded' && !isPart(runs.at(-1)?.purpose))
-    return `${name} has already succeeded for this cycle`;
-  const bound = childrenOf(reads, job).find(followsParentNodes);
-  return bound === undefined ? null : `${bound.name} runs on the nodes of ${name}, so ${name} has to run: use a rerun`;
+  const last = runs.at(-1);
+  const children = childrenOf(reads, job);
+  if (listed === undefined && last?.result === 'succeeded' && !isPart(last.purpose)) {
+    if (!hasCurrentRules || !isCorrection(reads, last, values)) return `${name} has already succeeded for this cycle`;
+    const busy = children.find((child) => runsOfWork(reads, child.name, work).some(({ result }) => result === null));
+    if (busy !== undefined) return `${busy.name} is running with the earlier values: wait for it, or stop it`;
+  }
+  const bound = children.find(followsParentNodes);
+  if (bound === undefined || (hasCurrentRules && nodesOfMarkedStep(reads, name, work).length > 0)) return null;
+  return `${bound.name} runs on the nodes of ${name}, so ${name} has to run: use a rerun`;
+}
+
+/** Whether a person has marked the step as done with other values. */
+function isCorrection(reads: Reads, run: Run, values: StringMap): boolean {
+  const former = attemptsOf(reads, run).at(-1)?.values ?? {};
+  return run.startedBy?.how === 'done' && JSON.stringify(sortedMap(former)) !== JSON.stringify(sortedMap(values));
 }
 
 /** Records that a person has done a step. It becomes a run that succeeds without a node, so all that follows is as usual. */
@@ -67,7 +88,7 @@ export function applyMarkDone(ledger: Ledger, command: Static<typeof markDoneFie
   const job = ledger.job(name);
   if (job === undefined) return refusalOf(name, because('job_missing', name));
   const work = wholeOf(command.purpose);
-  const error = markDoneError(ledger.reads, job, work);
+  const error = markDoneError(ledger.reads, job, work, values, ledger.hasRules(release012Level));
   if (error !== null) return refused('step_conflict', error);
   dropWaitingAttempts(ledger, name, work, nowNs, out);
   const listed = findUnrepeated(ledger.runs.reads, ledger.job(name) ?? job, work);

@@ -19,23 +19,33 @@ type Ancestry = { readonly ancestorIds: readonly ReadonlySet<string>[] };
 
 export const hasDueTime = ({ purpose }: Timed): boolean => purpose.gapMs > 0;
 
-/** Whether both results stem from the same work of their common ancestors. Null if they have none. */
-export function haveSameAncestry({ ancestorIds }: Ancestry, one: Timed, other: Timed): boolean | null {
+/** Whether two results belong to the same cycle. If they are `unrelated`, neither an ancestor nor a due time decides that. */
+type Relation = 'together' | 'apart' | 'unrelated';
+
+/** One contradiction outweighs any agreement. */
+function combine(relations: readonly Relation[]): Relation {
+  if (relations.includes('apart')) return 'apart';
+  return relations.includes('together') ? 'together' : 'unrelated';
+}
+
+/** Results are together if they stem from the same work of their common ancestors. */
+function relationByAncestry({ ancestorIds }: Ancestry, one: Timed, other: Timed): Relation {
   const isCommon = (jobId: string): boolean => ancestorIds.filter((ids) => ids.has(jobId)).length > 1;
-  const answers = (one.purpose.forks ?? []).flatMap((fork) => {
+  const relations = (one.purpose.forks ?? []).map((fork): Relation => {
     const same = other.purpose.forks?.find(({ jobId }) => jobId === fork.jobId);
-    return same === undefined || !isCommon(fork.jobId) ? [] : isSameWork(fork, same);
+    if (same === undefined || !isCommon(fork.jobId)) return 'unrelated';
+    return isSameWork(fork, same) ? 'together' : 'apart';
   });
-  return answers.length === 0 ? null : !answers.includes(false);
+  return combine(relations);
 }
 
 /**
  * Whether a parent was run on request before one of its ancestors began the cycle of the other result. That cycle runs the
  * parent again, so the earlier result must neither start nor block the job.
  */
-export const predatesCycle = (parents: Ancestry, requested: Timed, other: Timed): boolean =>
+const predatesCycle = (parents: Ancestry, requested: Timed, other: Timed): boolean =>
   ['request', 'plan'].includes(sourceOf(requested.purpose)) &&
-  haveSameAncestry(parents, requested, other) === null &&
+  relationByAncestry(parents, requested, other) === 'unrelated' &&
   (other.purpose.forks ?? []).some(
     ({ jobId, forMs }) => parents.ancestorIds[requested.parent]?.has(jobId) && requested.purpose.forMs < forMs,
   );
@@ -52,7 +62,7 @@ export function pairsOf(ancestry: Ancestry, offsetsMs: readonly (number | null)[
   const isDated = (result: Timed): boolean => kindOf(result) === 'dated';
   const leads = (result: Timed): boolean => result.parent === leader && isDated(result);
   const beginsCycle = (result: Timed): boolean => leader === undefined || leads(result) || kindOf(result) === 'manual';
-  const shareWork = (one: Timed, other: Timed) => haveSameAncestry(ancestry, one, other);
+  const byAncestry = (one: Timed, other: Timed): Relation => relationByAncestry(ancestry, one, other);
 
   /**
    * A cycle uses the result that is closest to it in time. For example, without an offset, the 10:00 result of an hourly
@@ -73,24 +83,22 @@ export function pairsOf(ancestry: Ancestry, offsetsMs: readonly (number | null)[
   /** Whether a result of the leader's cycle also belongs to the cycle before or after it. */
   function servesOthers(result: Timed, { results }: Cycle): boolean {
     const leading = results.find(leads);
-    if (leading === undefined || shareWork(result, leading) !== null) return false;
+    if (leading === undefined || byAncestry(result, leading) !== 'unrelated') return false;
     return servesEarlier(result, leading) || serves(result, leading.purpose.forMs + leading.purpose.gapMs);
   }
 
-  /** Whether two results belong together. Null if only other results can show that. */
-  function match(one: Timed, other: Timed): boolean | null {
-    const byAncestor = shareWork(one, other);
-    if (one.parent === other.parent || byAncestor !== null) return byAncestor;
-    if (predatesCycle(ancestry, one, other) || predatesCycle(ancestry, other, one)) return false;
+  function relationOf(one: Timed, other: Timed): Relation {
+    const inherited = byAncestry(one, other);
+    if (one.parent === other.parent || inherited !== 'unrelated') return inherited;
+    if (predatesCycle(ancestry, one, other) || predatesCycle(ancestry, other, one)) return 'apart';
     const [leading, led] = leads(one) ? [one, other] : [other, one];
-    return leads(leading) && isDated(led) ? serves(led, leading.purpose.forMs) : null;
+    if (!leads(leading) || !isDated(led)) return 'unrelated';
+    return serves(led, leading.purpose.forMs) ? 'together' : 'apart';
   }
 
-  /** Whether a result belongs to those of the other parents in a cycle. Null if none of them decides that. */
-  function fits(result: Timed, { results }: Cycle): boolean | null {
-    const answers = results.filter(({ parent }) => parent !== result.parent).map((other) => match(result, other));
-    return answers.includes(false) ? false : answers.includes(true) || null;
-  }
+  /** Compares a result with those of the other parents in a cycle. */
+  const relationToCycle = (result: Timed, { results }: Pick<Cycle, 'results'>): Relation =>
+    combine(results.filter(({ parent }) => parent !== result.parent).map((other) => relationOf(result, other)));
 
   /** Returns the purpose of the run that a cycle starts. The earliest due time among its results is its date. */
   function purposeOf({ results }: Cycle): RunPurpose {
@@ -113,5 +121,18 @@ export function pairsOf(ancestry: Ancestry, offsetsMs: readonly (number | null)[
     return purposes.some(isBelated) ? belated(combined) : combined;
   }
 
-  return { leader, kindOf, isDated, leads, beginsCycle, shareWork, servedPeriod, servesOthers, match, fits, purposeOf };
+  return {
+    leader,
+    kindOf,
+    isDated,
+    leads,
+    beginsCycle,
+    byAncestry,
+    servedPeriod,
+    serves,
+    servesOthers,
+    relationOf,
+    relationToCycle,
+    purposeOf,
+  };
 }

@@ -31,6 +31,10 @@ export const waitingCycle = record({
   isUsed: later(constant(true)),
   /** Set if the job has got other parents while it waited. */
   isChanged: later(constant(true)),
+  /** When the time of these results is up, or when a parent that is still at work is checked again. */
+  deadlineMs: later(amount<WallMs>()),
+  /** Set if their time is up, and nothing had to be listed. */
+  isLapsed: later(constant(true)),
 });
 export type Cycle = Static<typeof waitingCycle>;
 
@@ -43,3 +47,9 @@ export const parentRunOf = (
   runStamp,
   status: outcome === 'success' || outcome === 'partially_failed' ? outcome : 'failed',
 });
+
+export const resultOf = ({ results }: Pick<Cycle, 'results'>, parent: number): ParentResult | undefined =>
+  results.find((one) => one.parent === parent);
+
+/** Whether a cycle already has its date, because it is blocked or repeating. */
+export const isDecided = ({ blocked, repeats }: Cycle): boolean => (blocked ?? repeats) !== undefined;

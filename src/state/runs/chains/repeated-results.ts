@@ -1,23 +1,25 @@
 import { isSameWork } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import type { Cycle, ParentResult } from './records.ts';
+import { resultOf } from './records.ts';
 import type { ChainStep } from './step-records.ts';
-import { resultOf, type StoredCycles } from './stored-cycles.ts';
+import type { StoredCycles } from './stored-cycles.ts';
 
 /* While a parent repeats some work, its former result stays in its cycles with a mark, and they wait for the new one. */
 
 /** Opens the cycle of a run that has already started, unless it is open. */
-export function reopenCycle(cycles: StoredCycles, purpose: RunPurpose, results: readonly ParentResult[]): void {
+export function reopenCycle(cycles: StoredCycles, purpose: RunPurpose, results: readonly ParentResult[]): Cycle {
   const isSame = ({ blocked, repeats = blocked }: Cycle): boolean =>
     repeats !== undefined && isSameWork(repeats, purpose);
-  if (cycles.filter(isSame).length === 0) cycles.put({ ...cycles.begin(), repeats: purpose, results });
+  const [open] = cycles.filter(isSame);
+  return open ?? cycles.put({ ...cycles.begin(), repeats: purpose, results });
 }
 
 /** Returns whether the cycle waits for the repetition of this work. */
 export function awaitRepetition(cycles: StoredCycles, cycle: Cycle, parent: number, work: RunPurpose): boolean {
   const own = resultOf(cycle, parent);
   if (own === undefined || !isSameWork(own.purpose, work)) return false;
-  if (cycles.isWanted(own)) cycles.enter(cycle, { ...own, isRepeated: true });
+  if (cycles.join.isWanted(own)) cycles.enter(cycle, { ...own, isRepeated: true });
   return true;
 }
 
@@ -32,7 +34,7 @@ export function endWithoutResult(
   step: ChainStep | undefined,
 ): readonly Cycle[] {
   const own = resultOf(cycle, parent);
-  if (!cycles.isWanted(own) && outcome === 'idle') cycles.remove(cycle, parent);
+  if (!cycles.join.isWanted(own) && outcome === 'idle') cycles.remove(cycle, parent);
   if (own?.isRepeated !== true) return [];
   const { isRepeated: _, ...former } = own;
   const restored = cycles.enter(cycle, former);

@@ -1,4 +1,4 @@
-import { type JobName, jobName, type WallMs, wallMs, wallNsOf } from '../../../common/units.ts';
+import { type JobName, type WallMs, wallMs, wallNsOf } from '../../../common/units.ts';
 import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import { timeKey } from '../../machine/keys.ts';
@@ -8,9 +8,11 @@ import { currentGapMs, isBelated, purposeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
-import { getParentWaitMs, isPoll, lineOf, parentsOf, startsChild } from './after.ts';
+import { isPoll } from './after.ts';
 import { unblock } from './blocked-runs.ts';
+import { Join } from './join.ts';
 import { hasDueTime } from './pairs.ts';
+import { withPreviousDeadline } from './previous-deadlines.ts';
 import type { Cycle, ParentResult } from './records.ts';
 
 export const limits = {
@@ -32,49 +34,46 @@ export function forgetCycles({ overlay, runs }: Ledger, job: JobName): void {
   for (const { ordinal } of readCycles(runs.reads, job)) overlay.table('cycles').delete(cycleKey(job, ordinal));
 }
 
-export const resultOf = ({ results }: Cycle, parent: number): ParentResult | undefined =>
-  results.find((one) => one.parent === parent);
+/** Longest time between two checks of a cycle whose time is up, while one of its parents is still at work. */
+const RECHECK_MS = 3_600_000;
 
-export const isDecided = ({ blocked, repeats }: Cycle): boolean => (blocked ?? repeats) !== undefined;
+const firstDeadlineOf = (cycles: readonly Cycle[]): number =>
+  Math.min(...cycles.flatMap(({ deadlineMs }) => deadlineMs ?? []));
 
 /** The incomplete cycles of a job that waits for all of its parents. A subclass decides which results form a cycle. `save` stores the changes. */
 export abstract class StoredCycles {
   protected readonly ledger: Ledger;
   protected readonly job: JobRecord;
-  protected readonly withinMs: number;
-  /** Each parent, followed by its ancestors. */
-  protected readonly lines: readonly (readonly JobRecord[])[];
+  readonly join: Join;
   protected readonly stored: readonly Cycle[];
   protected cycles: readonly Cycle[];
 
   constructor(ledger: Ledger, job: JobRecord) {
     this.ledger = ledger;
     this.job = job;
-    this.withinMs = getParentWaitMs(job.after);
-    this.lines = parentsOf(job).map((parent) => lineOf(ledger, parent));
+    this.join = new Join(ledger, job);
     this.stored = readCycles(ledger.runs.reads, job.name);
     this.cycles = this.stored;
   }
 
-  /**
-   * Returns the parents that won't deliver a result for this cycle. A paused parent counts as `disabled`. A parent is
-   * `distant` if its due times are too far from the time of the cycle.
-   */
-  abstract missingParents(cycle: Cycle, why: 'disabled' | 'distant'): readonly JobName[];
   protected abstract waitsFor(): Progress['waitsFor'];
 
-  isWanted(result: ParentResult | undefined): boolean {
-    return result !== undefined && startsChild(this.job, result.outcome);
-  }
-
-  /** Whether each parent has a result, and none of them is being repeated. */
-  isComplete({ results }: Cycle): boolean {
-    return results.length === this.lines.length && results.every(({ isRepeated }) => isRepeated !== true);
-  }
-
-  /** Returns the incomplete cycles with a result that has expired by this time. */
+  /** Returns the cycles whose time is up. */
   expiredAt(atMs: WallMs): readonly Cycle[] {
-    return this.cycles.filter((cycle) => this.#expiryOf(cycle) <= atMs);
+    const { join } = this;
+    const deadlineOf = (cycle: Cycle): number =>
+      join.hasCurrentRules ? this.#deadlineOf(cycle, atMs) : join.expiryMsOf(cycle);
+    return this.cycles.filter((cycle) => deadlineOf(cycle) <= atMs);
+  }
+
+  /** All postponed cycles of a job get the same time, so that one command checks them. */
+  postpone(cycle: Cycle, nowMs: number): void {
+    const stepMs = Math.ceil(Math.max(1_000, Math.min(this.join.withinMs, RECHECK_MS)));
+    if (this.join.hasCurrentRules) this.put({ ...cycle, deadlineMs: wallMs(nowMs - (nowMs % stepMs) + stepMs) });
+  }
+
+  lapse(cycle: Cycle): void {
+    if (this.join.hasCurrentRules) this.put({ ...cycle, isLapsed: true });
   }
 
   begin(): Cycle {
@@ -112,27 +111,30 @@ export abstract class StoredCycles {
     const { name, after } = this.job;
     this.#dropOld(nowMs);
     // Nobody repairs a cycle in which a job should have failed.
-    this.drop((cycle) => after?.on === 'failure' && !this.isCurrent(cycle) && this.isComplete(cycle));
+    this.drop((cycle) => after?.on === 'failure' && !this.join.isCurrent(cycle) && this.join.isComplete(cycle));
     const byValue = this.cycles.toSorted((a, b) => Number(a.blocked !== undefined) - Number(b.blocked !== undefined));
     const dropped = new Set(byValue.slice(0, -limits.cyclesPerJob));
     this.drop((cycle) => dropped.has(cycle));
+    if (this.join.hasCurrentRules) this.#setDeadlines(nowMs);
     const table = this.ledger.overlay.table('cycles');
     const before = new Set(this.stored);
     const now = new Set(this.cycles);
     for (const cycle of before) if (!now.has(cycle)) table.delete(cycleKey(name, cycle.ordinal), cycle);
     for (const cycle of now) if (!before.has(cycle)) table.put(cycleKey(name, cycle.ordinal), cycle);
     const job = this.ledger.job(name) ?? this.job;
-    const waitsFor = this.#withExpiry(this.waitsFor(), job.waitsFor?.expiresMs, nowMs);
+    const waitsFor = this.join.hasCurrentRules
+      ? this.waitsFor()
+      : withPreviousDeadline(this.join, this.cycles, this.waitsFor(), nowMs);
     if (JSON.stringify(waitsFor) !== JSON.stringify(job.waitsFor)) this.ledger.changeProgress(job, { waitsFor });
   }
 
   #dropOld(nowMs: WallMs): void {
-    const keptMs = Math.max(runLimits.outcomeDays * 86_400_000, this.withinMs);
+    const keptMs = Math.max(runLimits.outcomeDays * 86_400_000, this.join.withinMs);
     const isOldAt = ({ results }: Cycle, atMs: number): boolean =>
       results.every((one) => one.endedAtMs < atMs - keptMs);
     if (!this.cycles.some((cycle) => isOldAt(cycle, nowMs))) return;
     const awaitedMs = this.#earliestAwaitedMs(nowMs);
-    const isUndecided = (cycle: Cycle): boolean => cycle.blocked === undefined && !this.isComplete(cycle);
+    const isUndecided = (cycle: Cycle): boolean => cycle.blocked === undefined && !this.join.isComplete(cycle);
     this.drop((cycle) => isOldAt(cycle, isUndecided(cycle) ? awaitedMs : nowMs) && !this.#isOwed(cycle));
   }
 
@@ -141,57 +143,45 @@ export abstract class StoredCycles {
    * it is due again. If the other results were gone by then, the job would neither run nor be listed as blocked.
    */
   #earliestAwaitedMs(nowMs: WallMs): number {
-    const ancestors = this.lines.flat();
+    const ancestors = this.join.lines.flat();
     const longestGapMs = Math.max(0, ...ancestors.map(currentGapMs));
     const open = ancestors.flatMap((job) => this.ledger.runs.openRunsOf(job));
     return open.reduce((earliestMs, run) => Math.min(earliestMs, purposeOf(run)?.forMs ?? nowMs), nowMs - longestGapMs);
   }
 
-  /** The results of the parents stay while the cycle is listed, or while a delivery is still on its way to the others. */
-  #isOwed({ blocked, results }: Cycle): boolean {
+  /** The results of the parents stay while the cycle has time or is listed, or while a delivery is still on its way to the others. */
+  #isOwed({ blocked, results, deadlineMs }: Cycle): boolean {
+    if (deadlineMs !== undefined) return true;
     const job = this.ledger.job(this.job.name) ?? this.job;
     if (blocked !== undefined) return isOutstanding(this.ledger.runs.reads, job, blocked);
     return results.some(
-      (one) => this.isWanted(one) && one.purpose.forks !== undefined && isCountingDelivery(job, one.purpose),
+      (one) => this.join.isWanted(one) && one.purpose.forks !== undefined && isCountingDelivery(job, one.purpose),
     );
   }
 
-  /** Keeps one deadline in the table `awaited` while the job waits. `pendingMs`: the one that is already there. */
-  #withExpiry(waitsFor: Progress['waitsFor'], pendingMs: WallMs | undefined, nowMs: WallMs): Progress['waitsFor'] {
-    const { name } = this.job;
-    if (waitsFor === null) {
-      if (pendingMs !== undefined) dropJoinDeadline(this.ledger, name, pendingMs);
-      return null;
-    }
-    if (pendingMs !== undefined) return { ...waitsFor, expiresMs: pendingMs };
-    const comingMs = this.cycles.map((cycle) => this.#expiryOf(cycle)).filter((atMs) => atMs > nowMs);
-    const expiresMs = wallMs(Math.min(...comingMs));
-    if (!Number.isFinite(expiresMs)) return waitsFor;
-    awaitParents(this.ledger, name, expiresMs);
-    return { ...waitsFor, expiresMs };
+  /** Gives each cycle its deadline, and keeps the first one in the table `awaited`. */
+  #setDeadlines(nowMs: WallMs): void {
+    this.cycles = this.cycles.map((cycle) => {
+      const atMs = this.#deadlineOf(cycle, nowMs);
+      if (atMs === (cycle.deadlineMs ?? Number.POSITIVE_INFINITY)) return cycle;
+      const { deadlineMs: _, ...rest } = cycle;
+      return Number.isFinite(atMs) ? { ...rest, deadlineMs: wallMs(atMs) } : rest;
+    });
+    const [formerMs, firstMs] = [firstDeadlineOf(this.stored), firstDeadlineOf(this.cycles)];
+    if (Number.isFinite(formerMs)) dropJoinDeadline(this.ledger, this.job.name, wallMs(formerMs));
+    if (Number.isFinite(firstMs)) awaitParents(this.ledger, this.job.name, wallMs(firstMs));
   }
 
-  /** Infinity if the cycle doesn't wait for a parent. */
-  #expiryOf(cycle: Cycle): number {
-    if (isDecided(cycle) || cycle.isUsed || this.isComplete(cycle)) return Number.POSITIVE_INFINITY;
-    const expiring = cycle.results.filter((one) => this.isWanted(one) && !isBelated(one.purpose));
-    return Math.ceil(Math.min(...expiring.map(({ endedAtMs }) => endedAtMs)) + this.withinMs);
-  }
-
-  /** Such a cycle is blocked when its result expires, so it keeps its deadline after the next cycle has begun. */
-  protected awaitsDisabledParent(cycle: Cycle): boolean {
-    return Number.isFinite(this.#expiryOf(cycle)) && this.missingParents(cycle, 'disabled').length > 0;
-  }
-
-  /** Whether one of the parents in this cycle hasn't been due again since. */
-  protected isCurrent({ results }: Cycle): boolean {
-    const dated = results.filter(hasDueTime);
-    const latestDueMs = (name = jobName('')) => this.ledger.job(this.ledger.currentName(name))?.highWaterMs ?? 0;
-    return dated.length === 0 || dated.some(({ purpose }) => purpose.forMs >= latestDueMs(purpose.origin));
+  /** A cycle keeps its deadline if that was postponed, or if a rerun has replaced the result that has set it. */
+  #deadlineOf(cycle: Cycle, nowMs: WallMs): number {
+    if (!this.join.canExpire(cycle)) return Number.POSITIVE_INFINITY;
+    const expiryMs = this.join.expiryMsOf(cycle);
+    if (!Number.isFinite(expiryMs)) return cycle.deadlineMs ?? expiryMs;
+    return expiryMs > nowMs ? expiryMs : (cycle.deadlineMs ?? Math.ceil(nowMs));
   }
 
   protected isFresh({ endedAtMs }: ParentResult, nowMs: WallMs): boolean {
-    return nowMs - endedAtMs <= this.withinMs;
+    return nowMs - endedAtMs <= this.join.withinMs;
   }
 
   /**
@@ -199,8 +189,8 @@ export abstract class StoredCycles {
    * repair, but it must not start the job together with a new result of another parent.
    */
   protected isOvertaken(result: ParentResult): boolean {
-    const [parent] = this.lines[result.parent] ?? [];
-    if (parent === undefined || hasDueTime(result) || !this.isWanted(result) || isPoll(parent)) return false;
+    const [parent] = this.join.lines[result.parent] ?? [];
+    if (parent === undefined || hasDueTime(result) || !this.join.isWanted(result) || isPoll(parent)) return false;
     const latest = this.ledger.runs.get({ job: parent.name, runStamp: parent.latestRun });
     if (latest === undefined || latest.runStamp <= result.runStamp || isBelated(latest.purpose)) return false;
     return latest.runStamp >= wallNsOf(result.endedAtMs);

@@ -315,7 +315,8 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     problem: null,
     notification: 'not_run',
     subject: 'parent',
-    text: (...parents) => `blocked by ${parents.join(' and ')}`,
+    text: (...parents) =>
+      parents.length === 0 ? 'its parents were changed while it waited' : `blocked by ${parents.join(' and ')}`,
   },
   results_expired: {
     class: 'obstacle',

@@ -163,7 +163,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       // Later joins wait for a repetition from its beginning.
       return purpose.type === 'repetition' && ended.listed === undefined ? 'unchanged' : null;
     case 'abandoned':
-      return null;
+      return outcomeOfAbandoned(ledger, ended);
     case 'stopped':
       if (isCutShort(ledger, run) || isStoppedButOwed(ended) || ended.stop !== undefined) listWork(ledger, ended);
       else if (run.succeeded > 0 && ended.listed?.nodes === undefined) updateListed(ledger, ended, {});
@@ -204,6 +204,10 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       return assertNever(conclusion);
   }
 }
+
+/** Like a replaced run, one that a newer success has overtaken has ended, but blocks nothing. */
+const outcomeOfAbandoned = (ledger: Ledger, { run, purpose }: Ended): 'stopped' | null =>
+  run.reason?.code === 'overtaken' && !isPart(purpose) && ledger.hasRules(release012Level) ? 'stopped' : null;
 
 /** If two runs repeat the same work, or if a lost run succeeds after its repetition, only the first one counts. */
 function isRedundant({ job, purpose, listed, lost }: Ended): boolean {

@@ -288,7 +288,7 @@ describe('marking a step as done', () => {
       'success',
       expect.any(Number),
     ]);
-    expect(done(world, 'b', '2027-03-01')[1].message).toContain('already succeeded');
+    expect(done(world, 'b', '2027-03-01', { b: 'by hand' })[1].message).toContain('already succeeded');
   });
 
   it('takes the place of the run after a pause', () => {

@@ -1,0 +1,135 @@
+import { wallMsOfInstant } from '../../../common/units.ts';
+import { dueDaysOf } from '../../../schedule/yearly-count.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { currentGapMs, purposeOf } from '../launch/purposes.ts';
+import { runLimits } from '../limits.ts';
+import { isPause } from '../reasons/reasons.ts';
+import { awaitsAll, isPoll, parentsOf } from './after.ts';
+import type { Join } from './join.ts';
+import { usualDistanceMs } from './leaders.ts';
+import { type Cycle, type ParentResult, resultOf } from './records.ts';
+import { readSteps, resultsOfStep } from './step-inputs.ts';
+import { readCycles } from './stored-cycles.ts';
+
+/* Finds out why a parent has given a cycle no result. Failures and misses are results, so they don't occur here. */
+
+/**
+ * - `coming`: the parent is still at work for this cycle, or will be due for it.
+ * - `excused`: nobody expects the job to run for this cycle.
+ * - `distant`: the parent had no due time close enough.
+ * - `lacking`: any other reason, for example that it is disabled, or became a parent after its run.
+ */
+export type Lack = 'coming' | 'excused' | 'distant' | 'lacking';
+
+interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Called when the time of a cycle is up. */
+export function whyMissing(join: Join, cycle: Cycle, parent: number): Lack {
+  if (join.stateOf(cycle) === 'spare' && !lacksLeader(join, cycle)) return 'excused';
+  if (join.isDisabled(parent)) return 'lacking';
+  const line = join.lines[parent] ?? [];
+  if (line.some((job) => isAtWork(join, cycle, job))) return 'coming';
+  if (line.some((job) => isPoll(job) || job.after?.on === 'failure')) return 'excused';
+  const idealMs = join.idealDueMs(cycle, parent);
+  // Whoever runs one parent manually doesn't ask for the others.
+  if (idealMs === undefined) return cycle.isChanged || join.stateOf(cycle) === 'spare' ? 'lacking' : 'excused';
+  const root = join.rhythms[parent]?.root;
+  return root === undefined ? 'lacking' : whyNotOnSchedule(join, cycle, parent, closestDueTime(root, idealMs));
+}
+
+function whyNotOnSchedule(join: Join, cycle: Cycle, parent: number, due: Period): Lack {
+  const root = join.rhythms[parent]?.root;
+  const isUsual = [due.fromMs, due.toMs].some((atMs) => join.isUsualPair(cycle, parent, atMs));
+  const isAhead = root !== undefined && due.fromMs === wallMsOfInstant(root.next);
+  // After an outage, the scheduler may not have reached this due time yet.
+  if (isAhead && (due.fromMs <= join.ledger.nowMs || (isUsual && join.hasDefaultWithin))) return 'coming';
+  const predatesJob =
+    root?.highWaterMs === 0 ? root.effectiveFromMs <= join.job.effectiveFromMs : due.fromMs < join.job.effectiveFromMs;
+  if ((predatesJob && !cycle.isChanged) || hasRunWith(join, cycle, parent)) return 'excused';
+  if (isHoliday(join, cycle, parent, due.fromMs)) return 'excused';
+  if (isAhead || !isUsual) return 'distant';
+  const choices = (join.lines[parent] ?? []).flatMap((job) => choicesDuring(join.ledger, job, due));
+  if (choices.includes('pause') && !isFarMoreFrequent(join, parent)) return 'excused';
+  return choices.includes('skip') && skipsCycle(join, parent) ? 'excused' : 'lacking';
+}
+
+/** Whether spare results stand for a cycle, because the leader can't begin it. */
+function lacksLeader(join: Join, { results, isChanged }: Cycle): boolean {
+  const root = join.leading?.root;
+  const wasDue = (one: ParentResult): boolean =>
+    join.rhythms[one.parent]?.root.name === root?.name || join.pairs.serves(one, root?.highWaterMs ?? 0);
+  return join.isDisabled(join.pairs.leader) || (isChanged === true && results.filter(join.pairs.isDated).some(wasDue));
+}
+
+/** Later work doesn't count, because a busy job always has some. */
+function isAtWork(join: Join, cycle: Cycle, job: JobRecord): boolean {
+  const { runs } = join.ledger;
+  const timesMs = [
+    ...cycle.results.map(({ endedAtMs }) => endedAtMs),
+    ...join.rhythms.flatMap((rhythm, at) =>
+      rhythm && join.hasDefaultWithin ? (join.idealDueMs(cycle, at) ?? 0) + usualDistanceMs(rhythm.root) : [],
+    ),
+  ];
+  const latestMs = Math.max(...timesMs) + join.withinMs;
+  const waiting = awaitsAll(job)
+    ? readCycles(runs.reads, job.name).filter(({ deadlineMs }) => deadlineMs !== undefined)
+    : [];
+  const work = [...runs.openRunsOf(job).map(purposeOf), ...waiting.map(({ results }) => results[0]?.purpose)];
+  return work.some((purpose) => purpose != null && purpose.forMs <= latestMs);
+}
+
+/** The state machine has no time zones. It knows the last and the next due time of a job, and only roughly the earlier ones. */
+function closestDueTime(root: JobRecord, idealMs: number): Period {
+  const { highWaterMs } = root;
+  const halfGapMs = Math.min(currentGapMs(root) / 2, usualDistanceMs(root));
+  if (highWaterMs > idealMs + halfGapMs) return { fromMs: idealMs - halfGapMs, toMs: idealMs + halfGapMs };
+  const nextMs = wallMsOfInstant(root.next);
+  const dueMs = Math.abs(nextMs - idealMs) < Math.abs(idealMs - highWaterMs) ? nextMs : highWaterMs;
+  return { fromMs: dueMs, toMs: dueMs };
+}
+
+/** Whether the job has already run with this parent's result for the cycle, before it got its other parents. */
+function hasRunWith({ ledger, job, pairs }: Join, cycle: Cycle, parent: number): boolean {
+  const step = readSteps(ledger.runs.reads, job.name).findLast(({ inputs }) => inputs.length < parentsOf(job).length);
+  const used = step && resultOf({ results: resultsOfStep(ledger.runs.reads, job, step) }, parent);
+  return used !== undefined && pairs.relationToCycle(used, cycle) === 'together';
+}
+
+/** Returns how work of a job for this period was left out on purpose. */
+function choicesDuring(ledger: Ledger, job: JobRecord, { fromMs, toMs }: Period): readonly ('pause' | 'skip')[] {
+  const choices: ('pause' | 'skip')[] = [];
+  // A later step is only skipped when its parents have ended. A job that is often skipped has lost its older records.
+  const isEndKnown = job.parentJob === '' && job.notesKept < runLimits.notesPerJob;
+  ledger.runs.visitAbsences(job.name, ({ result, reason, scheduledAtMs, absence }) => {
+    const isDuring = (absence?.toMs ?? 0) >= fromMs && (scheduledAtMs <= toMs || !isEndKnown);
+    if (isDuring && result === 'skipped' && reason?.code !== 'disabled')
+      choices.push(isPause(reason) ? 'pause' : 'skip');
+    return true;
+  });
+  const hasLapsed = ({ isLapsed, results }: Cycle): boolean =>
+    isLapsed === true && results.some(({ purpose }) => fromMs <= purpose.forMs && purpose.forMs <= toMs);
+  if (awaitsAll(job) && readCycles(ledger.runs.reads, job.name).some(hasLapsed)) choices.push('skip');
+  return choices;
+}
+
+/** Whoever pauses a daily job for a day doesn't mean to leave out a monthly report. */
+const isFarMoreFrequent = ({ rhythms, leading }: Join, parent: number): boolean =>
+  (rhythms[parent]?.frequency ?? 0) >= 2 * (leading?.frequency ?? 0);
+
+const hasLeadersDays = ({ rhythms, leading }: Join, parent: number): boolean =>
+  dueDaysOf(rhythms[parent]?.root.schedule ?? '').pattern === dueDaysOf(leading?.root.schedule ?? '').pattern;
+
+/** Whether skipping a run of this parent means to skip its whole cycle. */
+export const skipsCycle = (join: Join, parent: number): boolean =>
+  hasLeadersDays(join, parent) && !isFarMoreFrequent(join, parent);
+
+/** Whether the closest due time of a parent shows that its calendar leaves out the day of a cycle. */
+export function isHoliday(join: Join, cycle: Cycle, parent: number, dueMs: number): boolean {
+  const hasCalendar = join.rhythms[parent]?.root.calendars != null;
+  const hasDay = join.idealDueMs(cycle, parent) !== undefined;
+  return hasCalendar && hasDay && hasLeadersDays(join, parent) && !join.isUsualPair(cycle, parent, dueMs);
+}
