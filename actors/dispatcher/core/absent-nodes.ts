@@ -142,10 +142,11 @@ export class RunsWithoutNodes {
     if (isCatchUp === true) return Number.POSITIVE_INFINITY;
     const isDueSoon =
       wallMsOfInstant(job.next) > scheduledAtMs && wallMsOfInstant(job.next) - scheduledAtMs <= dispatcherLimits.bootMs;
-    if (job.dependentJobs !== null) return isDueSoon ? 0 : dispatcherLimits.bootMs;
+    const { pending = 0, succeeded = 0, failed = 0 } = this.#stored.get('runs', keyOfRun(name, runStamp)) ?? {};
+    // Without the only node of a run, its children can't start anyway.
+    if (job.dependentJobs !== null && pending + succeeded + failed > 1) return isDueSoon ? 0 : dispatcherLimits.bootMs;
     // Nobody hears of a failure on the other nodes before the run has ended.
-    const hasFailures = (this.#stored.get('runs', keyOfRun(name, runStamp))?.failed ?? 0) > 0;
-    return hasFailures ? dispatcherLimits.bootMs : Number.POSITIVE_INFINITY;
+    return failed > 0 ? dispatcherLimits.bootMs : Number.POSITIVE_INFINITY;
   }
 
   /** Whether a part may go on waiting after the end of its run. It must not delay the next one. */

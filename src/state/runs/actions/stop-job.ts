@@ -1,16 +1,20 @@
-import { type JobName, type Stamp, type WallNs, wallMsOf } from '../../../common/units.ts';
+import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
 import { listOf, long, oneOf, record, type Static, text } from '../../../encoding/shapes.ts';
 import { giveUpDeliveries } from '../../inbound/release-deliveries.ts';
 import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { skipRunAfterPause } from '../../pauses/apply-pause.ts';
-import { workAfterPause } from '../../pauses/run-after-pause.ts';
+import type { PausedJob } from '../../pauses/records.ts';
+import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { stopStepsOf } from '../../reruns/apply-rerun.ts';
+import { forDueTime, withoutRepair } from '../launch/purposes.ts';
 import { stopDuePlans } from '../planned/plan-holds.ts';
 import { wakeRun } from '../planned/plan-queue.ts';
+import { owed } from '../reasons/reason-rows.ts';
 import { because } from '../reasons/reasons.ts';
 import type { UnplacedWork } from '../records.ts';
+import { concludeAbsence, isNeededAfterStop } from '../results/conclude-run.ts';
 import { stopRun } from './apply-stop.ts';
 
 const stopItem = record({
@@ -63,6 +67,24 @@ function stopHeldWork(ledger: Ledger, name: JobName, nowNs: WallNs, out: Change[
   giveUpDeliveries(ledger, name, reason, nowNs, out);
   for (const pause of ledger.pauses.all) {
     const paused = ledger.pauses.pausedJob(pause, name);
-    if (paused?.isOwed === true) skipRunAfterPause(ledger, name, workAfterPause(paused), wallMsOf(nowNs), out);
+    if (paused?.isOwed === true) stopRunAfterPause(ledger, name, paused, wallMsOf(nowNs), out);
   }
+}
+
+function stopRunAfterPause(ledger: Ledger, name: JobName, paused: PausedJob, nowMs: WallMs, out: Change[]): void {
+  const job = ledger.job(name);
+  const { dueMs: atMs, purpose = forDueTime(atMs), follows, input } = paused;
+  if (job === undefined || !isNeededAfterStop(ledger, job, purpose)) {
+    skipRunAfterPause(ledger, name, purpose, nowMs, out);
+    return;
+  }
+  cancelRunAfterPause(ledger, name, purpose);
+  const work = {
+    job: name,
+    purpose: withoutRepair(purpose),
+    atMs,
+    ...(follows && { follows }),
+    ...(input && { input }),
+  };
+  concludeAbsence(ledger, { ...work, recordedMs: nowMs, reason: owed(because('run_stopped', ledger.requester)) }, out);
 }

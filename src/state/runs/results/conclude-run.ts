@@ -118,18 +118,22 @@ export function concludeRun(
   return [...whole, ...parts.filter((part) => whole.every((start) => start.job !== part.job))];
 }
 
-/**
- * Whoever stops a step of a chain usually does so because it hangs, and the night still needs its work. No later run takes
- * the place of a delivery or a planned run either. Undefined for other runs, and for those that weren't stopped.
- */
+/** Undefined unless the run was stopped, and its work is still needed. */
 function stopOfOwedWork(ledger: Ledger, job: JobRecord, { result, reason, purpose }: Run): WorkEnd['stop'] {
   const isStopped =
     result === 'stopped' ? reason?.code !== 'cancelled' : reason?.code === 'run_stopped' && result === 'skipped';
-  if (!isStopped) return undefined;
-  const isUnique =
-    purpose !== undefined && ['plan', 'delivery'].includes(sourceOf(purpose)) && ledger.hasRules(release012Level);
-  if (!isUnique && job.parentJob === '' && childrenOf(ledger, job).length === 0) return undefined;
+  if (!isStopped || !isNeededAfterStop(ledger, job, purpose)) return undefined;
   return result === 'stopped' ? 'running' : 'waiting';
+}
+
+/**
+ * Whoever stops a step of a chain usually does so because it hangs, and the night still needs its work. No later run takes
+ * the place of a delivery, a planned run, or a run of a job with `latest_only: false` either.
+ */
+export function isNeededAfterStop(ledger: Ledger, job: JobRecord, purpose: RunPurpose | undefined): boolean {
+  if (job.parentJob !== '' || childrenOf(ledger, job).length > 0) return true;
+  const isUnique = purpose !== undefined && ['plan', 'delivery'].includes(sourceOf(purpose));
+  return (isUnique || eachCounts(job, purpose ?? {})) && ledger.hasRules(release012Level);
 }
 
 function tellChildren(
@@ -235,7 +239,9 @@ function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: 
 function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result: RunResult): void {
   const health = afterFailure(job, purpose, { result, runStamp: run.runStamp }, nowMs);
   // A backfill of earlier days must not pause today's schedule.
-  const extendsRow = !isForPast(job, purpose);
+  const isLatest =
+    purpose.forMs === Math.max(job.highWaterMs, job.lastDone?.forMs ?? 0) && ledger.hasRules(release012Level);
+  const extendsRow = isLatest || !isForPast(job, purpose);
   ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });
 }
 
