@@ -11,13 +11,14 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import type { KnownLine } from '../../../src/importers/crontab/reported-lines.ts';
-import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
+import { isInstanceName, jobOfInstance, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { tagsOf } from '../../../src/state/jobs/listed-job.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isRestarting } from '../../../src/state/nodes/handovers.ts';
 import { explainMissingNode, hasNode, type LiveTags, liveTags } from '../../../src/state/nodes/live-tags.ts';
+import { isAwayAsPlanned } from '../../../src/state/nodes/planned-absence.ts';
 import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
@@ -119,6 +120,7 @@ class ConditionSearch {
       if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
       const job = nowMs() - dueAtMs > changeLimits.lateNotificationThresholdMs ? state.job(name) : undefined;
       if (job === undefined) continue;
+      if (isInstanceName(name) && isAwayAsPlanned(state, nodeOfInstance(name), nowMs())) continue;
       const noNode = explainMissingNode(job, this.#live);
       const awaitsItsTurn = awaitsNode !== true && dueAtMs <= launchedUntilMs && nowMs() - dueAtMs < BURST_MS;
       if (noNode === null && awaitsItsTurn) continue;

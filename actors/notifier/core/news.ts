@@ -32,6 +32,8 @@ export function isNews(event: JobEvent, listener: Listener, told: Knowledge): bo
 
 /** If only the parts of absent nodes are missed, the job's runs on the other nodes don't end that. */
 function isFirstMiss({ evidence }: RunEvent, listener: Listener, told: Knowledge): boolean {
+  const { counting = 0, group } = evidence.absent ?? {};
+  if (listener.followsAge && group != null && counting > 0) return group.worseOrder > told.orders.missed;
   if (
     listener.followsAge &&
     evidence.reason?.code === 'nodes_away' &&
@@ -80,7 +82,8 @@ export function concerns(event: TroubleEvent, { topics, afterFailures, isPerson 
       if (topics.has('unlaunched') && (code === 'not_in_time' || code === 'rolled_back')) return true;
       // A disabled job has no problems, but its application still counts on the runs that it has planned.
       const isMissedPlan = event.evidence.reason?.request === 'plan' && event.isSkipped !== true;
-      if (topics.has('absence') && (event.problem !== undefined || isMissedPlan)) return true;
+      const isProblem = event.problem !== undefined && event.evidence.absent?.counting !== 0;
+      if (topics.has('absence') && (isProblem || isMissedPlan)) return true;
       return topics.has('missed') || (topics.has('not_run') && event.isSkipped !== true);
     }
     case 'slow':

@@ -36,6 +36,7 @@ import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import type { NodeRow } from '../../../src/state/runs/node-rows/records.ts';
 import { groupByError } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { isFailing } from '../../../src/state/runs/node-rows/spread.ts';
 import type { ExecutionRecord, LateStartCause } from '../../../src/state/runs/records.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { missedReason } from '../../../src/state/schedules/catchup.ts';
@@ -50,8 +51,7 @@ export interface TextSources {
   runningExecution(job: JobName, id: string): ExecutionRecord | undefined;
   /** Returns the parameters and the idempotency key of a run, such as `day=2026-03-01`. */
   inputOf(job: JobName, runStamp: Stamp): readonly string[];
-  /** Returns the rows of the nodes on which a job is failing. */
-  failingNodes(job: JobName): readonly NodeRow[];
+  rowsOf(job: JobName): readonly NodeRow[];
   labelOf(job: JobName): JobLabel;
   compareTitles(a: string, b: string): number;
 }
@@ -132,7 +132,7 @@ function writeTrouble(
     const note = { job: name, result, count: misses, reason: evidence.reason, fromMs, toMs: atMs } as const;
     return missedNotification(
       note,
-      part && kindOf(part.problem.cause) === 'node' ? titleOfProblem(part.problem, null) : undefined,
+      part && isAboutNodes(part.problem, evidence) ? titleOfProblem(part.problem, null) : undefined,
     );
   }
   const stored = isAlone ? sources.run(name, runStamp, execution) : null;
@@ -148,6 +148,9 @@ function writeTrouble(
     ? withPause(failure, job.failuresInRow)
     : failure;
 }
+
+const isAboutNodes = ({ cause }: Problem, { absent }: RunEvidence): boolean =>
+  kindOf(cause) === 'node' || absent !== undefined;
 
 /** What the runs of a problem with this cause have waited for. */
 const waitsByCause: Partial<Record<Problem['cause']['code'], LateStartCause>> = {
@@ -199,7 +202,7 @@ export function writeNews(
   const runbooks = new Set(
     items.slice(0, LISTED_JOBS).flatMap(({ affected }) => sources.job(affected.job)?.metadata?.runbook || []),
   );
-  const nodeHints = isOver ? [] : describeNodes(sources, items);
+  const nodeHints = isOver ? [] : [...describeNodes(sources, items), ...describeAbsent(sources, items)];
   const hints = [
     ...(times === null ? [] : describeTimes(problem, items, sequel, times)),
     ...(isOver
@@ -267,7 +270,7 @@ function describeNodes(sources: TextSources, [first, ...others]: readonly NewsIt
   if (first === undefined || evidence?.spread === undefined) return [];
   const { nodes, failing } = evidence.spread;
   if (nodes <= NAMED_NODES && failing === 1 + (evidence.others?.count ?? 0)) return [];
-  const rows = sources.failingNodes(first.affected.job);
+  const rows = sources.rowsOf(first.affected.job).filter(isFailing);
   const groups = groupByError(rows);
   if (groups.length === 0) return [];
   const lines = groups
@@ -275,6 +278,22 @@ function describeNodes(sources: TextSources, [first, ...others]: readonly NewsIt
     .map((group) => `${describeNames(group.rows.map(({ node }) => node))}: ${titleOfCause(group.cause)}`);
   const further = groups.length > LISTED_ERRORS ? [`and ${groups.length - LISTED_ERRORS} more`] : [];
   return [`It is failing on ${rows.length} of ${Math.max(nodes, rows.length)} nodes:`, ...lines, ...further];
+}
+
+/** A problem is named after one node, although others may be absent too. Those that nobody has planned come first. */
+function describeAbsent(sources: TextSources, items: readonly NewsItem[]): readonly string[] {
+  return items.slice(0, NAMED_JOBS).flatMap(({ event }) => {
+    const { absent, reason } = event.type === 'missed' ? event.evidence : {};
+    if (absent === undefined) return [];
+    const rows = absent.group === null ? [] : sources.rowsOf(event.job);
+    const withWeight = (weight: string) =>
+      rows.filter(({ absence }) => absence?.weight === weight).map(({ node }) => node);
+    const nodes = [...absent.named, ...['counting', 'brief', 'planned'].flatMap(withWeight)];
+    const count = absent.group === null ? Number(reason?.values[0]) : nodes.length;
+    const more = count > NAMED_NODES ? ` and ${count - NAMED_NODES} more` : '';
+    const isKnown = count === 0 || (count === 1 && absent.group === null);
+    return isKnown ? [] : `${event.job} did not start on ${nodes.slice(0, NAMED_NODES).join(', ')}${more}.`;
+  });
 }
 
 /** People don't hear of each failure, so they get the number. */

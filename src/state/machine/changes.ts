@@ -360,7 +360,12 @@ export type Change =
       readonly dropped?: ExecutionRecord;
       readonly isReported?: true;
     }
-  | { readonly type: 'launchNoted'; readonly note: RunNote; readonly planKey?: string }
+  | {
+      readonly type: 'launchNoted';
+      readonly note: RunNote;
+      readonly planKey?: string;
+      readonly absentNodes?: readonly NodeName[];
+    }
   | { readonly type: 'problemChanged'; readonly id: string }
   /** Problems only store the latest events of each job. This change contains each one. */
   | { readonly type: 'jobEvent'; readonly event: JobEvent }

@@ -1,8 +1,9 @@
-import { executionId, type JobName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
+import { executionId, type JobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../../common/units.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { isAwayAsPlanned } from '../nodes/planned-absence.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { activePauses } from '../pauses/pause-rules.ts';
@@ -24,6 +25,7 @@ import { kindOf } from './causes.ts';
 import { asJob, recordEndOfInstance, recordTroubleOf } from './instance-problems.ts';
 import type { Recovery } from './job-events.ts';
 import { recoveryIn, runEventOf } from './job-events.ts';
+import { needsProblem, withAbsentNodes } from './missed-nodes.ts';
 import { recordPastTroubles } from './past-troubles.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
 import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
@@ -56,7 +58,7 @@ export function updateProblems(ledger: Ledger, out: Change[], first: number, com
       const problem = recordEnd(ledger, change, nowMs);
       if (problem !== undefined) markSuccess(out, first, at, problem);
       if (change.result === 'succeeded') showRemainingFailure(ledger, jobOfInstance(change.job), nowMs);
-    } else if (change?.type === 'launchNoted') recordAbsence(ledger, change.note, nowMs);
+    } else if (change?.type === 'launchNoted') recordAbsence(ledger, change.note, nowMs, change.absentNodes);
     else if (change?.type === 'executionOpened' && isLateStart(change))
       recordLateStart(ledger, ledger.runs.get(change.start), nowMs);
     else if (change?.type === 'jobSet') jobChanged(ledger, change, nowMs);
@@ -81,7 +83,7 @@ function markSuccess(out: Change[], first: number, at: number, problem: string):
   }
 }
 
-function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
+function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs, absentNodes?: readonly NodeName[]): void {
   const { problems } = ledger;
   const job = ledger.job(note.job);
   if (job === undefined) return;
@@ -93,7 +95,9 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs): void {
   const isBlockedByOthers = row.subject === 'parent' && hasParentOfOtherTeam(ledger, job);
   const opensProblem = isMissed && (row.problem !== null || isBlockedByOthers || isOwnBlock(ledger, note.reason));
   if (!opensProblem && (row.notification === null || note.startedBy?.how === 'ping')) return;
-  const trouble = troubleOfMiss(job, note);
+  const miss = troubleOfMiss(job, note);
+  const trouble = opensProblem ? withAbsentNodes(ledger, job, miss, absentNodes, nowMs) : miss;
+  if (!needsProblem(ledger, job, trouble)) return;
   // The grace time of a heartbeat can end long after the outage.
   const seenMs = note.reason.code === 'unheard' ? wallMs(Math.max(note.toMs, Number(note.reason.values[0]))) : nowMs;
   if (opensProblem) recordTroubleOf(ledger, job, trouble, seenMs);
@@ -238,8 +242,7 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   const recoveries: Recovery[] = [];
   let order: number | undefined;
   for (const { problem, affected } of parts) {
-    const stillLacksNode =
-      kindOf(problem.cause) === 'node' && (run.absentNodes !== undefined || run.reason?.code === 'nodes_long_away');
+    const stillLacksNode = kindOf(problem.cause) === 'node' && lacksNode(ledger, run, affected, nowMs);
     const isBlocked = isStillBlocked(job, affected, nowMs);
     const hasRecovered = worksEverywhere && !stillLacksNode && !isBlocked && isCaughtUp(job, affected, run, nowMs);
     const isOver = affected.awaits === 'success' ? hasRecovered : wasPunctual();
@@ -259,6 +262,14 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
     if (recovery !== undefined && !wasOnlyLate) recoveries.push(recovery);
   }
   return recoveries;
+}
+
+/** In a large fleet, some node is always cordoned. That doesn't prolong the problem of another one. */
+function lacksNode(ledger: Ledger, { absentNodes = [], reason }: Run, { latest }: AffectedJob, nowMs: WallMs): boolean {
+  const isOfOthers = (latest?.absent?.counting ?? 0) > 0;
+  const isExcused = (node: NodeName): boolean =>
+    isOfOthers && node !== latest?.absent?.named[0] && isAwayAsPlanned(ledger.reads, node, nowMs);
+  return reason?.code === 'nodes_long_away' || !absentNodes.every(isExcused);
 }
 
 const missedTimesOf = ({ runs }: AffectedJob): readonly number[] =>

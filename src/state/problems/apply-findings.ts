@@ -5,7 +5,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { causeOf, kindOf } from './causes.ts';
 import { findDownNode, findReturnedNode } from './choose-problem.ts';
-import { noteAlarmOfInstance } from './instance-problems.ts';
+import { noteAlarmOfInstance, relieveJob } from './instance-problems.ts';
 import { problemLimits } from './limits.ts';
 import { clearedAt } from './problem-ledger.ts';
 import { jobsOf } from './problem-reads.ts';
@@ -85,8 +85,8 @@ export function findExpiredJobs(
   const lacksWork = (job: JobRecord | undefined): boolean =>
     job !== undefined && (job.unrepeated !== null || job.replacedInRow > 0);
   return all.filter(
-    ({ job, awaits, failures, misses }) =>
-      awaits !== null && failures === 0 && (misses === 0 || !lacksWork(jobs.job(job))),
+    ({ job, awaits, failures, misses, latest }) =>
+      awaits !== null && latest?.absent?.group == null && failures === 0 && (misses === 0 || !lacksWork(jobs.job(job))),
   );
 }
 
@@ -100,8 +100,16 @@ export function expireMissedRuns(ledger: Ledger, id: string, nowMs: WallMs): voi
 }
 
 /** Called when a user has dismissed all work that a job hasn't done. If the job is failing, that remains a problem. */
-export function endMissesOf({ problems }: Ledger, job: JobName, nowMs: WallMs): void {
-  const isOwn = ({ latest }: AffectedJob): boolean => !isInstanceName(job) || latest?.node === nodeOfInstance(job);
+export function endMissesOf(ledger: Ledger, job: JobName, nowMs: WallMs): void {
+  const { problems, nodeRows } = ledger;
+  const row = isInstanceName(job) ? nodeRows.row(jobOfInstance(job), nodeOfInstance(job)) : undefined;
+  if (row?.absence !== undefined) {
+    const { absence: _, ...rest } = row;
+    nodeRows.put(jobOfInstance(job), rest);
+    relieveJob(ledger, jobOfInstance(job), {}, nowMs);
+  }
+  const isOwn = ({ latest }: AffectedJob): boolean =>
+    !isInstanceName(job) || (latest?.node === nodeOfInstance(job) && latest.absent === undefined);
   for (const { problem, affected } of problems.ofJob(jobOfInstance(job)))
     if (isOwn(affected) && affected.awaits !== null && affected.misses > 0 && affected.failures === 0)
       problems.relieve(problem.id, { ...affected, awaits: null }, clearedAt(nowMs));

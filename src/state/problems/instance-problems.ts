@@ -5,8 +5,15 @@ import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withResult } from '../runs/node-rows/node-results.ts';
 import type { NodeRow } from '../runs/node-rows/records.ts';
-import { rowKey } from '../runs/node-rows/records.ts';
-import { countingNodes, isCounting, isFailing, limits as spreadLimits } from '../runs/node-rows/spread.ts';
+import { emptyTotals, rowKey } from '../runs/node-rows/records.ts';
+import {
+  absentNodesIn,
+  countingAbsences,
+  countingNodes,
+  isCounting,
+  isFailing,
+  limits as spreadLimits,
+} from '../runs/node-rows/spread.ts';
 import type { Run } from '../runs/records.ts';
 import { isFailedResult, lastAttempts } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
@@ -71,7 +78,8 @@ export function recordEndOfInstance(ledger: Ledger, run: Run, isNewFailure: bool
   if (instance === undefined || before === undefined) return;
   const attempts = ledger.runs.executionsOf(run);
   const last = lastAttempts(attempts).at(-1);
-  const counted = (last && withResult(ledger, name, before, run, last)) ?? before;
+  const { absence: _, ...present } = before;
+  const counted = (last && withResult(ledger, name, present, run, last)) ?? before;
   const hasWorked = run.result === 'succeeded' && !isTrialRun(run) && instance.failure === null;
   const isOver = (alarm: JobAlarm): boolean =>
     alarm.event === 'slow'
@@ -92,11 +100,16 @@ export function recordEndOfInstance(ledger: Ledger, run: Run, isNewFailure: bool
 /** With a thousand nodes, some fail at each due time and work again at the next. Nobody has to hear of those. */
 function countsByItself(row: NodeRow, instance: JobRecord, run: Run, nowMs: WallMs): boolean {
   if (!isFailing(row)) return false;
-  const afterFailures = instance.notify?.afterFailures ?? countingLimits.defaultAfterFailures;
-  if (row.counts || row.failuresInRow >= afterFailures || row.alarms.length > 0) return true;
+  if (row.counts || row.alarms.length > 0) return true;
   const { forMs = 0, gapMs = 0 } = run.purpose ?? {};
   const nextOfChain = gapMs === 0 ? 0 : forMs + gapMs;
   const nextMs = instance.parentJob === '' ? wallMsOfInstant(instance.next) : nextOfChain;
+  return isWorthAlert(instance, row.failuresInRow, nextMs, nowMs);
+}
+
+/** Whether an instance has failed or missed enough runs in a row, or won't get another chance soon. */
+export function isWorthAlert(instance: JobRecord, runsInRow: number, nextMs: number, nowMs: WallMs): boolean {
+  if (runsInRow >= (instance.notify?.afterFailures ?? countingLimits.defaultAfterFailures)) return true;
   const isDueAgain = nextMs > 0 && !instance.disabled && !isPausedByFailures(instance);
   return !isDueAgain || nextMs > nowMs + countingLimits.dueSoonMs;
 }
@@ -136,12 +149,17 @@ export function relieveJob(ledger: Ledger, name: JobName, relief: Relief, nowMs:
   }
 }
 
-/** Other nodes succeed all the time. A missed, lost or late run is only made up for by the node that had it last. */
+/** Other nodes succeed all the time. Absent nodes have to return, and a lost or late run is only made up for by its node. */
 function endsTroubleOfNode(
-  { runs }: Ledger,
+  { runs, nodeRows }: Ledger,
   { problem, affected }: JobInProblem,
   { ended, goneNodes }: Relief,
 ): boolean {
+  const { counting, group } = affected.latest?.absent ?? {};
+  if (group != null) {
+    const totals = nodeRows.totals(affected.job) ?? emptyTotals;
+    return (counting === 0 ? absentNodesIn(totals[group.kind]) : countingAbsences(totals, group.kind)) === 0;
+  }
   const node = affected.latest?.node || nodeOfCause(problem.cause);
   if (ended === undefined) return goneNodes?.some((gone) => gone === node) === true;
   if (node !== undefined && node !== ended.node) return false;

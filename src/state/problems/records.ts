@@ -133,6 +133,20 @@ const spread = record({
   isInterim: later(flag),
 });
 
+/** Nodes that are `down` have a problem of their own. Those that are `away` were shut down, drained or cordoned. */
+export const absenceKind = oneOf('down', 'away');
+export type AbsenceKind = Static<typeof absenceKind>;
+
+/** The nodes on which a job for several nodes has missed its run. */
+const absentNodes = record({
+  /** Number of those whose absence is worth an alert. */
+  counting: count(),
+  /** The first nodes of a shared run. With `per_node`, the rows have the names. */
+  named: listOf(text<NodeName>()),
+  /** Only with `per_node`. `worseOrder`: when the first node began to count, or their number last doubled. */
+  group: nullable(record({ kind: absenceKind, worseOrder: eventOrder })),
+});
+
 /** What went wrong in a run. The problem has its own copy, because retention may delete the run at any time. */
 export const runEvidence = record({
   run: affectedRun,
@@ -160,6 +174,7 @@ export const runEvidence = record({
   /** Set if the job had failed often enough to be reported before a user began a new row, for example by resuming it. */
   followsLongRow: later(flag),
   spread: later(spread),
+  absent: later(absentNodes),
 });
 export type RunEvidence = Static<typeof runEvidence>;
 

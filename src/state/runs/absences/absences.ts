@@ -1,5 +1,6 @@
 import {
   type JobName,
+  type NodeName,
   type Stamp,
   type WallMs,
   type WallNs,
@@ -26,6 +27,8 @@ import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 export interface Absence extends DueTimes {
   /** The key of a planned run that didn't start. Only events contain it. */
   readonly planKey?: string | undefined;
+  /** The nodes that a run has left out. Only its problem needs them. */
+  readonly absentNodes?: readonly NodeName[];
   readonly job: JobName;
   /** See `Run.absence`. */
   readonly kind: RunNote['kind'];
@@ -85,7 +88,7 @@ export function storeAbsence(ledger: Ledger, run: Run): void {
  * this stamp, if it still exists.
  */
 export function recordAbsence(ledger: Ledger, absence: Absence, out: Change[], into?: Stamp): Stamp {
-  const { job, toMs, planKey } = absence;
+  const { job, toMs, planKey, absentNodes } = absence;
   const earlier = into === undefined ? undefined : ledger.runs.absence({ job, runStamp: into });
   // A new stamp is used even for a run that has one, because all servers of a cluster must assign the same stamps.
   const allotted = earlier?.runStamp ?? ledger.allotStamp(wallNsOf(toMs));
@@ -93,7 +96,12 @@ export function recordAbsence(ledger: Ledger, absence: Absence, out: Change[], i
   if (earlier === undefined) storeAbsence(ledger, added);
   else ledger.runs.putAbsence(runOfAbsence(absence, added.runStamp, earlier));
   ledger.stats.add(statsOfRun(added));
-  out.push({ type: 'launchNoted', note: noteOf(added), ...(planKey && { planKey }) });
+  out.push({
+    type: 'launchNoted',
+    note: noteOf(added),
+    ...(planKey && { planKey }),
+    ...(absentNodes && { absentNodes }),
+  });
   return added.runStamp;
 }
 

@@ -73,7 +73,11 @@ export function recordAbsentNodes(ledger: Ledger, run: EndedRun, out: Change[]):
   const stored = ledger.job(job);
   const later = stored && laterWorkIn(ledger, stored, purposeOf(run), run.endedAtMs);
   if (absentNodes.every((node) => later?.hasStartedOn(node))) return;
-  recordAbsence(ledger, { ...skippedAt(job, scheduledAtMs, reasonOfAbsence(absentNodes), cause), isDue: false }, out);
+  recordAbsence(
+    ledger,
+    { ...skippedAt(job, scheduledAtMs, reasonOfAbsence(absentNodes), cause), isDue: false, absentNodes },
+    out,
+  );
 }
 
 /** Drops a part that nobody needs. Only if nothing else is left of its run, that is recorded with the reason. */

@@ -1,6 +1,18 @@
 import { type NodeName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
-import { amount, count, flag, listOf, long, nullable, record, type Static, text } from '../../../encoding/shapes.ts';
-import { jobAlarm, problemCause } from '../../problems/records.ts';
+import {
+  amount,
+  count,
+  flag,
+  later,
+  listOf,
+  long,
+  nullable,
+  oneOf,
+  record,
+  type Static,
+  text,
+} from '../../../encoding/shapes.ts';
+import { absenceKind, jobAlarm, problemCause } from '../../problems/records.ts';
 
 const attemptFields = {
   /** The time whose work the attempt did. */
@@ -10,6 +22,22 @@ const attemptFields = {
   /** With the node, this is its ID. */
   stamp: long<Stamp>(),
 };
+
+/** `planned`: it causes no alert. `brief`: it only does if many nodes are absent. */
+const absenceWeight = oneOf('planned', 'brief', 'counting');
+
+/** The rows with one kind of absence, by its weight. */
+const absenceTotals = record({
+  planned: count(),
+  brief: count(),
+  counting: count(),
+  /** Number of nodes that counted when this last got worse, and the position of that event. */
+  baseline: count(),
+  worseOrder: count(),
+});
+export type AbsenceTotals = Static<typeof absenceTotals>;
+
+export const noAbsence: AbsenceTotals = { planned: 0, brief: 0, counting: 0, baseline: 0, worseOrder: 0 };
 
 /** How a job that runs on all matching nodes does on one of them. Rows outlive attempts, and decide no run. */
 export const nodeRow = record({
@@ -24,6 +52,8 @@ export const nodeRow = record({
   counts: flag,
   /** The alarms of the node's instance of a job with `per_node`. */
   alarms: listOf(jobAlarm),
+  /** Set if that instance has missed its latest runs, because the node wasn't available. */
+  absence: later(record({ kind: absenceKind, weight: absenceWeight, missesInRow: count() })),
 });
 export type NodeRow = Static<typeof nodeRow>;
 
@@ -54,6 +84,8 @@ export const nodeTotals = record({
   worseMs: amount<WallMs>(),
   /** The error under which the job's problem is filed, and the number of counting nodes that have it. */
   filed: nullable(record({ cause: problemCause, nodes: count() })),
+  down: later(absenceTotals),
+  away: later(absenceTotals),
 });
 export type NodeTotals = Static<typeof nodeTotals>;
 

@@ -2,10 +2,11 @@ import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { groupOf } from '../../problems/causes.ts';
+import type { AbsenceKind } from '../../problems/records.ts';
 import type { RunRef } from '../records.ts';
-import { emptyTotals, type NodeRow, type NodeTotals, rowKey } from './records.ts';
+import { type AbsenceTotals, emptyTotals, type NodeRow, type NodeTotals, noAbsence, rowKey } from './records.ts';
 import { groupByError, rowsOf } from './row-reads.ts';
-import { countingNodes, hasDoubled, isCounting, isFailing, isWide } from './spread.ts';
+import { countingAbsences, countingNodes, hasDoubled, isCounting, isFailing, isWide } from './spread.ts';
 
 /** The run whose result has changed a row. During a job's first run, most of its nodes have no row yet. */
 export interface ChangingRun extends RunRef {
@@ -72,7 +73,8 @@ export class RowLedger {
 
   #count(job: JobName, before: NodeRow | undefined, after: NodeRow | undefined, run: ChangingRun | undefined): void {
     const stored = this.totals(job) ?? emptyTotals;
-    const totals = withRow(withRow(stored, before, -1), after, 1);
+    const counted = withRow(withRow(stored, before, -1), after, 1);
+    const totals = before?.absence === undefined ? counted : withoutEndedAbsences(counted);
     // Nearly all results are a success on a node on which the job already works.
     if (hasSameCounts(stored, totals)) return;
     if (totals.nodes === 0) this.#totals.delete(job);
@@ -115,11 +117,37 @@ export class RowLedger {
     return chosen === undefined ? null : { cause: chosen.cause, nodes: chosen.rows.length };
   }
 
+  /** Called after a miss, whose position is `order`. Returns the position at which the absences last got worse. */
+  reviewAbsences(job: JobName, kind: AbsenceKind, order: number): number {
+    const totals = this.totals(job) ?? emptyTotals;
+    const absences = totals[kind] ?? noAbsence;
+    const { baseline, worseOrder } = absences;
+    const counting = countingAbsences(totals, kind);
+    const isWorse = baseline === 0 ? counting > 0 : hasDoubled(counting, baseline);
+    if (isWorse) this.#totals.put(job, { ...totals, [kind]: { ...absences, baseline: counting, worseOrder: order } });
+    return isWorse ? order : worseOrder;
+  }
+
   /** Called when people have learned how many nodes count, from a message or because they have acknowledged the problem. */
   setBaseline(job: JobName, nodes: number): void {
     const totals = this.totals(job);
     if (totals !== undefined && totals.baseline !== nodes) this.#totals.put(job, { ...totals, baseline: nodes });
   }
+}
+
+/** When no absent node counts any more, the next one is news again. */
+function withoutEndedAbsences(totals: NodeTotals): NodeTotals {
+  const reviewed = (kind: AbsenceKind): AbsenceTotals => ({
+    ...(totals[kind] ?? noAbsence),
+    ...(countingAbsences(totals, kind) === 0 && { baseline: 0 }),
+  });
+  return { ...totals, down: reviewed('down'), away: reviewed('away') };
+}
+
+function withAbsence(totals: NodeTotals, { absence }: NodeRow, by: 1 | -1): NodeTotals {
+  if (absence === undefined) return totals;
+  const before = totals[absence.kind] ?? noAbsence;
+  return { ...totals, [absence.kind]: { ...before, [absence.weight]: before[absence.weight] + by } };
 }
 
 /** Adds a row to the totals, or subtracts it. */
@@ -130,7 +158,7 @@ function withRow(totals: NodeTotals, row: NodeRow | undefined, by: 1 | -1): Node
   const error = isCounting(row, totals) ? row.lastFailure?.cause : undefined;
   const hasFiledError = filed !== null && error !== undefined && groupOf(error) === groupOf(filed.cause);
   return {
-    ...totals,
+    ...withAbsence(totals, row, by),
     nodes: totals.nodes + by,
     failing: totals.failing + countIf(isFailing(row)),
     counted: totals.counted + countIf(isFailing(row) && row.counts),
@@ -146,4 +174,6 @@ const hasSameCounts = (a: NodeTotals, b: NodeTotals): boolean =>
   a.counted === b.counted &&
   a.slow === b.slow &&
   a.alarmed === b.alarmed &&
+  a.down === b.down &&
+  a.away === b.away &&
   a.filed === b.filed;

@@ -1,5 +1,7 @@
 import { kindOf } from '../../problems/causes.ts';
+import type { AbsenceKind } from '../../problems/records.ts';
 import type { NodeRow, NodeTotals } from './records.ts';
+import { type AbsenceTotals, noAbsence } from './records.ts';
 
 /* In a large fleet, some node always fails. These rules say when that is more than the usual trouble. */
 
@@ -21,9 +23,22 @@ export const countingNodes = ({ isWide, failing, counted }: NodeTotals): number 
 
 /** Trouble stays wide until it is below half of its threshold, so that it doesn't become news again and again. */
 export function isWide({ failing, isWide: wasWide }: NodeTotals, nodes: number): boolean {
-  const threshold = Math.min(nodes, (nodes * limits.wideTroublePercent) / 100 + limits.minAddedNodes);
+  const threshold = wideThreshold(nodes);
   return failing > 0 && failing >= (wasWide ? threshold / 2 : threshold);
 }
 
 export const hasDoubled = (nodes: number, before: number): boolean =>
   nodes >= 2 * before && nodes >= before + limits.minAddedNodes;
+
+const wideThreshold = (nodes: number): number =>
+  Math.min(nodes, (nodes * limits.wideTroublePercent) / 100 + limits.minAddedNodes);
+
+export const absentNodesIn = ({ planned, brief, counting }: AbsenceTotals = noAbsence): number =>
+  planned + brief + counting;
+
+/** Returns the number of absent nodes that are a problem of the job. If it has no other node, even a planned absence is one. */
+export function countingAbsences(totals: NodeTotals, kind: AbsenceKind): number {
+  const { brief, counting } = totals[kind] ?? noAbsence;
+  if (absentNodesIn(totals.down) + absentNodesIn(totals.away) === totals.nodes) return absentNodesIn(totals[kind]);
+  return brief + counting >= wideThreshold(totals.nodes) ? brief + counting : counting;
+}
