@@ -60,6 +60,16 @@ const rows = {
     act: command('stop work --all --waiting --wait'),
     says: sentences.ofStop,
   },
+  'stop --waiting during a pause': {
+    expects: { ...stopped, upcoming: 'dropped' },
+    onlyIf: (_, phase) => phase === 'upcoming',
+    act: command('pause work --until 1h --hold-planned'),
+    undo: async ({ cluster }) => {
+      await cluster.must('stop work --all --waiting --wait');
+      return await cluster.cli('resume work');
+    },
+    says: sentences.ofPause,
+  },
   pause: {
     expects: paused,
     act: command('pause work --until 1h'),

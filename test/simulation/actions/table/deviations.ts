@@ -18,7 +18,7 @@ export interface Deviation {
 }
 
 const stops = ['stop', 'stop --waiting'] as const;
-const pauses = ['pause', 'pause --hold-planned', 'pause --on-resume skip'] as const;
+const pauses = ['pause', 'pause --hold-planned', 'pause --on-resume skip', 'stop --waiting during a pause'] as const;
 const manualRuns = ['a manual run', 'a manual run on all nodes', 'a manual run with per_node'] as const;
 
 /** The first one that names the state of a part applies. */
@@ -44,6 +44,27 @@ export const deviations: readonly Deviation[] = [
     fates: { waiting: 'listed', running: 'listed' },
     page: 'api/jobs.md',
     quote: 'Stopped deliveries and planned runs are listed as not done',
+  },
+  {
+    actions: ['stop --waiting during a pause'],
+    kinds: ['a delivery', 'planned runs', 'a step of a chain'],
+    fates: { upcoming: 'listed' },
+    page: 'guide/stop-a-job.md',
+    quote: 'Webhook deliveries, planned runs and steps of a chain that you stop are listed as not done',
+  },
+  {
+    actions: stops,
+    kinds: ['a due time that counts'],
+    fates: { waiting: 'listed', running: 'listed' },
+    page: 'reference/retries.md',
+    quote: 'These runs are then listed as not done too: - runs that you have stopped',
+  },
+  {
+    actions: ['stop --waiting during a pause'],
+    kinds: ['a due time that counts'],
+    fates: { upcoming: 'listed' },
+    page: 'reference/retries.md',
+    quote: 'These runs are then listed as not done too: - runs that you have stopped',
   },
   {
     actions: stops,

@@ -32,6 +32,7 @@ const pastNoons = [2.5, 1.5, 0.5].map((days) => timeText(-days * DAY_MS));
 
 const columns = {
   'a due time': { keys: {} },
+  'a due time that counts': { keys: { latest_only: false } },
   'a manual run': { ...manually, keys: withParameter },
   'all nodes': { ...byNode, keys: onAllNodes, poolSize: nodes.length },
   'a rollout': {
