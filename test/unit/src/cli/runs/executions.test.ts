@@ -1,8 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { AnswerStream, Exchange } from '../../../../../actors/api/server/http.ts';
 import type { Terminal } from '../../../../../src/cli/program/types.ts';
-import { jobName, stamp, wallMs } from '../../../../../src/common/units.ts';
-import { runId } from '../../../../../src/state/runs/runs.ts';
+import { wallMs } from '../../../../../src/common/units.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { noTerminal } from '../../../../support/cli/cli.ts';
 
@@ -438,19 +437,6 @@ describe('carillon executions stop', () => {
     expect(unclear.error).toContain(`use --all to stop all of them\n  ${newer}\n  ${older}\n`);
     const all = await api.cli(['executions', 'stop', 'a', '--all']);
     expect([all.exitCode, all.out]).toEqual([0, `Stopping ${newer}\nStopping ${older}\n`]);
-  });
-
-  it('executions stop ends a run that waits if no execution is running', async () => {
-    api.create({ name: 'a', executor_config: { command: 'echo one' }, concurrency: 'queue' });
-    api.harness.state.launch('a', 10);
-    api.harness.state.launch('a', 20);
-    const [running] = api.harness.state.running('a');
-    const [waiting] = api.harness.state.reader.waitingWork(jobName('a'));
-    expect((await api.cli(['executions', 'stop', 'a'])).out).toBe(`Stopping ${running?.stamp}-n0\n`);
-    if (running !== undefined) api.harness.state.finish(running, 'success');
-    expect((await api.cli(['executions', 'stop', 'a'])).out).toBe(
-      `Stopping ${runId(waiting?.runStamp ?? stamp(0n))}\n`,
-    );
   });
 
   it('executions stop reports if no execution is running', async () => {

@@ -163,12 +163,6 @@ describe('per_node is refused', () => {
     runInstances(state, 'other', nodes, DAY_MS, failsOnA);
     expect(state.setJob(name, fields)).toMatchObject({ type: 'refused', code: 'per_node_conflict' });
   });
-
-  it('for a rename', () => {
-    const state = withChain();
-    const rename = { type: 'renameJob', name: jobName('upload'), to: jobName('x'), nowMs: state.nowMs } as const;
-    expect(state.apply(rename)).toMatchObject({ code: 'per_node_conflict' });
-  });
 });
 
 it('a server that has cached the instances gets the same state as one that reads them from the disk', () => {

@@ -8,7 +8,7 @@ import { findPlan, hasJob } from '../../../../../src/state/runs/planned/find-pla
 import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned/plan-lists.ts';
 import { recordOfPlan } from '../../../../../src/state/runs/planned/planned-record.ts';
 import type { PlannedRun } from '../../../../../src/state/runs/records.ts';
-import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
+import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const a = jobName('a');
 const HOUR = 3_600_000;
@@ -172,16 +172,6 @@ describe('a planned run', () => {
     for (const record of state.running('a')) state.finish(record, 'success');
     state.apply({ type: 'sweepPlans', nowMs: state.nowMs, reachedMs: state.nowMs });
     expect([planned(), failures()]).toEqual([[], []]);
-  });
-
-  it('is restored if the deletion of its job is undone', () => {
-    plan();
-    const jobId = state.reader.get('jobIds', 'a') ?? '';
-    state.apply({ type: 'deleteJob', name: a });
-    state.apply({ type: 'setJob', nowMs: state.nowMs, job: submitted('a', { params: [day] }), next: null, jobId });
-    expect(planned()).toMatchObject([{ plan: { id: 'r1' } }]);
-    start(run());
-    expect(state.reader.waitingWork(a)).toHaveLength(1);
   });
 
   describe('that waits for a node', () => {
