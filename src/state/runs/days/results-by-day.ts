@@ -25,7 +25,8 @@ export function resultsByDay(
   const { zone, days, completeSinceDay } = readDays(state, rules, job, nowMs);
   // The permanent ID of a job is the stamp of its creation.
   const createdMs = Number((stampOfText(state.get('jobIds', job.name) ?? '') ?? 0n) / 1_000_000n);
-  const forgotten = dueTimes.filter((dueMs) => dueMs >= createdMs && dueMs < nowMs - runLimits.outcomeDays * DAY_MS);
+  const recordedSinceMs = beginningOfHistory(state, job, nowMs);
+  const forgotten = dueTimes.filter((dueMs) => dueMs >= createdMs && dueMs < recordedSinceMs);
   const askedDays = new Set(forgotten.map((dueMs) => localDay(zone, dueMs)));
   const countDueTimes = (day: number): number => {
     const endMs = fromLocal(zone, (day + 1) * DAY_MS);
@@ -46,6 +47,13 @@ export function resultsByDay(
     if (result !== undefined) results.set(dueMs, result);
   }
   return results;
+}
+
+/** The history isn't in backups, so that of a restored job begins later than usual. */
+function beginningOfHistory(state: Pick<StateReads, 'list'>, job: JobRecord, nowMs: WallMs): number {
+  const ranges = state.list('history', `${job.name}\0`).flatMap((record) => record.ranges);
+  const firstMs = ranges.reduce<number>((earliest, range) => Math.min(earliest, range.firstMs), job.effectiveFromMs);
+  return Math.max(firstMs, nowMs - runLimits.outcomeDays * DAY_MS);
 }
 
 function resultOfDay({ runs, storedRuns }: JobDay, dueTimes: number): DayResult | undefined {
