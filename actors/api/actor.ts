@@ -43,6 +43,7 @@ import { RefusedDeliveries } from './inbound/refused-deliveries.ts';
 import { InboundTraffic } from './inbound/traffic.ts';
 import { JobListing } from './jobs/job-index/listing.ts';
 import { JobJsonCache } from './jobs/job-json-cache.ts';
+import { NodeCounts } from './jobs/nodes/node-counts.ts';
 import { AgentSockets } from './nodes/agent-sockets.ts';
 import { ActorRequests } from './nodes/cluster-requests.ts';
 import { KnownCluster, LeaderClient, SecretKeyWatch } from './nodes/cluster-view.ts';
@@ -735,6 +736,7 @@ class ApiActor implements Actor<ApiCommand> {
       inbound: this.#inbound,
       refusedDeliveries: new RefusedDeliveries({ ...clock, state: this.#state, writes: this.#writes, warn }),
       access: this.#access,
+      nodeCounts: new NodeCounts(),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: this.#sessions(ports),
       whenConsistent: (done) => this.#consistency.awaitConsistency(done),

@@ -117,7 +117,8 @@ describe('notifications and telemetry of a node', () => {
     ];
     // The jobs of this test end before their memory usage is measured. Processor time needs /proc.
     const unmeasured = ['carillon_job_last_memory_bytes', ...(hasProc ? [] : ['carillon_job_last_cpu_seconds'])];
-    const unseen = [...later, ...overTls, ...unmeasured];
+    const ofFleets = ['carillon_job_nodes'];
+    const unseen = [...later, ...overTls, ...unmeasured, ...ofFleets];
     expect([...new Set(used)].filter((name) => !shown.has(name) && !unseen.includes(name))).toEqual([]);
   });
 

@@ -6,6 +6,7 @@ import {
   flag,
   listOf,
   objectOf,
+  oneOf,
   optional,
   type Schema,
   text,
@@ -16,6 +17,8 @@ import { placeTest, runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import { nodeStates } from '../jobs/nodes/node-groups.ts';
+import { workOnNode } from '../jobs/nodes/read-nodes.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import type { AgendaServices } from '../schedules/agenda-routes.ts';
@@ -80,6 +83,10 @@ const workSchema = objectOf({
     }),
   ),
   results: optional({ ...listOf(lastResultSchema), description: 'How the listed jobs have last ended on this node.' }),
+  states: optional({
+    ...listOf(objectOf({ job: text, state: oneOf(nodeStates) })),
+    description: "The state of their latest due work here, as in a job's table of nodes.",
+  }),
 });
 type Work = ValueOf<typeof workSchema>;
 
@@ -225,12 +232,16 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
     owed: yield* readOwed(services, found),
   };
   const listed = [work.running, work.due, work.only_here, work.owed].flatMap(({ rows }) => rows.map(({ job }) => job));
+  const own = new Set([...onlyHere, ...work.owed.rows.map(({ job }) => job)]);
   const results = [];
+  const states = [];
   for (const job of new Set(listed)) {
     results.push(...lastResultOn(services.state, jobName(job), member.name));
+    const state = workOnNode(services, jobName(job), member.name, own.has(job));
+    if (state !== undefined) states.push({ job, state });
     yield;
   }
-  return { ...work, results };
+  return { ...work, results, states };
 }
 
 const getNodeWork = route('GET /v1/members/:node/work', {

@@ -12,6 +12,7 @@ import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import type { EndCounts, EndedJob } from '../jobs/job-index/job-index.ts';
+import type { NodeCount } from '../jobs/nodes/node-counts.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { isRunning } from '../nodes/members.ts';
 import type { ProblemWithJobs } from '../problems/open-problems.ts';
@@ -65,6 +66,7 @@ interface JobFacts {
   readonly problems: readonly ProblemWithJobs[] | null;
   /** Empty if another server reports them. */
   readonly members: readonly ClusterMember[];
+  readonly nodeCounts: readonly NodeCount[];
   readonly counts: readonly EndCounts[];
   readonly succeeded: readonly EndedJob[];
   /** Jobs that have failed, with the most recent failure first. */
@@ -79,6 +81,7 @@ const noJobFacts: JobFacts = {
   heldRuns: null,
   problems: null,
   members: [],
+  nodeCounts: [],
   counts: [],
   succeeded: [],
   failed: [],
@@ -88,7 +91,7 @@ const noJobFacts: JobFacts = {
 /** The metrics of the node and its jobs. Some are repeated under the names that Dkron uses, for existing dashboards. */
 function metricsPage(
   source: MetricsSource,
-  { heldRuns, problems, members, counts: jobs, succeeded, failed, usage, totals, isIncomplete }: JobFacts,
+  { heldRuns, problems, members, nodeCounts, counts: jobs, succeeded, failed, usage, totals, isIncomplete }: JobFacts,
   facts: ProcessFacts,
 ): string {
   const byJob = (count: (job: EndCounts) => number): Family['samples'] =>
@@ -149,6 +152,11 @@ function metricsPage(
     ]),
     gauge('carillon_launches_held', 'Runs that are due but do not start.', heldRuns === null ? [] : [['', heldRuns]]),
     gauge('carillon_node_up', '1 if a node is running, and 0 if it is expected back.', members.flatMap(upSampleOf)),
+    gauge(
+      'carillon_job_nodes',
+      'Nodes of a job, by the state of their latest due work.',
+      nodeCounts.map(({ job, state, nodes }) => [`{job_name="${job}",state="${state}"}`, nodes]),
+    ),
     ...events,
     counter('process_cpu_seconds_total', 'CPU time of this process.', [['', facts.cpuSeconds]]),
     gauge('process_resident_memory_bytes', 'Resident memory of this process.', [['', facts.residentBytes]]),
@@ -289,8 +297,12 @@ const getMetrics = route('GET /metrics', {
         after,
         nowMs,
         state,
+        nodeCounts,
         problems: shared,
-      }: Pick<Services, 'problems' | 'metrics' | 'cluster' | 'jobIndex' | 'activeWork' | 'after' | 'nowMs' | 'state'>,
+      }: Pick<
+        Services,
+        'problems' | 'metrics' | 'cluster' | 'jobIndex' | 'activeWork' | 'after' | 'nowMs' | 'state' | 'nodeCounts'
+      >,
     ) =>
     () => {
       let isAnswered = false;
@@ -308,6 +320,7 @@ const getMetrics = route('GET /metrics', {
           const heldRuns = unstarted + countSkippedJobs(problems);
           if (!cluster.isLeader()) answer({ ...noJobFacts, heldRuns });
           else {
+            nodeCounts.refresh({ state, cluster, nowMs, after });
             jobIndex((jobs) => {
               const counts = jobs.endCounts(limits.jobsInMetrics);
               // Each series costs Prometheus memory long after its job is gone, so ephemeral jobs are only counted.
@@ -332,6 +345,7 @@ const getMetrics = route('GET /metrics', {
                   heldRuns,
                   problems,
                   members: cluster.regionMembers(),
+                  nodeCounts: nodeCounts.latest,
                   counts,
                   succeeded,
                   ...facts,

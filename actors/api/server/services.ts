@@ -20,6 +20,7 @@ import type { RefusedDeliveries } from '../inbound/refused-deliveries.ts';
 import type { InboundTraffic } from '../inbound/traffic.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
 import type { JobJsonCache } from '../jobs/job-json-cache.ts';
+import type { NodeCounts } from '../jobs/nodes/node-counts.ts';
 import type { AgentSockets } from '../nodes/agent-sockets.ts';
 import type { ClusterRequests } from '../nodes/cluster-requests.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
@@ -101,6 +102,7 @@ export interface Services extends Clock {
   readonly jobLoads: JobLoads;
   readonly activeWork: ActiveWork;
   readonly jobJsonCache: JobJsonCache;
+  readonly nodeCounts: NodeCounts;
   readonly writes: Writes;
   readonly requests: ClusterRequests;
   readonly cluster: ClusterView;

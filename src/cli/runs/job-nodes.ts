@@ -32,6 +32,9 @@ const styles: Readonly<Record<Group['state'], StyleName>> = {
   slow: 'yellow',
   blocked: 'yellow',
   overdue: 'yellow',
+  paused: 'yellow',
+  stopped: 'yellow',
+  missed: 'yellow',
   new: 'yellow',
   fine: 'green',
 };
@@ -63,17 +66,21 @@ export function nodesText(nodes: JobNodes, time: TimeFormat, host: CliHost): str
   const failed = groups.find(({ state }) => state === 'failed')?.example;
   const example = failed ?? groups[0]?.example;
   const hints = [
+    totals.missed + totals.stopped > 0 && `To repeat what was missed or stopped: carillon run ${name} --failed-nodes`,
     failed !== undefined && `To list the failing nodes: carillon status ${name} --failing`,
     failed?.execution !== undefined && `To print an output: carillon logs ${name} ${wordOf(failed.execution)}`,
     example !== undefined && `To see the history of a node: carillon status ${name} --node ${wordOf(example.node)}`,
   ];
   const lines = hints.filter((hint) => hint !== false).map((hint) => `${visible(hint)}\n`);
-  return `\nFailing on ${totals.failed} of ${totals.nodes} nodes\n${groupsTable(groups, time, host)}${lines.join('')}`;
+  // If the heading names other trouble, "Failing on 0" would seem to contradict it.
+  const failing =
+    totals.failed === 0 && nodes.trouble !== undefined ? '' : `Failing on ${totals.failed} of ${totals.nodes} nodes\n`;
+  return `\n${failing}${groupsTable(groups, time, host)}${lines.join('')}`;
 }
 
 const LONGEST_RUNNING = 3;
 
-/** The table shows the latest result of each node, so a node that hangs looks fine there until it has an alarm. */
+/** A node that hangs is fine in the table until it has an alarm, or the job is due again. */
 export async function readRunningLines(client: ApiClient, job: string, time: TimeFormat): Promise<readonly string[]> {
   const query = new URLSearchParams({ job, state: 'running', _order: 'ASC', _end: String(LONGEST_RUNNING + 1) });
   const answer = await client.ask({ method: 'GET', path: `v1/executions?${query}`, about: `job ${visible(job)}` });

@@ -98,8 +98,10 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       !textOf(job, 'status').endsWith('failed');
     const health = healthText(job) || 'not run yet';
     const state = isWaiting ? 'waiting' : health;
+    const trouble = nodes?.trouble?.state === 'failed' ? undefined : nodes?.trouble?.text;
+    const heading = trouble ?? (isActive ? 'running' : state);
     const lines = [
-      `${name}: ${job.disabled === true ? 'disabled' : isActive ? 'running' : state}`,
+      `${name}: ${job.disabled === true ? 'disabled' : heading}`,
       ...(await readWaitLines(client, job, time)),
       // For a job that was never due, the server explains its first due time.
       ...(latest.outcome === 'upcoming' || nodes?.per_node ? [] : [`Latest run: ${textOf(latest, 'answer')}`]),

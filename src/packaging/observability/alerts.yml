@@ -26,6 +26,13 @@ groups:
         annotations:
           summary: "{{ $value }} runs are due but don't start"
           description: "carillon problems list shows why."
+      - alert: CarillonJobOverdueOnNodes
+        expr: sum by (job_name) (carillon_job_nodes{state=~"overdue|slow"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job_name }} hangs or is overdue on {{ $value }} nodes"
+          description: "carillon status {{ $labels.job_name }} names them."
       - alert: CarillonNotificationsFail
         expr: increase(carillon_notifications_total{result="failed"}[10m]) > 0
         labels: { severity: warning }

@@ -5,6 +5,7 @@ import { RefusedDeliveries } from '../../../actors/api/inbound/refused-deliverie
 import { InboundTraffic } from '../../../actors/api/inbound/traffic.ts';
 import { JobListing } from '../../../actors/api/jobs/job-index/listing.ts';
 import { JobJsonCache } from '../../../actors/api/jobs/job-json-cache.ts';
+import { NodeCounts } from '../../../actors/api/jobs/nodes/node-counts.ts';
 import type { ClusterRequests, KeyChange, KeyReport, LogServers } from '../../../actors/api/nodes/cluster-requests.ts';
 import type { ClusterMember, ClusterView } from '../../../actors/api/nodes/cluster-view.ts';
 import { OutputFollowers, storedOutput } from '../../../actors/api/outputs/followers.ts';
@@ -284,6 +285,7 @@ export class ApiHarness {
         warn: (message) => this.warnings.push(message),
       }),
       count: (name) => this.counts.set(name, (this.counts.get(name) ?? 0) + 1),
+      nodeCounts: new NodeCounts(),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: null,
       whenConsistent: (done) => {

@@ -19,6 +19,7 @@ import { groupOf, shortHash } from '../../../../src/state/problems/causes.ts';
 import type { NodeRow } from '../../../../src/state/runs/node-rows/records.ts';
 import { isFailing } from '../../../../src/state/runs/node-rows/spread.ts';
 import { timeOf, timeOrNull } from '../../server/answers.ts';
+import type { Shortfall } from './due-work.ts';
 
 export const limits = {
   /** Maximum number of errors in the table of a job's nodes. The nodes with rarer ones form one group. */
@@ -26,7 +27,20 @@ export const limits = {
 } as const;
 
 /** The states of a job on a node, in the order of the table. A node has the first one that applies. */
-export const nodeStates = ['failed', 'away', 'cordoned', 'lost', 'slow', 'blocked', 'overdue', 'new', 'fine'] as const;
+export const nodeStates = [
+  'failed',
+  'away',
+  'cordoned',
+  'lost',
+  'slow',
+  'blocked',
+  'overdue',
+  'paused',
+  'stopped',
+  'missed',
+  'new',
+  'fine',
+] as const;
 export type NodeState = (typeof nodeStates)[number];
 
 const titles: Readonly<Record<Exclude<NodeState, 'failed'>, string>> = {
@@ -36,6 +50,9 @@ const titles: Readonly<Record<Exclude<NodeState, 'failed'>, string>> = {
   slow: 'Running long',
   blocked: 'Blocked by its parent',
   overdue: 'Overdue',
+  paused: 'Paused',
+  stopped: 'Stopped',
+  missed: 'Missed',
   new: 'No result yet',
   fine: 'Fine',
 };
@@ -52,6 +69,8 @@ export interface JobNode {
   readonly state: NodeState;
   readonly sinceMs: WallMs | null;
   readonly absence: Absence | null;
+  /** The state that the node would have if it were available. */
+  readonly work: NodeState;
 }
 
 export interface NodeGroup {
@@ -62,15 +81,41 @@ export interface NodeGroup {
 }
 
 /** A node that fails keeps its error while it is away, because going offline is no recovery. */
-export function jobNodeOf(row: NodeRow, absence: Absence | null, isBlocked = false): JobNode {
-  const inState = (state: NodeState, sinceMs: WallMs | null): JobNode => ({ row, state, sinceMs, absence });
-  if (isFailing(row)) return inState('failed', row.failingSinceMs);
-  if (absence !== null) return inState(absence.state, absence.sinceMs);
-  if (row.failuresInRow > 0) return inState('lost', row.failingSinceMs);
+export function jobNodeOf(row: NodeRow, absence: Absence | null, shortfall: Shortfall | null = null): JobNode {
+  const work = stateOfWork(row, shortfall);
+  const { state, sinceMs } = work.state === 'failed' ? work : (absence ?? work);
+  return { row, state, sinceMs, absence, work: work.state };
+}
+
+function stateOfWork(row: NodeRow, shortfall: Shortfall | null): Pick<JobNode, 'state' | 'sinceMs'> {
+  if (row.failuresInRow > 0) return { state: isFailing(row) ? 'failed' : 'lost', sinceMs: row.failingSinceMs };
   const alarm = row.alarms.find(({ event }) => event === 'slow') ?? row.alarms[0];
-  if (isBlocked && alarm?.event !== 'slow') return inState('blocked', null);
-  if (alarm !== undefined) return inState(alarm.event === 'slow' ? 'slow' : 'overdue', alarm.sinceMs);
-  return inState(row.lastSuccess === null ? 'new' : 'fine', null);
+  if (alarm?.event === 'slow') return { state: 'slow', sinceMs: alarm.sinceMs };
+  if (alarm !== undefined && shortfall?.state !== 'blocked') return { state: 'overdue', sinceMs: alarm.sinceMs };
+  return shortfall ?? { state: row.lastSuccess === null ? 'new' : 'fine', sinceMs: null };
+}
+
+/** The states in which a node's latest due work is neither done nor within its time, most urgent first. */
+export const troubledStates = [
+  'failed',
+  'lost',
+  'slow',
+  'overdue',
+  'missed',
+  'blocked',
+  'stopped',
+  'paused',
+] as const satisfies readonly NodeState[];
+
+/** Returns the most urgent state of these nodes, and a text such as `missed on 40 of 300 nodes, paused on 1`. */
+export function troubleOf(nodes: readonly JobNode[]) {
+  const [first, ...others] = troubledStates
+    .map((state) => ({ state, count: nodes.filter(({ work }) => work === state).length }))
+    .filter(({ count }) => count > 0);
+  if (first === undefined) return undefined;
+  const partOf = ({ state, count }: typeof first): string => `${state === 'slow' ? 'running long' : state} on ${count}`;
+  const total = nodes.length === 1 ? '1 node' : `${nodes.length} nodes`;
+  return { state: first.state, text: [`${partOf(first)} of ${total}`, ...others.map(partOf)].join(', ') };
 }
 
 /** Puts each node into one group: errors by size, and then the other states. */

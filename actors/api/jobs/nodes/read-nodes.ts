@@ -2,30 +2,32 @@ import type { JobName, NodeName } from '../../../../src/common/units.ts';
 import { compareBytewise } from '../../../../src/encoding/bytes.ts';
 import type { ValueOf } from '../../../../src/encoding/json-schema.ts';
 import { instanceNames } from '../../../../src/state/jobs/instances/instance-reads.ts';
+import { jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { matchesTags, neededTags, parseTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
 import { followsParentNodes } from '../../../../src/state/runs/chains/parent-nodes.ts';
-import { emptyRow, type NodeRow } from '../../../../src/state/runs/node-rows/records.ts';
+import { emptyRow, type NodeRow, rowKey } from '../../../../src/state/runs/node-rows/records.ts';
 import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../../src/state/runs/node-rows/spread.ts';
-import type { ClusterMember } from '../../nodes/cluster-view.ts';
-import type { Services } from '../../server/services.ts';
+import type { ClusterMember, ClusterView } from '../../nodes/cluster-view.ts';
+import { shortfallsOf, type WorkSources } from './due-work.ts';
 import {
   type Absence,
   groupNodes,
   type JobNode,
   jobNodeOf,
-  jobOnNode,
+  type NodeState,
   type nodeErrorsSchema,
   nodeGroupJson,
 } from './node-groups.ts';
 
+export interface NodeSources extends WorkSources {
+  readonly cluster: ClusterView;
+}
+
 /** Returns the nodes of a job, sorted by name. Empty if the job doesn't run on all of several nodes. */
-export function readJobNodes(
-  { state, cluster }: Pick<Services, 'state' | 'cluster'>,
-  job: JobRecord,
-): readonly JobNode[] {
+export function readJobNodes({ state, cluster, nowMs }: NodeSources, job: JobRecord): readonly JobNode[] {
   const rows = rowsOf(state, job.name);
   if (rows.length === 0) return [];
   const members = new Map(cluster.regionMembers().map((member) => [member.name, member]));
@@ -34,10 +36,23 @@ export function readJobNodes(
     if (member?.status !== 'alive') return { state: 'away', sinceMs: member ? cluster.statusSince(node) : null };
     return member.cordon === undefined ? null : { state: 'cordoned', sinceMs: null };
   };
-  const blocked = new Set(job.parentJob === '' ? [] : blockedInstances(state, job.name));
+  const shortfallOf = shortfallsOf({ state, nowMs }, job);
   return [...rows, ...missingRows(job, rows, [...members.values()])]
     .sort((a, b) => compareBytewise(a.node, b.node))
-    .map((row) => jobNodeOf(row, absenceOf(row.node), blocked.has(jobOnNode(job, row.node))));
+    .map((row) => jobNodeOf(row, absenceOf(row.node), shortfallOf(row.node, row.lastSuccess)));
+}
+
+/**
+ * Returns the state of the latest due work of a job or an instance on one node. Undefined if other nodes could do that
+ * work instead, unless `isOwn`.
+ */
+export function workOnNode(sources: WorkSources, name: JobName, node: NodeName, isOwn: boolean): NodeState | undefined {
+  const job = sources.state.job(jobOfInstance(name));
+  if (job === undefined) return undefined;
+  const row = sources.state.get('nodeRows', rowKey(job.name, node));
+  if (row !== undefined) return jobNodeOf(row, null, shortfallsOf(sources, job)(node, row.lastSuccess)).work;
+  // Without a row, a failure only shows in the job's own progress.
+  return isOwn && job.failure === null ? shortfallsOf(sources, job)(node, job.lastDone)?.state : undefined;
 }
 
 /** Returns the instances of a job with `per_node` that their parents have blocked in the latest cycle. */

@@ -36,6 +36,8 @@ import {
   nodeGroupJson,
   nodeGroupSchema,
   nodeStates,
+  troubledStates,
+  troubleOf,
 } from './node-groups.ts';
 import { readJobNodes } from './read-nodes.ts';
 
@@ -62,6 +64,11 @@ const jobNodesSchema = named(
       description:
         'Number of nodes, and of those in each state, without the filters. 0 if the job only needs some nodes, or has only run on one.',
     },
+    trouble: optional({
+      ...objectOf({ state: oneOf(troubledStates), text }),
+      description:
+        'The most urgent state of the latest due work, also on nodes that are away, and the counts in words. Omitted if all is done, or still within its time.',
+    }),
     groups: {
       ...listOf(nodeGroupSchema),
       description: 'Each selected node is in one group: errors by size, and then the other states.',
@@ -105,6 +112,7 @@ const listNodes = route('GET /v1/jobs/:job/nodes', {
       job: job.name,
       per_node: job.perNode === true,
       totals: { nodes: all.length, ...(Object.fromEntries(counts) as Record<NodeState, number>) },
+      trouble: troubleOf(all),
       groups: groups.map((one) => nodeGroupJson(job, one)),
       total: selected.length,
       nodes: selected.slice(start, query._end ?? start + limits.nodesPerPage).map((node) => jobNodeJson(job, node)),

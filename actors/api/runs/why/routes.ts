@@ -16,12 +16,14 @@ import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts'
 import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
 import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
 import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
-import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
+import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
+import { type JobNode, troubleOf } from '../../jobs/nodes/node-groups.ts';
+import { readJobNodes } from '../../jobs/nodes/read-nodes.ts';
 import { unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
 import { ExpectedStarts, nextDay } from '../../schedules/expected-starts.ts';
 import { localTime } from '../../server/query.ts';
@@ -121,7 +123,10 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   answers: { 200: ['The answer, and the facts that led to it.', explanation] },
   errors: ['query_invalid', 'job_not_found'],
   handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'> & RequestSources) {
-    const name = instanceToExplain(services, path.job, query.at);
+    const stored = isJobOrInstanceName(path.job) ? services.state.job(jobName(path.job)) : undefined;
+    const nodes = stored?.perNode === true ? readJobNodes(services, stored) : [];
+    const name = stored?.perNode === true ? instanceToExplain(services, stored, nodes, query.at) : jobName(path.job);
+    const trouble = query.at === undefined ? troubleOf(nodes) : undefined;
     // Nothing but the results is stored of an ephemeral job that has succeeded.
     const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
@@ -146,6 +151,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       answer: name === path.job ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
       detail: [
         detail,
+        trouble === undefined ? '' : `In all: ${trouble.text}`,
         name === path.job
           ? isolationHint(services.state, name, situation, decidedBy)
           : `Each node has its own runs. For another one, ask about ${path.job}@NODE`,
@@ -183,27 +189,27 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 export const whyRoutes = [explainRun];
 
 /**
- * A job with `per_node` has no runs. People usually ask because of a node that fails, so that one stands for it.
+ * A job with `per_node` has no runs. People usually ask because of a node that isn't fine, so that one stands for it.
  * If only some nodes are due at the given time, it is one of these.
  */
 function instanceToExplain(
-  { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>,
-  given: string,
+  { rules, nowMs }: Pick<Services, 'rules' | 'nowMs'>,
+  job: JobRecord,
+  all: readonly JobNode[],
   at: string | undefined,
 ): JobName {
-  const name = jobName(given);
-  const job = isJobOrInstanceName(name) ? state.job(name) : undefined;
-  if (job?.perNode !== true) return name;
-  const all = rowsOf(state, name);
+  const { name } = job;
   const atMs = at === undefined ? null : readLocalTime(at, zoneOfJob(rules, job), nowMs(), 'today');
-  const due = all.filter(({ node }) => {
+  const due = all.filter(({ row: { node } }) => {
     if (atMs === null) return false;
     const [dueMs] = rules.dueTimes({ ...job, name: instanceName(name, node) }, job.anchorMs, wallMs(atMs - 1));
     return dueMs === atMs;
   });
-  const rows = due.length > 0 ? due : all;
-  const row = rows.find(({ failuresInRow }) => failuresInRow > 0) ?? rows[0];
-  return row === undefined ? name : instanceName(name, row.node);
+  const nodes = due.length > 0 ? due : all;
+  // One paused node says nothing about the next run of the others.
+  const urgent = atMs !== null && atMs > nowMs() ? 'fine' : troubleOf(nodes)?.state;
+  const chosen = nodes.find(({ work }) => work === urgent) ?? nodes[0];
+  return chosen === undefined ? name : instanceName(name, chosen.row.node);
 }
 
 /** If some nodes of a job have held up the others, names the key that prevents this. */

@@ -124,16 +124,21 @@ function Rerun({ job, work }: RowProps) {
 function LastResult({ job, work }: RowProps) {
   const running = work.running.rows.find((row) => row.job === job);
   const result = work.results?.find((row) => row.job === job);
+  const { state = 'fine' } = work.states?.find((row) => row.job === job) ?? {};
+  const overdue = state === 'overdue' && <State state="late" label="Overdue" />;
   if (running !== undefined)
     return (
       <Link href={runPath(job, running.execution)}>
-        <State state="running" />{' '}
+        {overdue || <State state="running" />}{' '}
         <span className="quiet">
           started <FromNow at={running.started_at} />
           {running.usual_ms !== undefined && `, usually ${roughly(running.usual_ms)}`}
         </span>
       </Link>
     );
+  if (overdue) return overdue;
+  if (state === 'missed' || state === 'blocked' || state === 'stopped' || state === 'paused')
+    return <State state={state} />;
   if (result === undefined) return null;
   return (
     <Link href={runPath(job, result.execution)}>

@@ -26,6 +26,7 @@ import {
 import { NotRepeated, useNotRepeated } from '../../reruns/not-repeated.tsx';
 import { failingWords, RerunFailing } from './nodes/failing-nodes.tsx';
 import { StopNodes } from './nodes/stop-nodes.tsx';
+import { shownNodeStates } from './nodes/use-nodes.ts';
 import { Repair, UndoneWords } from './undone-work.tsx';
 
 interface Props {
@@ -42,6 +43,7 @@ const tones: Partial<Record<StateName, string>> = {
   stopped: 'bad',
   lost: 'unknown',
   missed: 'warn',
+  late: 'warn',
   blocked: 'warn',
   unrepeated: 'warn',
 };
@@ -93,18 +95,19 @@ function useHeadline({ job, state, latest, nodes }: Props): Headline {
   const { problems = [], causes: [cause] = [] } = useProblemsOf(job.name).answer?.body ?? {};
   const problem = problems.find((one) => one.job === job.name);
   const failing = nodes?.totals.failed ? failingWords(nodes.totals) : undefined;
+  const trouble = job.disabled ? undefined : headlineOfNodes(nodes);
   const retry = latest?.next_attempt && nextAttemptWords(latest.next_attempt);
   if (problem === undefined || cause === undefined) {
     // A few failures among many nodes are no problem yet.
     if (failing !== undefined) return { state: 'partly', title: failing, details: [] };
-    if (job.blocked_nodes)
-      return { state: 'blocked', title: `Blocked on ${countText(job.blocked_nodes, 'node')}`, details: [] };
+    if (trouble !== undefined) return { ...trouble, details: [] };
     const isOfLatest = latest !== undefined && runState(latest) === state;
     const details = isOfLatest ? [minuteWords(latest.started_at)] : [];
     return { state, title: retry ?? jobStateWords(state, job), details };
   }
   const sentence = problemSentence(problem, cause);
   const details = [
+    failing === undefined && trouble?.title,
     failing !== undefined && cause.kind !== 'failure' && sentence,
     problem.alarm !== undefined && problem.alarm !== problem.error && `Overdue: ${problem.alarm}`,
     cause.acknowledged !== null && workOf(cause.acknowledged),
@@ -116,6 +119,12 @@ function useHeadline({ job, state, latest, nodes }: Props): Headline {
     details: details.filter((text) => typeof text === 'string'),
     cause,
   };
+}
+
+function headlineOfNodes(nodes: JobNodes | undefined): Pick<Headline, 'state' | 'title'> | undefined {
+  if (nodes?.trouble === undefined) return undefined;
+  const { state, text } = nodes.trouble;
+  return { state: shownNodeStates[state], title: text.charAt(0).toUpperCase() + text.slice(1) };
 }
 
 const ProblemLink = ({ cause }: { readonly cause: Cause }) =>

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
 import { epoch, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { nodeOfInstance } from '../../../../../src/state/jobs/instances/names.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { commandLineOf } from '../../../../support/cli/command-line.ts';
 import {
@@ -10,6 +11,7 @@ import {
   matchNodes,
   runInstances,
 } from '../../../../support/state/fleet-jobs.ts';
+import type { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const HOUR_MS = 3_600_000;
 const hosts = hostNames(20);
@@ -47,6 +49,34 @@ function fleetWith(isPerNode: boolean) {
   const namesIn = (query: string): readonly string[] =>
     get(`/v1/jobs/backup/nodes?${query}`).nodes.map(({ node }: { readonly node: string }) => node);
   return { api, get, namesIn, run };
+}
+
+/** Gives each waiting attempt its node, or gives it up. */
+function assignWaiting(state: StateHarness, isPresent: boolean): void {
+  const items = state.reader.list('work').map(({ job, stamp, node }) => ({
+    job,
+    stamp,
+    targets: isPresent ? [{ node: node ?? nodeOfInstance(job), epoch: epoch(1) }] : [],
+  }));
+  state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
+}
+
+/** Runs the job a day later, while these nodes are away for too long. */
+function launchWithout(state: StateHarness, isPerNode: boolean, away: readonly string[]): void {
+  state.nowMs = wallMs(state.nowMs + 24 * HOUR_MS);
+  const jobs = isPerNode ? hosts.map((node) => [`backup@${node}`, [node]] as const) : [['backup', hosts] as const];
+  const items = jobs.map(([job, nodes]) => ({
+    name: state.job(job).name,
+    scheduleRevision: state.job(job).scheduleRevision,
+    scheduledAtMs: state.nowMs,
+    next: null,
+    targets: nodes.filter((node) => !away.includes(node)).map((node) => ({ node: nodeName(node), epoch: epoch(1) })),
+    absentNodes: nodes.filter((node) => away.includes(node)).map(nodeName),
+  }));
+  state.apply({ type: 'launch', nowNs: wallNsOf(state.nowMs), items });
+  for (const { name } of items) state.finishAll(name);
+  state.nowMs = wallMs(state.nowMs + HOUR_MS);
+  assignWaiting(state, false);
 }
 
 describe.each([
@@ -100,6 +130,41 @@ describe.each([
     run((node) => (node === 'h-0007' ? undefined : null));
     const cli = await commandLineOf(api);
     expect((await cli('status', 'backup')).out).toMatch(/^Running on h-0007 since /m);
+  });
+
+  it('are missed if they were away at the due time, until that run is repeated', async () => {
+    const { api, get, run } = fleetWith(isPerNode);
+    const { state } = api;
+    const cli = await commandLineOf(api);
+    run(() => null);
+    launchWithout(state, isPerNode, hosts.slice(18));
+    expect(get('/v1/jobs/backup/nodes').totals).toMatchObject({ missed: 2, fine: 18 });
+    expect((await cli('status', 'backup')).out).toMatch(
+      /^backup: missed on 2 of 20 nodes\n.* Missed .*--failed-nodes/s,
+    );
+    expect(get('/v1/members/h-0019/work').states).toContainEqual({ job: 'backup', state: 'missed' });
+    await cli('run', 'backup', '--failed-nodes', '--detach');
+    assignWaiting(state, true);
+    for (const name of state.reader.allNamesAfter('', 100)) state.finishAll(name);
+    expect(get('/v1/jobs/backup/nodes').totals.fine).toBe(20);
+  });
+
+  it('are overdue if they still hang at the next due time, and stopped after a stop', async () => {
+    const { api, get, run } = fleetWith(isPerNode);
+    const cli = await commandLineOf(api);
+    const hangs: ErrorOn = (node) => (node === 'h-0007' ? undefined : null);
+    run(hangs);
+    expect(get('/v1/jobs/backup/nodes').trouble).toBeUndefined();
+    run(hangs);
+    expect((await cli('status', 'backup')).out).toMatch(/^backup: overdue on 1 of 20 nodes\n/);
+    expect((await cli('why', 'backup')).out).toContain('h-0007');
+    expect(textOf(api.send('GET', '/metrics'))).toContain('carillon_job_nodes{job_name="backup",state="overdue"} 1\n');
+    const name = isPerNode ? 'backup@h-0007' : 'backup';
+    await cli('stop', name, '--all');
+    endAttempts(api.state, api.state.running(name), () => 'Terminated');
+    expect(get('/v1/jobs/backup/nodes').totals).toMatchObject({ stopped: 1, fine: 19 });
+    await cli('pause', name, '--until', '24h');
+    expect(get('/v1/jobs/backup/nodes').totals.paused).toBe(isPerNode ? 1 : 20);
   });
 
   it('can be repeated as a group, by their names', async () => {

@@ -114,7 +114,7 @@ function Group({ job, group, query, mayRerun }: GroupProps) {
           {success === null ? state !== 'new' && <State state="never" label="Never" /> : minuteWords(success)}
         </td>
         <td className="act">
-          {mayRerun && ['failed', 'lost', 'overdue'].includes(state) && (
+          {mayRerun && ['failed', 'lost', 'overdue', 'stopped', 'missed'].includes(state) && (
             <ActionButton
               job={job}
               className="button low"

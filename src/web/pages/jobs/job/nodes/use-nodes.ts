@@ -28,6 +28,9 @@ export const shownNodeStates = {
   slow: 'running',
   blocked: 'blocked',
   overdue: 'late',
+  paused: 'paused',
+  stopped: 'stopped',
+  missed: 'missed',
   new: 'fresh',
   fine: 'succeeded',
 } as const satisfies Readonly<Record<JobNode['state'], StateName>>;
