@@ -22,6 +22,7 @@ import { type FileContents, type JobFiles, readJobs, standardInput } from './job
 import { withoutKeptOffsets } from './kept-offsets.ts';
 import { orphanNotes } from './orphan-notes.ts';
 import { pauseNotes } from './pause-notes.ts';
+import { switchChain } from './per-node-chains.ts';
 import {
   countsOf,
   makePlan,
@@ -424,6 +425,9 @@ async function executePlan(plan: Plan, client: ApiClient, progress: Progress): P
     if (message !== null) refused.set(name, message);
     if (!written.has(name)) progress.advance();
   }
+  for (const steps of plan.switches.filter((chain) => chain.every(({ name }) => !refused.has(name))))
+    for (const [name, message] of await switchChain(steps, (job) => writeJob(job, client, progress)))
+      refused.set(name, message);
   for (const wave of plan.writes) {
     await eachAtOnce(wave, async (write) => {
       // If the rename has failed, writing the job would create a second one.
@@ -490,7 +494,11 @@ const renameJob = (former: string, name: string, client: ApiClient, progress: Pr
   });
 
 /** Creates or updates a job. Returns the error message if the server rejects it, and otherwise null. */
-async function writeJob({ name, body }: PlannedWrite, client: ApiClient, progress: Progress): Promise<string | null> {
+async function writeJob(
+  { name, body }: Pick<PlannedWrite, 'name' | 'body'>,
+  client: ApiClient,
+  progress: Progress,
+): Promise<string | null> {
   return await change(
     progress,
     async () => await client.send({ method: 'POST', path: 'v1/jobs', body, about: `job ${name}` }),

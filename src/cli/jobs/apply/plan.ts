@@ -21,6 +21,7 @@ import { lineDifferences } from '../../show/line-differences.ts';
 import type { Paint } from '../../show/table.ts';
 import type { Setting } from './file-settings.ts';
 import type { FiledJob, JobFiles } from './job-files.ts';
+import { planSwitches, type SwitchStep } from './per-node-chains.ts';
 import { planRenames } from './renames.ts';
 import {
   crontabsMissingInFiles,
@@ -107,6 +108,8 @@ export interface Plan {
   readonly settings: readonly SettingStep[];
   /** The former names of the jobs that are renamed before any job is written, by their new names. */
   readonly formerNames: ReadonlyMap<string, string>;
+  /** The chains that gain or lose `per_node`. They change before the other jobs. */
+  readonly switches: readonly (readonly SwitchStep[])[];
   /**
    * The jobs to write, in groups that are sent one after the other. The parents of a job are in an earlier group than
    * the job.
@@ -196,11 +199,13 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
   const depths = depthsOf(parents);
   problems.push(...parentProblems(wanted, parents, depths, new Set(pruned)));
   failOn(problems);
+  const switches = switchesOf(writes, wanted, present);
   const depthsBefore = depthsOf(new Map(pruned.map((name) => [name, parentsIn(present.get(name) ?? {})])));
   const written = new Set(writes.map(({ name }) => name));
   return {
     settings: [],
     formerNames,
+    switches,
     writes: inWaves(writes, ({ name }) => depths.get(name) ?? 0),
     prunes: inWaves(pruned, (name) => -(depthsBefore.get(name) ?? 0)),
     unchanged: [...wanted.keys()].filter((name) => !written.has(name) && !formerNames.has(name)).length,
@@ -396,6 +401,23 @@ export function planWrite(
   const awsProblem = isNewSchedule ? findAwsSchedule(textOf(sent, 'schedule').trim().split(/\s+/)) : null;
   if (awsProblem !== null) return awsProblem;
   return { name, file, parents: parentsIn(job), changes, body: JSON.stringify(sent) };
+}
+
+function switchesOf(
+  writes: readonly PlannedWrite[],
+  wanted: ReadonlyMap<string, FiledJob>,
+  present: ReadonlyMap<string, JsonObject>,
+): Plan['switches'] {
+  const edits = writes.flatMap(({ name, body }) => {
+    const before = present.get(name);
+    const isConcerned = before?.per_node === true || wanted.get(name)?.job.per_node === true;
+    return before !== undefined && isConcerned ? { name, before, after: JSON.parse(body) } : [];
+  });
+  const childrenOf = (parent: string): readonly string[] =>
+    [...present].flatMap(([name, job]) => (parentsIn(job).includes(parent) ? name : []));
+  const { switches, problems } = planSwitches(edits, childrenOf);
+  failOn(problems);
+  return switches;
 }
 
 /** Returns the changed values for display, with secrets hidden. */
