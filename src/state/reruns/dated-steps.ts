@@ -4,12 +4,15 @@ import { currentName } from '../jobs/former-names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { parentsOf } from '../runs/chains/after.ts';
+import { runsOfWork } from '../runs/chains/mark-done.ts';
 import { parentRunOf } from '../runs/chains/records.ts';
-import { readSteps, resultsOfStep } from '../runs/chains/step-inputs.ts';
-import { keyOfRunsSince } from '../runs/history/stored-outcomes.ts';
-import { forDueTime, purposeOf, wholeOf } from '../runs/launch/purposes.ts';
+import { findStep, readSteps, resultsOfStep } from '../runs/chains/step-inputs.ts';
+import { type DueRange, keyOfRunsSince, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
+import { forDueTime, isPart, purposeOf, wholeOf } from '../runs/launch/purposes.ts';
 import { dateOfWork, localTimeOfRun, zoneOfDates } from '../runs/placeholders/fill-run-dates.ts';
-import { type Run, type RunInput, type RunParent, startedRuns, type WholePurpose } from '../runs/records.ts';
+import { keyOfRun, type Run, type RunInput, type RunParent, startedRuns, type WholePurpose } from '../runs/records.ts';
+import { firstAfter } from '../runs/report/due-times.ts';
+import { hadNothingToDo } from '../runs/results/run-results.ts';
 import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import { readLocalTime } from '../schedules/local-time.ts';
 import { gapAfter, gapBefore } from './past-runs.ts';
@@ -18,7 +21,7 @@ import { workKey } from './triggered-work.ts';
 /* Users address a step of a chain by its job and its `${run.date}`. */
 
 export interface StepSources {
-  readonly state: Pick<StateReads, 'get' | 'scan' | 'job'>;
+  readonly state: Pick<StateReads, 'get' | 'scan' | 'job' | 'list'>;
   readonly rules: JobRules;
   readonly nowMs: WallMs;
 }
@@ -50,7 +53,12 @@ export function findDatedStep(sources: StepSources, job: JobRecord, given: strin
   const wanted = time === undefined ? date : `${date} ${time}`;
   // A child may have the time zone of its chain.
   const period = { fromMs: startMs - 2 * DAY_MS, untilMs: startMs + 3 * DAY_MS };
-  const known = [...dueSteps(sources, job, startMs), ...storedSteps(state, job, period)];
+  const stored = [...recordedSteps(sources, job, startMs), ...storedSteps(state, job, period)];
+  const isKnown = stored.some(({ purpose }) => purpose.id === '' && localTimeOf(purpose).startsWith(date));
+  // The current schedule says nothing about the time before it. Enabling a job also moves `effectiveFromMs`.
+  const validFromMs = Math.max(isKnown ? job.effectiveFromMs : job.anchorMs, job.movedUntilMs);
+  const due = [...dueSteps(sources, job, startMs)].filter(({ purpose }) => purpose.forMs > validFromMs);
+  const known = [...due, ...stored];
   const steps = [...new Map(known.map((step) => [workKey(job.name, step.purpose), step])).values()]
     .map((step) => ({ ...step, localTime: localTimeOf(step.purpose) }))
     .filter(({ localTime }) => localTime.startsWith(wanted))
@@ -59,7 +67,8 @@ export function findDatedStep(sources: StepSources, job: JobRecord, given: strin
   const scheduled = steps.filter(({ purpose }) => purpose.id === '');
   const [only, ...others] = scheduled.length > 0 ? scheduled : steps;
   if (only === undefined) return describeAbsence(job, wanted);
-  if (others.length === 0) return only;
+  if (others.length === 0)
+    return { ...only, follows: only.follows.map((run) => latestSuccessFor(state, job, only.purpose, run)) };
   const times = [only, ...others].slice(0, LISTED_TIMES).map(({ localTime }) => `"${localTime}"`);
   return `${job.name} has several cycles for ${wanted}: add the time, such as ${times.join(' or ')}`;
 }
@@ -77,9 +86,48 @@ function* dueSteps({ rules }: StepSources, job: JobRecord, fromMs: WallMs): Gene
   for (const dueMs of job.parentJob === '' ? rules.dueTimes(job, job.anchorMs, wallMs(fromMs - 1)) : []) {
     if (dueMs > job.highWaterMs || left === 0) return;
     left -= 1;
-    const purpose = forDueTime(dueMs, dueMs + gapAfter(rules, job, dueMs));
-    yield { purpose: { ...purpose, gapBeforeMs: gapBefore(rules, job, dueMs) }, follows: [], input: undefined };
+    yield stepAt(rules, job, dueMs);
   }
+}
+
+function stepAt(rules: JobRules, job: JobRecord, dueMs: WallMs): FoundStep {
+  const purpose = forDueTime(dueMs, dueMs + gapAfter(rules, job, dueMs));
+  return { purpose: { ...purpose, gapBeforeMs: gapBefore(rules, job, dueMs) }, follows: [], input: undefined };
+}
+
+/** Like `dueSteps`, for the due times under earlier schedules. The history has them after retention has deleted their runs. */
+function* recordedSteps({ state, rules }: StepSources, job: JobRecord, fromMs: WallMs): Generator<FoundStep> {
+  const untilMs = Math.min(fromMs + 2 * DAY_MS, job.effectiveFromMs + 1);
+  if (job.parentJob !== '' || untilMs <= fromMs) return;
+  const ranges = new StoredOutcomes(state, job.name, rules, fromMs).between(fromMs, wallMs(untilMs));
+  for (const range of ranges.filter(isOfDueTimes)) {
+    let dueMs = firstAfter(range, wallMs(fromMs - 1));
+    for (let left = LISTED_TIMES; dueMs !== null && dueMs < untilMs && left > 0; left -= 1) {
+      yield stepAt(rules, job, dueMs);
+      dueMs = firstAfter(range, dueMs);
+    }
+  }
+}
+
+const isOfDueTimes = ({ isEven, runStamp, isTrial, isRequest, reason }: DueRange): boolean =>
+  isEven && (runStamp ?? isTrial ?? isRequest ?? reason?.request) === undefined && reason?.code !== 'schedule_moved';
+
+/** A parent may have repeated its work since the step has got its result. */
+function latestSuccessFor(
+  state: StepSources['state'],
+  job: JobRecord,
+  step: WholePurpose,
+  given: RunParent,
+): RunParent {
+  if (given.status !== 'success') return given;
+  const run = state.get('runs', keyOfRun(given.job, given.runStamp));
+  const kept = findStep(state, job.name, step)?.inputs.find(({ result }) => result.runStamp === given.runStamp);
+  const work = (run && purposeOf(run)) ?? kept?.result.purpose;
+  const runs = work === undefined ? [] : runsOfWork(state, given.job, work);
+  const latest = runs.findLast(
+    (one) => one.result === 'succeeded' && !hadNothingToDo(one) && (!isPart(one.purpose) || one.completesWork === true),
+  );
+  return latest !== undefined && latest.runStamp > given.runStamp ? { ...given, runStamp: latest.runStamp } : given;
 }
 
 /** A later entry for the same work knows its inputs better. */

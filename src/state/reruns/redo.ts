@@ -8,7 +8,7 @@ import { followsRepetition } from '../runs/chains/later-steps.ts';
 import { runsOfWork } from '../runs/chains/mark-done.ts';
 import { findCopy } from '../runs/chains/parent-runs.ts';
 import { parentRunOf } from '../runs/chains/records.ts';
-import { resultsOfStep, stepsWithInput } from '../runs/chains/step-inputs.ts';
+import { findStep, resultsOfStep, stepsWithInput } from '../runs/chains/step-inputs.ts';
 import { readCycles } from '../runs/chains/stored-cycles.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { checkRequestedRun } from '../runs/launch/check-run.ts';
@@ -69,7 +69,8 @@ export function* planRedo(
   const follows = dated.follows.map((run) => ({ ...run, endedAtMs: wallMs(0), origins: [] }));
   const planned: PlannedStep = {
     job: name,
-    scheduledAtMs: runsOfWork(state, name, work)[0]?.scheduledAtMs ?? work.forMs,
+    scheduledAtMs:
+      findStep(state, name, work)?.startedAtMs ?? runsOfWork(state, name, work)[0]?.scheduledAtMs ?? work.forMs,
     cause: null,
     after: [],
     purpose: first.purpose,
