@@ -6,6 +6,7 @@ import { leaderAmong, offsetsFromLeader, rhythmsIn } from '../../runs/chains/lea
 import { localTimeOfRun, previousDueMs } from '../../runs/placeholders/fill-run-dates.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import type { SubmittedJob } from '../records.ts';
+import { findFlippingDistance, findSkippedValues } from './input-notes.ts';
 import type { JobRules } from './job-rules.ts';
 
 /* What people should know about a job that only shows together with its parents. */
@@ -34,14 +35,19 @@ const DOUBTFUL_MS = 6 * 3_600_000;
 export const chainNotes = (job: SubmittedJob, isNew: boolean, context: ChainContext): readonly ChainNote[] => [
   ...(awaitsAll(job) && isNew ? pairNotes(job, context) : []),
   ...(awaitsAll(job) ? joinWarnings(job, isNew, context) : []),
+  ...(awaitsAll(job) ? flipNotes(job, context) : []),
+  ...findSkippedValues(job, context.job).map(note),
   ...overtakingNotes(job, context),
   ...(isNew && context.isFleet ? sharedRunNotes(job, context) : []),
 ];
 
 const rhythmsOf = (context: ChainContext) => rhythmsIn(context, (name) => context.rules.calendarDays(name));
 
+/** How many cycles are searched for one whose inputs are all still to come. */
+const MAX_CYCLES = 200;
+
 /** Shows the next due times that belong together. */
-function pairNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
+function pairNotes(job: SubmittedJob, context: ChainContext, fromMs = context.nowMs, cycle = 1): readonly ChainNote[] {
   const { rules, nowMs } = context;
   const parents = parentsOf(job);
   const rhythms = parents.map(rhythmsOf(context));
@@ -52,7 +58,7 @@ function pairNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote
     const [dueMs] = rules.dueTimes(root, nowMs, wallMs(atMs));
     return dueMs;
   };
-  const leaderMs = leading && after(leading, nowMs);
+  const leaderMs = leading && after(leading, fromMs);
   if (leading === undefined || leaderMs === undefined) return [];
   const at = (root: SubmittedJob, dueMs: WallMs): string =>
     localTimeOfRun(rules, { job: { ...root, anchorMs: nowMs }, dueMs }).slice(0, 16);
@@ -68,6 +74,10 @@ function pairNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote
     return closest === undefined ? [] : { parent, root, closest, other, hasOffset: wantedMs !== leaderMs };
   });
   if (partners.length === 0) return [];
+  // A cycle with an input from before the job existed never runs.
+  if (partners.some(({ closest }) => closest <= nowMs)) {
+    return cycle < MAX_CYCLES ? pairNotes(job, context, leaderMs, cycle + 1) : [];
+  }
   const pair = partners.map(({ parent, root, closest }) => `${parent} of ${at(root, closest)}`).join(' and ');
   const choices = partners.flatMap(({ parent, root, closest, other, hasOffset }) => {
     const isOpen =
@@ -84,6 +94,21 @@ function pairNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote
       ? []
       : [note(`the offset of ${own} has no effect, because that job leads, and all others have an offset too`)];
   return [note(`its next cycle combines ${own} of ${at(leading, leaderMs)} with ${pair}`), ...choices, ...ignored];
+}
+
+function flipNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
+  const rhythms = parentsOf(job).map(rhythmsOf(context));
+  const leading = rhythms[leaderAmong(rhythms) ?? -1]?.root;
+  const offsetsMs = offsetsFromLeader(job, rhythms);
+  return parentsOf(job).flatMap((parent, at) => {
+    const root = rhythms[at]?.root;
+    if (leading === undefined || root === undefined || root === leading) return [];
+    const distanceMs = findFlippingDistance(context.rules, [leading, root], offsetsMs[at] ?? 0, context.nowMs);
+    if (distanceMs === undefined) return [];
+    return note(
+      `when the clocks change, another run of ${parent} becomes the closest, so one of its results is left out or used twice. To keep the current pair, add "offsets: {${parent}: ${shortGoDuration(distanceMs)}}" to after`,
+    );
+  });
 }
 
 /** Returns the jobs at which the chains of a parent begin. */

@@ -1,0 +1,65 @@
+import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
+import { parentsOf } from '../../runs/chains/after.ts';
+import { previousDueMs } from '../../runs/placeholders/fill-run-dates.ts';
+import type { SubmittedJob } from '../records.ts';
+import type { JobRules } from './job-rules.ts';
+
+/* Notes on a step that succeeds with other inputs than its author expects. */
+
+const commandOf = ({ executorConfig }: SubmittedJob): string => executorConfig?.command ?? '';
+
+const writesValue = (job: SubmittedJob, name: string): boolean =>
+  commandOf(job).includes('CARILLON_VALUES') && new RegExp(`\\b${name}=`).test(commandOf(job));
+
+/** Values only reach the next step. Names those that the commands show to be from an earlier one. */
+export function findSkippedValues(
+  job: SubmittedJob,
+  find: (name: JobName) => SubmittedJob | undefined,
+): readonly string[] {
+  const uses = Object.values(job.executorConfig ?? {})
+    .join('\n')
+    .matchAll(/\$\{?VALUE_(\w+)|\$\{value\.(\w+)/g);
+  const names = new Set([...uses].map(([, variable, placeholder = '']) => variable?.toLowerCase() ?? placeholder));
+  if (names.size === 0) return [];
+  const jobsBefore = (one: SubmittedJob) => parentsOf(one).flatMap((name) => find(jobName(name)) ?? []);
+  const parents = jobsBefore(job);
+  // The map grows while it is iterated.
+  const earlier = new Map(parents.map((one) => [one.name, one]));
+  for (const one of earlier.values()) for (const next of jobsBefore(one)) earlier.set(next.name, next);
+  return [...names].flatMap((name) => {
+    const writer = [...earlier.values()].find((one) => writesValue(one, name));
+    if (writer === undefined || parents.includes(writer)) return [];
+    const line = `echo "${name}=$VALUE_${name.toUpperCase()}" >> "$CARILLON_VALUES"`;
+    return `it reads the value ${name} of ${writer.name}, but values only reach the next step. Each step in between must pass it on: ${line}`;
+  });
+}
+
+const HOUR_MS = 3_600_000;
+const WEEK_MS = 7 * 24 * HOUR_MS;
+
+/**
+ * Returns the current distance from a due time of the leader to the closest one of another parent, if a change of the clocks
+ * makes the due time on the other side the closest. Otherwise undefined.
+ */
+export function findFlippingDistance(
+  rules: JobRules,
+  [leader, other]: readonly [SubmittedJob, SubmittedJob],
+  offsetMs: number,
+  nowMs: WallMs,
+): number | undefined {
+  if (leader.timezone === other.timezone && !`${leader.schedule}${other.schedule}`.includes('TZ=')) return undefined;
+  const distanceAfter = (fromMs: number): number => {
+    const [leaderMs] = rules.dueTimes(leader, nowMs, wallMs(fromMs));
+    if (leaderMs === undefined) return 0;
+    const wantedMs = wallMs(leaderMs + offsetMs);
+    const [laterMs = Number.POSITIVE_INFINITY] = rules.dueTimes(other, nowMs, wallMs(wantedMs - 1));
+    const earlierMs = previousDueMs(rules, { ...other, anchorMs: nowMs }, wantedMs) ?? Number.NEGATIVE_INFINITY;
+    return (wantedMs - earlierMs <= laterMs - wantedMs ? earlierMs : laterMs) - wantedMs;
+  };
+  const currentMs = distanceAfter(nowMs);
+  if (Math.abs(currentMs) < 6 * HOUR_MS) return undefined;
+  // Two zones can change their clocks by an hour each, in opposite directions.
+  for (let week = 1; week <= 52; week += 1)
+    if (Math.abs(currentMs + distanceAfter(nowMs + week * WEEK_MS)) <= 2 * HOUR_MS) return currentMs + offsetMs;
+  return undefined;
+}
