@@ -31,15 +31,12 @@ export function isNews(event: JobEvent, listener: Listener, told: Knowledge): bo
 }
 
 /** If only the parts of absent nodes are missed, the job's runs on the other nodes don't end that. */
-function isFirstMiss({ evidence }: RunEvent, listener: Listener, told: Knowledge): boolean {
+function isFirstMiss({ evidence, order }: RunEvent, listener: Listener, told: Knowledge): boolean {
   const { counting = 0, group } = evidence.absent ?? {};
   if (listener.followsAge && group != null && counting > 0) return group.worseOrder > told.orders.missed;
-  if (
-    listener.followsAge &&
-    evidence.reason?.code === 'nodes_away' &&
-    awaitsEnd(told, 'missed') &&
-    listener.ends.has('missed')
-  )
+  // A new leader finds the last miss again, which the all-clear has already covered.
+  const isKnown = awaitsEnd(told, 'missed') || (told.orders.missed > 0 && order < told.orders.recovery);
+  if (listener.followsAge && evidence.reason?.code === 'nodes_away' && isKnown && listener.ends.has('missed'))
     return false;
   return told.notRunMs === 0 || (evidence.lastEndMs ?? 0) > told.notRunMs;
 }

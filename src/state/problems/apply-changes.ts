@@ -28,6 +28,7 @@ import { recoveryIn, runEventOf } from './job-events.ts';
 import { needsProblem, withAbsentNodes } from './missed-nodes.ts';
 import { recordPastTroubles } from './past-troubles.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
+import type { JobInProblem } from './problem-reads.ts';
 import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
 import type { AffectedJob, JobAlarm } from './records.ts';
 import { findLateStart, troubleOfLateStart, troubleOfMiss } from './run-troubles.ts';
@@ -242,7 +243,7 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
   const recoveries: Recovery[] = [];
   let order: number | undefined;
   for (const { problem, affected } of parts) {
-    const stillLacksNode = kindOf(problem.cause) === 'node' && lacksNode(ledger, run, affected, nowMs);
+    const stillLacksNode = lacksNode(ledger, run, { problem, affected }, nowMs);
     const isBlocked = isStillBlocked(job, affected, nowMs);
     const hasRecovered = worksEverywhere && !stillLacksNode && !isBlocked && isCaughtUp(job, affected, run, nowMs);
     const isOver = affected.awaits === 'success' ? hasRecovered : wasPunctual();
@@ -265,7 +266,13 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
 }
 
 /** In a large fleet, some node is always cordoned. That doesn't prolong the problem of another one. */
-function lacksNode(ledger: Ledger, { absentNodes = [], reason }: Run, { latest }: AffectedJob, nowMs: WallMs): boolean {
+function lacksNode(
+  ledger: Ledger,
+  { absentNodes = [], reason }: Run,
+  { problem, affected: { latest } }: JobInProblem,
+  nowMs: WallMs,
+): boolean {
+  if (kindOf(problem.cause) !== 'node' && latest?.absent === undefined) return false;
   const isOfOthers = (latest?.absent?.counting ?? 0) > 0;
   const isExcused = (node: NodeName): boolean =>
     isOfOthers && node !== latest?.absent?.named[0] && isAwayAsPlanned(ledger.reads, node, nowMs);

@@ -1,4 +1,5 @@
 import { type NodeName, type WallMs, wallMsOfInstant } from '../../common/units.ts';
+import { noNode } from '../inbound/records.ts';
 import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { release012Level } from '../machine/command-levels.ts';
@@ -11,12 +12,14 @@ import { countingAbsences } from '../runs/node-rows/spread.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import { causeOf, causeOfReason } from './causes.ts';
 import { isWorthAlert } from './instance-problems.ts';
+import type { ProblemCause } from './records.ts';
 import { NAMED_NODES, type Trouble } from './run-troubles.ts';
 
 /* If a job for several nodes misses runs because some of them are absent, these are counted like failing nodes. */
 
 /** All jobs share this problem, because a node that is away misses all of them. */
-const AWAY_KEY = 'nodes away';
+const causeOfAway = (nodes: number, first: NodeName): ProblemCause =>
+  causeOfReason('obstacle', because('nodes_away', nodes, first), 'nodes away');
 
 /** Adds to the trouble of a miss which nodes it is about. `nodes`: those that a shared run has left out. */
 export function withAbsentNodes(
@@ -43,7 +46,10 @@ function missOfSharedRun(ledger: Ledger, miss: Trouble, nodes: readonly NodeName
   const unplanned = nodes.filter((node) => !isAwayAsPlanned(ledger.reads, node, nowMs));
   const named = [...new Set([...unplanned, ...nodes])].slice(0, NAMED_NODES);
   const absent = { counting: unplanned.length, named, group: null };
-  return { ...miss, cause: causeOf('node_down', { node: named[0] }), evidence: { ...miss.evidence, absent } };
+  const [node = noNode] = named;
+  const isCordoned = ledger.reads.get('cordons', node) !== undefined && !isDown(ledger, node);
+  const cause = isCordoned ? causeOfAway(nodes.length, node) : causeOf('node_down', { node });
+  return { ...miss, cause, evidence: { ...miss.evidence, absent } };
 }
 
 function missOfInstance(ledger: Ledger, instance: JobRecord, miss: Trouble, nowMs: WallMs): Trouble {
@@ -62,7 +68,7 @@ function missOfInstance(ledger: Ledger, instance: JobRecord, miss: Trouble, nowM
   const isBystander = weight !== 'counting' && counting === totals[kind]?.counting;
   const absent = { counting, named: [], group: { kind, worseOrder } } as const;
   // The title of the problem goes on naming a node that counts.
-  const own = causeOfReason('obstacle', because('nodes_away', Math.max(1, counting), node), AWAY_KEY);
+  const own = causeOfAway(Math.max(1, counting), node);
   const away = (isBystander && counting > 0 ? problems.latest(own)?.cause : undefined) ?? own;
   return { ...miss, cause: kind === 'down' ? miss.cause : away, evidence: { ...miss.evidence, absent } };
 }

@@ -227,10 +227,13 @@ export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: C
   const child = ledger.hasRules(release012Level) ? ledger.job(name) : takePreviousDeadline(ledger, name, atMs);
   if (child === undefined) return;
   const cycles = new OpenCycles(ledger, child);
-  const effects = cycles.expiredAt(atMs).flatMap((cycle) => decide(cycles, cycle, { type: 'deadline', atMs }, out));
+  const completed = cycles
+    .addUnheardLeads(atMs)
+    .flatMap(([cycle, last]) => decide(cycles, cycle, { type: 'result', last }, out));
+  const expired = cycles.expiredAt(atMs).flatMap((cycle) => decide(cycles, cycle, { type: 'deadline', atMs }, out));
   cycles.save(atMs);
-  for (const effect of effects) {
-    assert(!('follows' in effect), 'an incomplete cycle must not start');
+  for (const effect of [...completed, ...expired]) {
+    assert(!('follows' in effect), 'a cycle that lacks a result must not start');
     passOn(ledger, child, effect, out);
   }
 }
@@ -274,6 +277,7 @@ export function decideChangedCycles(
   out: Change[],
 ): readonly ChildStart[] {
   const cycles = new OpenCycles(ledger, child);
+  cycles.regroup();
   const effects = cycles
     .filter((cycle) => cycles.join.isComplete(cycle))
     .flatMap((cycle) => {

@@ -33,12 +33,15 @@ export function endOfCycle(join: Join, cycle: Cycle, occasion: Occasion): CycleE
 
 function endWithAll(join: Join, cycle: Cycle, { type, last }: Exclude<Occasion, { type: 'deadline' }>): CycleEnd {
   const unwanted = cycle.results.filter((result) => !join.isWanted(result));
-  if (unwanted.length === 0 && !hasExpired(join, cycle, last)) {
+  const isExcused = cycle.results.some((result) => excusesCycle(join, cycle, result));
+  // With a `within` of its own, the job may be meant to use the result from before a holiday.
+  const mayStart = unwanted.length === 0 && !(isExcused && join.hasDefaultWithin);
+  if (mayStart && !hasExpired(join, cycle, last)) {
     // Whoever removes a parent that has hung for a week doesn't expect seven runs.
     const isOld = type === 'edit' && join.hasCurrentRules && !join.isCurrent(cycle);
     return isOld ? blockedBy(join, []) : { type: 'starts' };
   }
-  if (cycle.results.some((result) => excusesCycle(join, cycle, result))) return { type: 'lapses' };
+  if (isExcused) return { type: 'lapses' };
   if (unwanted.length > 0)
     return blockedBy(
       join,

@@ -129,8 +129,8 @@ export class Join {
     if (!this.canExpire(cycle)) return Number.POSITIVE_INFINITY;
     const timely = cycle.results.filter(({ purpose }) => !isBelated(purpose));
     const wanted = timely.filter((one) => this.isWanted(one));
-    // A due time of the leader is a cycle even if its run has failed.
-    const expiring = wanted.length === 0 && this.hasCurrentRules ? timely.filter(this.pairs.leads) : wanted;
+    // A due time belongs to a cycle even if its run has failed.
+    const expiring = wanted.length === 0 && this.hasCurrentRules ? timely.filter(this.pairs.isDated) : wanted;
     return Math.ceil(Math.min(...expiring.map(({ endedAtMs }) => endedAtMs)) + this.withinMsOf(cycle));
   }
 }

@@ -1,14 +1,17 @@
-import { wallMsOfInstant } from '../../../common/units.ts';
+import { wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { dueDaysOf } from '../../../schedule/yearly-count.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { currentGapMs, purposeOf } from '../launch/purposes.ts';
+import { keyOfRunsSince } from '../history/stored-outcomes.ts';
+import { currentGapMs, isSameWork, purposeOf, wholeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { isPause } from '../reasons/reasons.ts';
+import { type Run, type RunPurpose, startedRuns } from '../records.ts';
+import { isRunResult } from '../results/run-results.ts';
 import { awaitsAll, isPoll, parentsOf } from './after.ts';
 import type { Join } from './join.ts';
 import { usualDistanceMs } from './leaders.ts';
-import { type Cycle, type ParentResult, resultOf } from './records.ts';
+import { type Cycle, resultOf } from './records.ts';
 import { readSteps, resultsOfStep } from './step-inputs.ts';
 import { readCycles } from './stored-cycles.ts';
 
@@ -29,7 +32,8 @@ interface Period {
 
 /** Called when the time of a cycle is up. */
 export function whyMissing(join: Join, cycle: Cycle, parent: number): Lack {
-  if (join.stateOf(cycle) === 'spare' && !lacksLeader(join, cycle)) return 'excused';
+  // Spare results only stand for a cycle if the leader can't begin one.
+  if (join.stateOf(cycle) === 'spare' && !join.isDisabled(join.pairs.leader)) return 'excused';
   if (join.isDisabled(parent)) return 'lacking';
   const line = join.lines[parent] ?? [];
   if (line.some((job) => isAtWork(join, cycle, job))) return 'coming';
@@ -51,18 +55,53 @@ function whyNotOnSchedule(join: Join, cycle: Cycle, parent: number, due: Period)
     root?.highWaterMs === 0 ? root.effectiveFromMs <= join.job.effectiveFromMs : due.fromMs < join.job.effectiveFromMs;
   if ((predatesJob && !cycle.isChanged) || hasRunWith(join, cycle, parent)) return 'excused';
   if (isHoliday(join, cycle, parent, due.fromMs)) return 'excused';
-  if (isAhead || !isUsual) return 'distant';
+  const wasDisabled = (root?.lastDisabled?.untilMs ?? 0) > (join.idealDueMs(cycle, parent) ?? 0) - join.withinMs;
+  if (isAhead || !isUsual) return wasDisabled ? 'lacking' : 'distant';
   const choices = (join.lines[parent] ?? []).flatMap((job) => choicesDuring(join.ledger, job, due));
   if (choices.includes('pause') && !isFarMoreFrequent(join, parent)) return 'excused';
   return choices.includes('skip') && skipsCycle(join, parent) ? 'excused' : 'lacking';
 }
 
-/** Whether spare results stand for a cycle, because the leader can't begin it. */
-function lacksLeader(join: Join, { results, isChanged }: Cycle): boolean {
-  const root = join.leading?.root;
-  const wasDue = (one: ParentResult): boolean =>
-    join.rhythms[one.parent]?.root.name === root?.name || join.pairs.serves(one, root?.highWaterMs ?? 0);
-  return join.isDisabled(join.pairs.leader) || (isChanged === true && results.filter(join.pairs.isDated).some(wasDue));
+/**
+ * Returns the leader's work for a spare result if the job has never heard of its end, because it only became a parent
+ * afterwards. `cycles`: all of the job.
+ */
+export function findUnheardLead(join: Join, spare: Cycle, cycles: readonly Cycle[]): RunPurpose | undefined {
+  const { ledger, job, leading, pairs } = join;
+  const [leader] = join.lines[pairs.leader ?? -1] ?? [];
+  const result = spare.results.find(pairs.isDated);
+  if (leading?.isExact !== true || leader === undefined || result === undefined || join.stateOf(spare) !== 'spare')
+    return undefined;
+  const isKnown = (work: RunPurpose): boolean =>
+    cycles.some(({ results }) => results.some((one) => pairs.leads(one) && isSameWork(one.purpose, work))) ||
+    readSteps(ledger.runs.reads, job.name).some(
+      ({ purpose, inputs }) =>
+        pairs.serves(result, purpose.forMs) || inputs.some((one) => isSameWork(one.result.purpose, work)),
+    );
+  const work = endedDueWork(ledger, leader, pairs.servedPeriod(result));
+  if (work === undefined || work.forMs < job.effectiveFromMs || isKnown(work)) return undefined;
+  return { ...wholeOf(work), origin: leading.root.name, gapMs: work.gapMs || currentGapMs(leading.root) };
+}
+
+/** Returns the first due time in a period for which a run of the job has ended. */
+function endedDueWork(
+  ledger: Ledger,
+  { name }: JobRecord,
+  { fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number },
+): RunPurpose | undefined {
+  let found: RunPurpose | undefined;
+  const check = (_: string, run: Run): boolean => {
+    const work = isRunResult(run.result) ? purposeOf(run) : null;
+    if (work?.type === 'first' && work.id === '' && fromMs < work.forMs && work.forMs <= untilMs) found = work;
+    return found === undefined;
+  };
+  ledger.runs.reads.scan(
+    'runs',
+    startedRuns(name),
+    check,
+    keyOfRunsSince(name, wallMs(Math.max(0, Math.floor(fromMs)))),
+  );
+  return found;
 }
 
 /** Later work doesn't count, because a busy job always has some. */
@@ -129,7 +168,10 @@ export const skipsCycle = (join: Join, parent: number): boolean =>
 
 /** Whether the closest due time of a parent shows that its calendar leaves out the day of a cycle. */
 export function isHoliday(join: Join, cycle: Cycle, parent: number, dueMs: number): boolean {
-  const hasCalendar = join.rhythms[parent]?.root.calendars != null;
-  const hasDay = join.idealDueMs(cycle, parent) !== undefined;
-  return hasCalendar && hasDay && hasLeadersDays(join, parent) && !join.isUsualPair(cycle, parent, dueMs);
+  const root = join.rhythms[parent]?.root;
+  const idealMs = join.idealDueMs(cycle, parent);
+  if (root?.calendars == null || idealMs === undefined) return false;
+  // A parent that was enabled or moved since then may lack its due time for that reason.
+  const isUnchanged = root.effectiveFromMs <= Math.max(idealMs - usualDistanceMs(root), join.job.effectiveFromMs);
+  return isUnchanged && hasLeadersDays(join, parent) && !join.isUsualPair(cycle, parent, dueMs);
 }

@@ -1,8 +1,9 @@
-import { wallMs, wallMsOfInstant } from '../../../common/units.ts';
+import { stamp, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import type { Progress } from '../../jobs/records.ts';
 import { isBelated, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { isPoll } from './after.ts';
+import { findUnheardLead } from './missing-parents.ts';
 import { keepsPreviousDeadline } from './previous-deadlines.ts';
 import type { Cycle, ParentResult } from './records.ts';
 import { isDecided, resultOf } from './records.ts';
@@ -72,6 +73,31 @@ export class OpenCycles extends StoredCycles {
       (cycle) =>
         !isDecided(cycle) && cycle.results.some((one) => this.#pairs.leads(one) && (cycle.isUsed || hasServed(one))),
     );
+  }
+
+  /** Called after an edit. If another parent leads now, its results are cycles, and gather the spares that belong to them. */
+  regroup(): void {
+    if (!this.join.hasCurrentRules) return;
+    for (const { isLapsed: _, ...spare } of this.filter((one) => this.isSpare(one) && this.join.isCurrent(one)))
+      this.put(spare);
+    for (const cycle of this.filter((one) => this.join.stateOf(one) === 'waiting' && !one.isUsed)) {
+      const leading = cycle.results.find(this.#pairs.leads);
+      if (leading !== undefined) this.#gather(cycle, leading);
+    }
+  }
+
+  /** Begins the cycles of expired spares whose leader has never reported. Returns those that are complete then. */
+  addUnheardLeads(atMs: WallMs): readonly (readonly [Cycle, ParentResult])[] {
+    const { leader: parent } = this.#pairs;
+    if (!this.join.hasCurrentRules || parent === undefined) return [];
+    return this.expiredAt(atMs).flatMap((spare) => {
+      const purpose = findUnheardLead(this.join, spare, this.cycles);
+      if (purpose === undefined) return [];
+      const result = { parent, purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs: atMs } as const;
+      return this.add(result)
+        .filter((cycle) => this.join.isComplete(cycle))
+        .map((cycle) => [cycle, result] as const);
+    });
   }
 
   /** Without an ancestor or a due time that decides, a result goes to the current cycle. */

@@ -1,10 +1,9 @@
 import { type JobName, jobName, type NodeName, nodeName } from '../../../common/units.ts';
 import { noNode } from '../../inbound/records.ts';
 import { currentName } from '../../jobs/former-names.ts';
-import { isInstanceName, nodeOfInstance } from '../../jobs/instances/names.ts';
 import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import { nodeTag, parseTags } from '../../nodes/targets.ts';
+import { bindingTag, neededTags, nodeTag, parseTags } from '../../nodes/targets.ts';
 import { isBelated, isPart, isSameWork, purposeOf } from '../launch/purposes.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import { keyOfRun, type Run, startedRuns, type WorkRef } from '../records.ts';
@@ -34,8 +33,8 @@ export function findParentNodes(
 
 /** A person does a step on the node that its job is bound to, or where it was tried. */
 export function nodesOfMarkedStep(reads: Reads, name: JobName, work: WorkRef): readonly NodeName[] {
-  if (isInstanceName(name)) return [nodeOfInstance(name)];
-  const named = parseTags(reads.job(name)?.tags ?? {}).tags.find(([key]) => key === nodeTag);
+  const job = reads.job(name);
+  const named = job && parseTags(neededTags(job)).tags.find(([key]) => key === nodeTag || key === bindingTag);
   if (named !== undefined) return [nodeName(named[1])];
   const tried = runsFor(reads, { name }, work).findLast(
     (run) => !isPart(run.purpose) && nodesOfRun(reads, run).length > 0,

@@ -1,0 +1,68 @@
+import { describe, expect, it } from 'vitest';
+import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
+import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
+import { webHosts } from '../../../cluster/support/year/jobs.ts';
+import { AbsentFleet, HOUR_MS } from '../../../support/state/absent-fleet.ts';
+
+async function fleetOf(hosts: number, fields: Partial<SubmittedJob>): Promise<AbsentFleet> {
+  const fleet = new AbsentFleet();
+  fleet.addJob('sync', fields);
+  fleet.register(webHosts('', hosts));
+  await fleet.pass(HOUR_MS);
+  return fleet;
+}
+
+/** Returns the messages about the job. */
+async function hours(fleet: AbsentFleet, count: number): Promise<readonly string[]> {
+  const messages: string[] = [];
+  for (let hour = 0; hour < count; hour += 1) {
+    fleet.due('sync');
+    fleet.endWaits();
+    messages.push(...(await fleet.pass(HOUR_MS)));
+  }
+  return messages.filter((text) => text.includes('sync'));
+}
+
+describe.each([[{ perNode: true }], [{}]])('a job for all hosts with %j', { timeout: 120_000 }, (fields) => {
+  it('is quiet about a short-lived host that has said goodbye', async () => {
+    const fleet = await fleetOf(5, fields);
+    fleet.register(['web-spot'], true);
+    await hours(fleet, 1);
+    fleet.shutDown(['web-spot']);
+    expect([await hours(fleet, 5), fleet.table('sync').get('web-spot')]).toEqual([[], 'missed']);
+  });
+
+  it('has one problem and one alert when cordoned hosts have been away for a day', async () => {
+    const fleet = await fleetOf(20, fields);
+    fleet.setCordon(webHosts('', 8), true);
+    expect([await hours(fleet, 24), openProblems(fleet.state.reader)]).toEqual([[], []]);
+    expect(await hours(fleet, 4)).toEqual([expect.stringContaining(webHosts('', 8).join(', '))]);
+    expect(openProblems(fleet.state.reader)).toHaveLength(1);
+    fleet.setCordon(webHosts('', 8), false);
+    expect(await hours(fleet, 1)).toEqual([expect.stringMatching(/Resolved|succeeded again/)]);
+  });
+
+  it('names a host that was shut down beside one that has died', async () => {
+    const fleet = await fleetOf(10, fields);
+    fleet.shutDown(['web-5']);
+    fleet.kill('web-6');
+    const messages = await hours(fleet, 6);
+    expect(messages.join()).toContain('did not start on web-5, web-6');
+    expect(messages.length).toBeLessThanOrEqual(2);
+  });
+
+  it('still sends the events that it asks for', async () => {
+    const fleet = await fleetOf(3, {
+      ...fields,
+      notify: { on: ['missed'], to: ['slack:https://hooks.slack.com/ops'] },
+    });
+    fleet.setCordon(['web-1'], true);
+    expect(await hours(fleet, 1)).toEqual([expect.stringContaining('web-1')]);
+  });
+});
+
+it('a job whose only host is cordoned causes an alert at once', async () => {
+  const fleet = await fleetOf(1, { perNode: true });
+  fleet.setCordon(['web-0'], true);
+  expect(await hours(fleet, 1)).toEqual([expect.stringContaining('web-0')]);
+});
