@@ -8,6 +8,7 @@ import {
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { pausedInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { isOnlyDueFrom, timingText } from '../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -54,7 +55,7 @@ const JOBS_PER_SLICE = 50;
 /** Number of names to read at a time when all jobs are read. */
 const NAMES_PER_READ = 1_000;
 
-type Reads = Pick<StateReads, 'job' | 'allNamesAfter' | 'latestExecutions' | 'untagged'>;
+type Reads = Pick<StateReads, 'job' | 'allNamesAfter' | 'latestExecutions' | 'untagged' | 'get' | 'scan'>;
 
 /**
  * The usual duration and the requirements of all jobs. Nothing is stored until the first request. After that, only changed
@@ -138,6 +139,12 @@ export class JobLoads {
     }
   }
 
+  #isPausedEverywhere(job: JobRecord): boolean {
+    if (job.perNode !== true) return isPausedByFailures(job);
+    const paused = pausedInstances(this.#state, job);
+    return paused.length > 0 && paused.length === this.#state.get('nodeTotals', job.name)?.nodes;
+  }
+
   #loadOf(job: JobRecord, untagged: UntaggedRule): JobLoad {
     const { name, owner, schedule, timezone, pool } = job;
     const tags = neededTags(job);
@@ -148,7 +155,7 @@ export class JobLoads {
     // The only due time of the job has passed.
     const isOver = /@at |@after /.test(schedule) && job.next[0] === ZERO_INSTANT[0];
     // A paused schedule continues after a success, which can't be predicted.
-    const isIdle = job.disabled || job.quarantine !== null || isPausedByFailures(job);
+    const isIdle = job.disabled || job.quarantine !== null || this.#isPausedEverywhere(job);
     const timing = isIdle || isOver ? '' : timingText(job);
     return {
       job: name,
