@@ -1,0 +1,96 @@
+import type { History } from './history.ts';
+import type { PairName } from './pairs.ts';
+
+/** A shortened history that has shown a fault. */
+export interface SavedHistory {
+  readonly title: string;
+  readonly pair: PairName;
+  readonly history: History;
+}
+
+const onA1 = { tags: { node: 'a1' } };
+const scheduled = { ...onA1, schedule: '1,5 0 * * *' };
+const retried = { retries: 1, retry: { interval: '34s' } };
+const after = (...jobs: readonly string[]) => ({ ...onA1, after: { jobs } });
+
+export const savedHistories: readonly SavedHistory[] = [
+  {
+    title: 'the retry of a manual run waits for its cordoned node',
+    pair: 'child',
+    history: {
+      jobs: { w: { ...scheduled, ...retried, catchup: { window: '10m' } } },
+      steps: [
+        [3, 'behaviour', 'w', 'fails'],
+        [3, 'carillon', 'run $w --detach'],
+        [4, 'carillon', 'cordon a1'],
+      ],
+      rounds: 5,
+    },
+  },
+  {
+    title: 'one parent of an old cycle fails while the other one runs',
+    pair: 'order',
+    history: {
+      jobs: {
+        r: { ...onA1, schedule: '1-10 0 * * *' },
+        w: { ...after('$r'), ...retried },
+        p: after('$r'),
+        c: after('$w', '$p'),
+      },
+      steps: [
+        [0, 'behaviour', 'w', 'fails'],
+        [2, 'delete'],
+        [6, 'undo deletion'],
+        [13, 'behaviour', 'p', 'is slow'],
+        [17, 'carillon', 'jobs done $r --for 2026-01-01T00:01 --run'],
+      ],
+      rounds: 19,
+    },
+  },
+  {
+    title: 'a job that its failures have paused is not moved',
+    pair: 'per_node',
+    history: {
+      jobs: { w: { ...onA1, schedule: '1 0 * * *', pause_after_failures: 1 } },
+      steps: [
+        [0, 'behaviour', 'w', 'fails'],
+        [2, 'carillon', 'jobs move $w --by=1m --yes'],
+      ],
+      rounds: 3,
+    },
+  },
+  {
+    title: 'a repeated step is due at the same time if its first run is no longer stored',
+    pair: 'retention',
+    history: {
+      jobs: { w: { ...onA1, schedule: '1,2,3 0 * * *' }, c: after('$w') },
+      steps: [[6, 'carillon', 'jobs rerun --job $c --for 2026-01-01T00:01 --run']],
+      rounds: 7,
+    },
+  },
+  {
+    title: 'a failed backfill of the latest due time counts for pause_after_failures',
+    pair: 'restore',
+    history: {
+      jobs: { w: { ...scheduled, pause_after_failures: 2 } },
+      steps: [
+        [0, 'behaviour', 'w', 'fails'],
+        [2, 'backup'],
+        [3, 'carillon', 'jobs backfill $w --from 2026-01-01 --run'],
+      ],
+      rounds: 4,
+    },
+  },
+  {
+    title: 'a backfill repeats no success that retention has deleted',
+    pair: 'restore',
+    history: {
+      jobs: { w: { ...onA1, schedule: '1,2,3,4 0 * * *', retention: { count: 1 } } },
+      steps: [
+        [6, 'backup'],
+        [8, 'carillon', 'jobs backfill $w --from 2026-01-01 --run'],
+      ],
+      rounds: 9,
+    },
+  },
+];
