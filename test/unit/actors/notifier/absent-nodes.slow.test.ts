@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
 import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
-import { webHosts } from '../../../cluster/support/year/jobs.ts';
-import { AbsentFleet, HOUR_MS } from '../../../support/state/absent-fleet.ts';
+import { AbsentFleet, HOUR_MS, webHosts } from '../../../support/state/absent-fleet.ts';
 
 async function fleetOf(hosts: number, fields: Partial<SubmittedJob>): Promise<AbsentFleet> {
   const fleet = new AbsentFleet();

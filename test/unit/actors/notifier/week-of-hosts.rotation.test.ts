@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { webHosts } from '../../../cluster/support/year/jobs.ts';
-import { AbsentFleet, HOUR_MS } from '../../../support/state/absent-fleet.ts';
+import { AbsentFleet, HOUR_MS, webHosts } from '../../../support/state/absent-fleet.ts';
 
 it('a week of 300 hosts that reboot, are cordoned, come and go only has alerts for the one that stays away', {
   timeout: 900_000,

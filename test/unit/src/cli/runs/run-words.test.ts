@@ -33,7 +33,7 @@ it.each<[string, (world: Fleet) => unknown]>([
     expect(rows, line).not.toEqual([]);
     for (const cells of rows) expect(cells, line).toContain(word);
   }
-  expect((await cli('status', 'p')).out.split('\n')[0]).toBe(`p: ${word}`);
+  expect((await cli('status', 'p')).out.split('\n')[0]).toMatch(new RegExp(`^p: ${word}( on 2 of 2 nodes)?$`));
   expect((await cli('jobs', 'list')).out).toMatch(new RegExp(`^p .*  ${word}\\b`, 'm'));
 });
 

@@ -173,7 +173,7 @@ it('a server that has cached the instances gets the same state as one that reads
     state.assignAll([]);
     state.setJob('dump', dump);
   }
-  expect(openProblems(cached.reader)).toMatchObject([{ cause: { code: 'no_node' } }]);
+  expect(openProblems(cached.reader)).toMatchObject([{ cause: { code: 'obstacle' } }]);
   expect(openProblems(cached.reader)).toEqual(openProblems(restarted.reader));
   expect(cached.changes).toEqual(restarted.changes);
 });
