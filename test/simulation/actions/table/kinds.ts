@@ -22,8 +22,8 @@ const manually = {
   request: ({ cluster, job }: Stage) => cluster.cli(`run ${job} --param order=A7 --detach --yes`),
 };
 
-/** Lists of the API have pages of 100 items. One run is already done in most phases. */
-const keys = Array.from({ length: 103 }, (_, at) => `customer-${at}`);
+/** More than a page of a list, and more than the attempts that a job stores. */
+const keys = Array.from({ length: 115 }, (_, at) => `customer-${at}`);
 
 const plan = (cluster: Cluster, key: string, atMs: number) =>
   cluster.ask('PUT', `/v1/jobs/work/planned-runs/${key}?create`, { at: timeText(atMs), params: { order: key } });

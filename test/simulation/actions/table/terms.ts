@@ -47,12 +47,12 @@ export const times = {
   actionMs: 12_000,
   /** When the work is due in the phase `upcoming`. */
   upcomingMs: 14_000,
-  /** The pool gets free, long attempts end, and retries are due. */
-  releaseMs: 16_000,
-  undoMs: 21_000,
+  /** The pool gets free, long attempts end, and retries are due. Planned runs that sleep this long are stored apart. */
+  releaseMs: 20_000,
+  undoMs: 24_000,
   /** The fates are read, and the listed work is repeated. */
-  verdictMs: 28_000,
+  verdictMs: 30_000,
   /** The job gets its next work, which no action may affect. */
-  nextMs: 35_000,
-  endMs: 37_000,
+  nextMs: 37_000,
+  endMs: 39_000,
 } as const;
