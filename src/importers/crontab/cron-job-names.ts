@@ -260,8 +260,15 @@ function* tasksIn(script: string, folder: string): Generator<Task> {
   }
 }
 
+/** In `$PY manage.py`, the variable says nothing, but the script shows what it stands for. */
+function programOf(first: string, rest: readonly string[]): string {
+  const script = /^\$\{?\w+\}?$/.test(first) ? (rest[0] ?? '') : '';
+  if (script.endsWith('.py') || /^python[\d.]*$/.test(baseOf(first))) return 'python';
+  return /(?:\.php|\bartisan)$/.test(script) ? 'php' : baseOf(first).replace(/^php[\d.]+$/, 'php');
+}
+
 function* tasksOf([first = '', ...rest]: readonly string[], folder: string): Generator<Task> {
-  const program = /^python[\d.]*$/.test(baseOf(first)) ? 'python' : baseOf(first).replace(/^php[\d.]+$/, 'php');
+  const program = programOf(first, rest);
   const inner = innerCommand(program, rest, folder);
   if (inner !== null) {
     if (typeof inner.command === 'string') yield* tasksIn(inner.command, inner.folder);

@@ -100,6 +100,12 @@ export class MachineFiles {
     });
   }
 
+  /** Returns the files in /etc/cron.d that cron ignores because of their names, except for obvious backups. */
+  misnamedCrontabs(kind: CronKind): readonly string[] {
+    const isBackup = (name: string): boolean => !isSystemName(name, 'cronie') || /\.(?:dpkg|ucf)-\w+$/.test(name);
+    return this.#named('/etc/cron.d', (name) => !isSystemName(name, kind) && !isBackup(name));
+  }
+
   /**
    * Whether anacron was removed, but its crontab still exists. Then cron itself runs the scripts in folders such as
    * /etc/cron.daily, as specified in /etc/crontab.

@@ -5,7 +5,13 @@ import { wallMs } from '../../../common/units.ts';
 import { configLimits } from '../../../config/limits.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { findInPath } from '../../../executors/shell/programs.ts';
-import { type CronKind, cronKinds, type ReadFile, readAccounts } from '../../../importers/crontab/cron-environment.ts';
+import {
+  type CronKind,
+  cronKinds,
+  findCronKind,
+  type ReadFile,
+  readAccounts,
+} from '../../../importers/crontab/cron-environment.ts';
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
 import { MachineFiles } from '../../../importers/crontab/crontab-files.ts';
 import { importCrontab, scopeDocument } from '../../../importers/crontab/crontab-jobs.ts';
@@ -115,6 +121,10 @@ async function importJobs(path: string | undefined, options: ImportOptions, host
   const ownerRules = readOwnersFile(options.owners, host);
   if (options.switch) readable(() => repairCrontabs(files, host));
   const sources = readable(() => sourcesOfMachine(files, node, { ...options, ownerRules }, host.config));
+  for (const path of options.undo ? [] : readable(() => files.misnamedCrontabs(findCronKind(files.read))))
+    host.output.error(
+      `Note: ${visible(path)} is not imported. Cron ignores it, because its name may only contain letters, digits, - and _\n`,
+    );
   if (sources.length === 0)
     throw new CliError(`no crontab was found in ${options.root}: --root must be a folder that contains etc and var`);
   if (options.check) return checkTimes(sources, host);

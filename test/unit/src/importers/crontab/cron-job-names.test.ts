@@ -108,6 +108,8 @@ const applications: readonly Row[] = [
   ['www-data', '/usr/bin/drush --root=/var/www/drupal --quiet cron', 'drush-cron'],
   ['deploy', 'php /var/www/crm/current/bin/console app:send-reminders --env=prod', 'crm-app-send-reminders'],
   ['deploy', 'cd /srv/portal && venv/bin/python manage.py clearsessions', 'portal-clearsessions'],
+  ['deploy', 'cd /srv/portal && $PY manage.py send_mail', 'portal-send_mail'],
+  ['deploy', '$PHP /srv/shop/artisan backup', 'shop-backup'],
   [
     'deploy',
     "/bin/bash -l -c 'cd /srv/blog/releases/20260101120000 && RAILS_ENV=production bundle exec rake sitemap:refresh --silent >> log/cron.log 2>&1'",

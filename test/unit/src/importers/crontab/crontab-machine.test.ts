@@ -70,7 +70,8 @@ describe('the crontabs of a machine with cronie', () => {
 it("files that Debian's cron ignores are not imported, even if --cron says that the crontabs were written for cronie", async () => {
   for (const name of ['backup', 'backup.dpkg-old', 'report.disabled'])
     folder.write(`etc/cron.d/${name}`, `CRON_TZ=Asia/Tokyo\n0 1 * * * root /srv/${name}\n`);
-  const { out } = await importMachine({}, '--cron', 'cronie');
+  const { out, error } = await importMachine({}, '--cron', 'cronie');
+  expect(error.match(/\S+(?= is not imported)/g)).toEqual(['/etc/cron.d/report.disabled']);
   expect(commandsIn(out)).toEqual(['/srv/backup']);
   expect(out).toContain('\ntimezone: Asia/Tokyo\n');
 });
