@@ -15,6 +15,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../../src/state/jobs/job-fields.ts';
+import { renamedFromKey, shortKeys } from '../../../src/state/jobs/spelling/short-keys.ts';
 import { jobActions } from '../../../src/state/runs/actions/actions.ts';
 
 const described = (schema: Schema, about: string): Schema => ({ ...schema, description: about });
@@ -147,9 +148,22 @@ export const listedJobSchema = named('ListedJob', {
   description: 'A job. `runs`, `missed_runs` and `usual_ms` are included if the request has `runs`.',
 });
 
+/** Each key only has its usual type, because generated clients make a choice of types awkward to use. */
+const shortProperties = Object.entries(shortKeys)
+  .filter(([key]) => key !== renamedFromKey)
+  .map(([key, { about }]): [string, Schema] => {
+    const isMap = key === 'env' || key === 'headers';
+    const schema: Schema = isMap
+      ? { type: 'object', additionalProperties: text }
+      : key === 'mounts'
+        ? listOf(text)
+        : text;
+    return [key, described(schema, `Only without \`executor\`: ${about}`)];
+  });
+
 export const submittedJobSchema = named('SubmittedJob', {
   type: 'object',
-  properties: jobProperties,
+  properties: { ...jobProperties, ...Object.fromEntries(shortProperties) },
   required: ['name'],
   description: 'Keys are case-insensitive, unknown keys are ignored, and null counts as not set. See docs/api/jobs.md.',
 });
