@@ -2,9 +2,6 @@ import type { Command } from 'commander';
 import { wallMs } from '../../../common/units.ts';
 import { textOf } from '../../../encoding/json-object.ts';
 import { visible } from '../../../encoding/visible-text.ts';
-import { cronExtensions } from '../../../schedule/cron-extensions.ts';
-import { IntlZones } from '../../../schedule/time-zones.ts';
-import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
 import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import { type ApiClient, codeOf, parentsIn, sentenceOf, withApi } from '../../client/api-client.ts';
 import { eachAtOnce } from '../../client/each-at-once.ts';
@@ -40,6 +37,7 @@ import { refuseUnstorable } from './settings-checks.ts';
 import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-plan.ts';
 import { relevantJobs } from './stored-jobs.ts';
 import { permissionsOfCaller, storedSettings, storeSetting } from './stored-settings.ts';
+import { plainRules } from './value-mistakes.ts';
 
 interface DiffOptions extends ApiOptions {
   readonly file?: readonly string[];
@@ -127,8 +125,6 @@ function report(warnings: string, { strict }: Pick<DiffOptions, 'strict'>, host:
     );
   host.output.error(warnings);
 }
-
-export const plainRules = (): ScheduleRules => new ScheduleRules(new IntlZones('UTC'), cronExtensions);
 
 function allPaths(paths: readonly string[], { file = [] }: CheckOptions): readonly string[] {
   const all = [...new Set([...file, ...paths])];

@@ -19,6 +19,7 @@ import { adviseScriptLine, cutScriptNotes, foldedScriptNotes } from './folded-sc
 import { type FoundFiles, filesAt } from './folders.ts';
 import { withPlaceholderModeInJson } from './placeholder-mode.ts';
 import { isImportedWith, originOf, readScope, type Scope } from './scopes.ts';
+import { findValueMistakes, plainRules } from './value-mistakes.ts';
 
 /** Thrown if a file with jobs is invalid. The messages contain the reasons and, if known, the line. */
 class JobFileError extends Error {
@@ -88,7 +89,7 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
   });
   const used = documents.flatMap(({ outer }) => usedSections(outer, problems, warnings));
   const settings = used.flatMap(({ key, value }) => readSection(key, value, problems));
-  if (problems.length > 0) throw new JobFileError(...problems);
+  if (problems.length > 0) throw new JobFileError(...problems, ...valueMistakesIn(jobs));
   const skipped = documents
     .flatMap(({ outer }) => outer)
     .filter((one) => !isSectionKey(one.key) && !isForOtherUse(one) && [one.read()].flat().some(looksLikeJob))
@@ -97,6 +98,17 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
     .filter(({ value }) => value === null)
     .map(({ key }) => `"${key}" has no value. Remove the key, or write "${key}: {}" to delete all of its entries`);
   return { jobs, settings, sections: used.map(({ key }) => key), warnings, notes, shortJobs, skipped, blankSections };
+}
+
+const maxValueMistakes = 20;
+
+/** The plan would report these, but only after the other problems of the file were corrected. */
+function valueMistakesIn(jobs: readonly JsonObject[]): readonly string[] {
+  const rules = plainRules();
+  return jobs
+    .filter(({ name }) => typeof name === 'string')
+    .flatMap((job) => findValueMistakes(job, rules).map((mistake) => `job ${JSON.stringify(job.name)}: ${mistake}`))
+    .slice(0, maxValueMistakes);
 }
 
 const looksLikeJob = (value: unknown): boolean => isJsonObject(value) && 'name' in value;

@@ -36,6 +36,7 @@ import {
   type Selector,
   switchedLinesWithoutJob,
 } from './scopes.ts';
+import { findValueMistakes } from './value-mistakes.ts';
 
 /** How a change of a job affects its runs, as computed by the server. */
 export interface Rehearsal {
@@ -190,8 +191,10 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
     if (isStopped) (staysEnabled ? stayEnabled : willBeDisabled).push(name);
     const job = staysEnabled ? { ...entry.job, disabled: false } : withUsersChoice(withoutStaleHash(entry), before);
     const write = planWrite(name, file, job, before, rules, isOffline ? job : before);
-    if (typeof write === 'string') problems.push(`${file}: job ${JSON.stringify(name)}: ${withShortSchedules(write)}`);
-    else if (write !== null) writes.push(write);
+    if (typeof write === 'string') {
+      for (const mistake of new Set([withShortSchedules(write), ...findValueMistakes(job, rules)]))
+        problems.push(`${file}: job ${JSON.stringify(name)}: ${mistake}`);
+    } else if (write !== null) writes.push(write);
   }
   const unlisted = missing.filter((name) => !wanted.has(name));
   const pruned = prune === null ? [] : unlisted;

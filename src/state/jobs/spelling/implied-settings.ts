@@ -1,7 +1,9 @@
+import { goDurationMs } from '../../../encoding/go-text.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { recoveryForPeople } from '../../notifications/notify-policy.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
 import { defaultWindow } from '../../schedules/limits.ts';
+import { partDefaultsOf } from '../definition/defined-part.ts';
 import { canLoseBody } from '../definition/http-config.ts';
 import { interpreterFor, withUnixLines } from '../definition/script-config.ts';
 import {
@@ -95,8 +97,15 @@ export function withImpliedSettings(
 export function impliedPartsOf(key: string, parts: JsonObject): JsonObject {
   if (key === 'catchup' && parts.policy !== 'skip') return { window: defaultWindow };
   if (key === 'notify' && [parts.to].flat().some(mayBePerson)) return { on: ['failure', recoveryForPeople] };
+  if (key === 'retry' && isLongFixedDelay(parts)) return { max_interval: parts.interval };
   return {};
 }
+
+/** With a backoff, users have to choose the longest delay. If it were the first one, the backoff would have no effect. */
+const isLongFixedDelay = ({ interval, backoff }: JsonObject): boolean =>
+  (backoff ?? 1) === 1 &&
+  typeof interval === 'string' &&
+  (goDurationMs(interval) ?? 0) > (goDurationMs(String(partDefaultsOf('retry').max_interval)) ?? 0);
 
 /** Whether an entry of `notify.to` follows `notify.on`, and can be an email or a chat. */
 function mayBePerson(entry: unknown): boolean {

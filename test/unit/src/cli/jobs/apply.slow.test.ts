@@ -1,8 +1,8 @@
 import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { plainRules } from '../../../../../src/cli/jobs/apply/command.ts';
 import { makePlan } from '../../../../../src/cli/jobs/apply/plan.ts';
+import { plainRules } from '../../../../../src/cli/jobs/apply/value-mistakes.ts';
 import type { Terminal } from '../../../../../src/cli/program/types.ts';
 import { jobName, nodeName } from '../../../../../src/common/units.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
