@@ -38,7 +38,13 @@ export const listWarnings = route('GET /v1/jobs/:job/warnings', {
   answers: {
     200: [
       'The warnings that are true now.',
-      listOf(objectOf({ text, secret: optional({ ...text, description: 'The name of a missing secret.' }) })),
+      listOf(
+        objectOf({
+          text,
+          field: { ...text, description: 'The key of the job that it is about.' },
+          secret: optional({ ...text, description: 'The name of a missing secret.' }),
+        }),
+      ),
     ],
   },
   errors: ['job_not_found'],
@@ -47,7 +53,7 @@ export const listWarnings = route('GET /v1/jobs/:job/warnings', {
     return ({ answer }) =>
       services.requests.hasMailServer((hasMailServer) => {
         const warnings = clusterWarnings(job, warningContext(services, hasMailServer));
-        answer(warnings.map((warning) => ({ text: warning.text, secret: warning.secret })));
+        answer(warnings.map((warning) => ({ text: warning.text, field: warning.field, secret: warning.secret })));
       });
   },
 });

@@ -87,6 +87,10 @@ async function setTags(
     // Servers of release 0.8 don't report them.
     const removed = tagsText(objectIn(answer).removed ?? {});
     if (removed !== '') host.output.error(`Removed ${visible(removed)}. To keep a tag, name it in the command too\n`);
+    if (Object.hasOwn(tags, 'dc'))
+      host.output.error(
+        `Note: jobs that only require the tag dc don't run on ${visible(node)}. Select it with a tag of your own, such as kind=db\n`,
+      );
   });
 }
 

@@ -108,6 +108,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       ...(nodes === null ? [] : await readRunningLines(client, name, time)),
       await readNextLine(client, job, latest.after_pause_at, time),
       `Attempts: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
+      ...(await readTagNotes(client, name)),
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
     host.output.out(await incidentText(client, job, timezone, host));
@@ -118,6 +119,13 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const rows = executions.slice(0, listedExecutions).map((one) => executionRow(one, host.clock.nowMs(), time));
     host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);
   });
+}
+
+/** Names the hosts that the job's tags leave out. */
+async function readTagNotes(client: ApiClient, name: string): Promise<readonly string[]> {
+  const answer = await client.send({ method: 'GET', path: jobPath(name, '/warnings'), about: 'the warnings' });
+  const warnings = answer.status === 200 ? objectsIn(answer) : [];
+  return warnings.filter(({ field }) => field === 'tags').map(({ text }) => `Note: ${text}`);
 }
 
 async function readNextLine(

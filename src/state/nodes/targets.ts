@@ -163,6 +163,15 @@ export const matchesTags = ({ tags }: Pick<TagQuery, 'tags'>, own: StringMap): b
   (own[onlyTag] === undefined || tags.some(([key]) => key === own[onlyTag])) &&
   (own[outboundTag] === undefined || tags.some(([key]) => !isOwnTag(key)));
 
+/** Returns the outbound agents that have all of these tags, but aren't selected by them. */
+export function findLeftOutAgents(wanted: StringMap | null, nodes: readonly StringMap[]): readonly string[] {
+  const { tags, cardinality } = parseTags(wanted);
+  if (tags.length === 0 || cardinality !== UNLIMITED || tags.some(([key]) => !isOwnTag(key))) return [];
+  return nodes
+    .filter((own) => own[outboundTag] !== undefined && tags.every(([key, value]) => own[key] === value))
+    .map((own) => own[nodeTag] ?? '');
+}
+
 /**
  * Returns the tags that a node needs to run the job: its own ones, and a further one for a job that runs as a Kubernetes
  * Job. A single node starts such a job, even if its own tags select several.

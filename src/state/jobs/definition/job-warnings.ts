@@ -12,6 +12,7 @@ import { crontabKey } from '../../crontabs/crontab-key.ts';
 import { inboundWarnings } from '../../inbound/job-warnings.ts';
 import {
   describeCaseMismatch,
+  findLeftOutAgents,
   kubernetesProblem,
   matchesTags,
   neededTags,
@@ -76,7 +77,7 @@ type CheckedJob = Pick<
   | 'latestOnly'
   | 'retention'
 > &
-  Partial<Pick<SubmittedJob, 'after' | 'expiresAt'>>;
+  Partial<Pick<SubmittedJob, 'after' | 'expiresAt' | 'retry' | 'retries' | 'onLost'>>;
 
 export interface WarningContext {
   readonly rules: JobRules;
@@ -164,7 +165,9 @@ export function locateWarnings(
     ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
     ...findUnusedKeys(job).map(({ key, text, isHarmless }) => ({ text, field: key, isNote: isHarmless })),
     ...latestOnlyNotes(job),
+    ...retryNotes(job),
     ...placeNotes(job, nodes),
+    ...leftOutNotes(job, nodes),
     ...timeNotes(job, rules, nowMs).map((note) => ({ ...note, isNote: true })),
     ...retentionNotes(job, rules, nowMs),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
@@ -187,14 +190,38 @@ export function locateWarnings(
 
 /**
  * Returns the warnings about what a stored job needs and the cluster lacks, such as a secret. Unlike the others, they
- * can become true or false without an edit. Those about the schedule and the tags are left out, because the next runs
+ * can become true or false without an edit. Most about the schedule and the tags are left out, because the next runs
  * and the problems of the job show them.
  */
 export function clusterWarnings(job: CheckedJob, context: WarningContext): readonly JobWarning[] {
   const anywhere = new Set(jobWarnings(job, { rules: context.rules, nowMs: context.nowMs, nodes: null }));
-  return locateWarnings(job, context).filter(
+  const lacking = locateWarnings(job, context).filter(
     ({ text, field }) => !anywhere.has(text) && field !== 'schedule' && field !== 'tags',
   );
+  return [...lacking, ...leftOutNotes(job, context.nodes)];
+}
+
+const retryNotes = ({ retry, retries, onLost }: CheckedJob): readonly JobWarning[] =>
+  retry != null && retries === 0 && onLost !== 'rerun'
+    ? [
+        {
+          text: 'retry only sets the delays, so failed runs are not retried. Add a number such as retries: 3',
+          field: 'retries',
+          isNote: true,
+        },
+      ]
+    : [];
+
+const NAMED_AGENTS = 3;
+
+/** No problem shows these hosts, because the job succeeds on all others. */
+function leftOutNotes(job: CheckedJob, nodes: WarningContext['nodes']): readonly JobWarning[] {
+  const isPlacedByTags = job.heartbeat === null && job.placement !== 'parent';
+  const names = isPlacedByTags ? findLeftOutAgents(neededTags(job), nodes ?? []) : [];
+  if (names.length === 0) return [];
+  const more = names.length > NAMED_AGENTS ? ` and ${names.length - NAMED_AGENTS} more` : '';
+  const text = `the job doesn't run on ${names.slice(0, NAMED_AGENTS).join(', ')}${more}, because built-in tags such as dc don't select outbound agents. To include them, use a tag of your own, such as kind=db`;
+  return [{ text, field: 'tags', isNote: true }];
 }
 
 /** Dkron's clients often send a schedule beside `parent_job`, so only jobs with `after` get this warning. */

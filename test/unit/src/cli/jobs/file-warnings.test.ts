@@ -149,6 +149,7 @@ it.each(fileCases)('following the warning about %j leads to a valid file without
 });
 
 const [no, yes] = [() => false, () => true];
+const withAgent: Cluster = { nodes: [{ dc: 'dc1' }, { dc: 'dc1', kind: 'db', carillon_outbound: 's1' }] };
 const twoNodes = { nodes: [{ region: 'global' }, { region: 'global' }], untagged: () => 'all' as const };
 
 /** A file, the cluster that causes its warning, and what has changed in both after the user has followed it. */
@@ -171,6 +172,8 @@ const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: strin
   [{ tags: { role: 'web' } }, twoNodes, { nodes: [{ role: 'web' }] }],
   [{ tags: { role: 'web' } }, { nodes: [{ role: 'web' }, { role: 'Web' }] }, { nodes: [{ role: 'web' }] }],
   [{ tags: { region: 'global:0' } }, twoNodes, twoNodes, () => ({ tags: { region: 'global:1' } })],
+  [{ retry: '30s' }, {}, {}, (warning) => ({ retries: part(warning, /retries: (\d)/) })],
+  [{ tags: { dc: 'dc1' } }, withAgent, withAgent, (warning) => ({ tags: { kind: part(warning, /kind=(\w+)/) } })],
   [{}, twoNodes, twoNodes, (warning) => ({ tags: { region: part(warning, /region=(\S+)/) } })],
 ];
 
