@@ -49,7 +49,7 @@ export const pauseSchema = objectOf({
   planned_runs: optional({
     ...count,
     description:
-      'Only when a pause is created: the number of planned runs of its jobs that have yet to start or to be retried. Omitted if it is 0.',
+      'Only when a pause is created: the number of planned runs of its jobs that have yet to start or to be retried, and that no other pause holds. Omitted if it is 0.',
   }),
   still_paused_by: optional({
     ...listOf(text),

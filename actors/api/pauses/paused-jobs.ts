@@ -5,6 +5,7 @@ import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { scanInSlices } from '../../../src/state/machine/table-slices.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import { jobsWithPlans } from '../../../src/state/runs/planned/plan-lists.ts';
 import { isPlanned } from '../../../src/state/runs/planned/planned-record.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
@@ -48,13 +49,11 @@ export function* countHeldDeliveries(
 }
 
 /** Counts the planned runs of a pause's jobs that have yet to start, or to be retried. */
-export function* countPlannedRuns(
-  state: StateReads,
-  { selector, fromMs }: Pick<SchedulePause, 'selector' | 'fromMs'>,
-): TimeSliced<number> {
+export function* countPlannedRuns(state: StateReads, { id, selector, fromMs }: SchedulePause): TimeSliced<number> {
+  const others = state.list('schedulePauses').filter((other) => other.id !== id);
   const isSelected = oncePerKey((name: JobName) => {
     const job = state.job(name);
-    return job !== undefined && selectsJob(selector, job);
+    return job !== undefined && selectsJob(selector, job) && !others.some((other) => holdsPlansOf(other, job));
   });
   const open = new Set<Stamp>();
   for (const slice of scanInSlices(state, 'work', '', RECORDS_PER_SLICE)) {

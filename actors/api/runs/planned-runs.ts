@@ -3,6 +3,7 @@ import { instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../.
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import {
   constant,
+  count,
   flag,
   listOf,
   objectOf,
@@ -23,6 +24,7 @@ import { runLimits } from '../../../src/state/runs/limits.ts';
 import { otherTimeMessage } from '../../../src/state/runs/planned/apply-planned-run.ts';
 import { findPlan, hasJob, planOfKey, readPlan } from '../../../src/state/runs/planned/find-plan.ts';
 import { isKeyFree } from '../../../src/state/runs/planned/plan-expiry.ts';
+import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import {
   countUpcoming,
   failedPlans,
@@ -35,13 +37,14 @@ import {
   hasBegun,
   hasFailedToStart,
   isApart,
+  isPlanned,
   isSamePlan,
   type PlannedRecord,
   recordOfPlan,
 } from '../../../src/state/runs/planned/planned-record.ts';
 import { isDealtWith, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
-import { dueOutcomes, type PlannedRun } from '../../../src/state/runs/records.ts';
+import { dueOutcomes, keyOfRun, type PlannedRun } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
@@ -53,6 +56,7 @@ import type { QueryValues, Reply } from '../server/route.ts';
 import { propose, route } from '../server/route.ts';
 import { findJobOrInstance, findJobToStart, type Services } from '../server/services.ts';
 import { explainedJson, perhapsExplained } from './launch-schemas.ts';
+import { countPlans } from './remaining-work.ts';
 import { givenParams, inputOf, readRunKey } from './run-input.ts';
 
 const limits = {
@@ -338,6 +342,34 @@ const listPlannedRuns = route('GET /v1/planned-runs', {
   handle: ({ caller, query }, services: Listing) => listRuns(services, null, query, ({ job }) => isListed(caller, job)),
 });
 
+const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
+  id: 'countPlannedRuns',
+  summary: 'Count the planned runs of a job that have yet to start or to be retried.',
+  access: 'viewer of the job',
+  answers: {
+    200: [
+      'The numbers.',
+      objectOf({
+        waiting: { ...count, description: 'Runs that are due, or wait for a retry.' },
+        later: { ...count, description: 'Runs whose time has not come.' },
+        held: { ...flag, description: 'Whether a pause holds them.' },
+      }),
+    ],
+  },
+  errors: ['job_not_found'],
+  handle({ path }, services: Listing & Pick<Services, 'nowMs'>) {
+    const { state, after, nowMs } = services;
+    const job = findJobOrInstance(services, path.job);
+    const held = state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
+    const waitingRuns = new Set(state.waitingWork(job.name).map(({ runStamp }) => runStamp));
+    const open = [...waitingRuns].filter((runStamp) => isPlanned(state.get('runs', keyOfRun(job.name, runStamp))));
+    return ({ answer }) =>
+      runInSlices(countPlans(state, job.name, nowMs()), after, ({ waiting, later }) =>
+        answer({ waiting: waiting + open.length, later, held }),
+      );
+  },
+});
+
 /** Counting this many runs takes a few milliseconds. */
 const RUNS_PER_SLICE = 2_000;
 
@@ -483,6 +515,7 @@ export const plannedRunRoutes = [
   planRun,
   setPlannedRun,
   listPlannedRunsOfJob,
+  countPlannedRunsOfJob,
   listPlannedRuns,
   getPlannedRun,
   cancelPlannedRun,

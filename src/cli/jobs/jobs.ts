@@ -27,7 +27,7 @@ import { addDismissCommand } from '../reruns/dismiss.ts';
 import { addDoneCommand } from '../reruns/done.ts';
 import { addRerunCommand } from '../reruns/rerun.ts';
 import { idOf, jobPath } from '../runs/execution-requests.ts';
-import { addPlannedCommand, plannedRunWarnings } from '../runs/planned-runs.ts';
+import { addPlannedCommand, plannedRunWarnings, readPlanLines } from '../runs/planned-runs.ts';
 import { addRunCommand } from '../runs/start-run.ts';
 import { healthText, owedWorkWarnings } from '../runs/unrepeated.ts';
 import { addMoveCommand } from '../schedules/move.ts';
@@ -386,5 +386,7 @@ async function takeBack(
         client.send({ method: 'POST', path: jobPath(name, `/changes/${rest}`), about: `job ${visible(name)}` }),
       done: (name, { text }) => host.output.out(json ? `${text}\n` : `${verb} ${visible(name)}\n`),
     });
+    for (const name of json ? [] : names)
+      for (const line of await readPlanLines(client, name)) host.output.error(`${visible(name)}: ${line}\n`);
   });
 }

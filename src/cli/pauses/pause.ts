@@ -155,9 +155,19 @@ async function end(target: string | undefined, options: SelectedOptions, host: C
         host.output.out(
           resumeLine(describe(pause), others ? await describePauses(client, (other) => others.includes(other.id)) : ''),
         );
-      host.output.error(starting);
+      host.output.error(starting + describeRelease(pause));
     }
   });
+}
+
+function describeRelease({
+  hold_planned: wasHeld,
+  on_resume: rule,
+  still_paused_by: others,
+}: Listed<'GET /v1/schedule-pauses'>): string {
+  if (!wasHeld) return '';
+  const fate = rule === 'skip' ? 'are listed as not done' : 'start';
+  return `Planned runs that are due ${fate} now${others === undefined ? '' : ', unless another pause of their job has --hold-planned too'}.\n`;
 }
 
 async function endPause(id: string, client: ApiClient, holdsJob: (pause: ActivePause) => boolean) {

@@ -32,19 +32,39 @@ export async function planRun(
   );
 }
 
+/** Servers before release 0.12 don't count them. */
+export async function countPlannedRuns(client: ApiClient, name: string) {
+  const answer = await client.send({ method: 'GET', path: jobPath(name, '/planned-counts'), about: 'planned runs' });
+  return answer.status === 200 ? objectIn(answer) : { waiting: 0, later: 0, held: false };
+}
+
+/** Returns a sentence about the planned runs of a job, if it has any. */
+export async function readPlanLines(client: ApiClient, name: string): Promise<readonly string[]> {
+  const { waiting, later, held } = await countPlannedRuns(client, name);
+  if (waiting + later === 0) return [];
+  return [
+    `Planned runs: ${waiting} due or waiting for a retry, ${later} for later${held ? '. A pause holds them' : ''}`,
+  ];
+}
+
+/** A prune of thousands of jobs shouldn't need a request for each, if the cluster plans nothing. */
+const FEW_JOBS = 20;
+
+async function hasPlannedRuns(client: ApiClient): Promise<boolean> {
+  const answer = await client.send({ method: 'GET', path: 'v1/planned-runs?_end=0', about: 'planned runs' });
+  return answer.status === 200 && answer.total > 0;
+}
+
 /** Returns a warning for each of these jobs that has planned runs, which its deletion prevents. */
 export async function plannedRunWarnings(
   client: ApiClient,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, string>> {
-  const count = async (path: 'v1/planned-runs' | ReturnType<typeof jobPath<'/planned-runs'>>): Promise<number> => {
-    const query = new URLSearchParams({ from: new Date(0).toISOString(), _end: '0' });
-    const answer = await client.send({ method: 'GET', path: `${path}?${query}`, about: 'planned runs' });
-    return answer.status === 200 ? answer.total : 0;
-  };
   const warnings = new Map<string, string>();
-  for (const name of names.length > 0 && (await count('v1/planned-runs')) > 0 ? names : []) {
-    const runs = await count(jobPath(name, '/planned-runs'));
+  if (names.length > FEW_JOBS && !(await hasPlannedRuns(client))) return warnings;
+  for (const name of names) {
+    const { waiting, later } = await countPlannedRuns(client, name);
+    const runs = waiting + later;
     const undo = `To restore the job with them: carillon jobs undo ${visible(name)}`;
     if (runs > 0)
       warnings.set(
@@ -91,6 +111,12 @@ async function listOrCancel(name: string | undefined, options: PlannedOptions, h
       const time = await timeFormatFor(client, name);
       const rows = runs.map((run) => rowOf(run, time));
       host.output.out(json ? `${JSON.stringify(runs)}\n` : renderTable(columns, rows, painter(host)));
+      if (json) return;
+      for (const line of name === undefined ? [] : await readPlanLines(client, name)) host.output.error(`${line}\n`);
+      if (runs.some(({ state }) => state === 'not_run'))
+        host.output.error(
+          'Only the latest runs that could not start are shown. For all of them: carillon jobs rerun --not-done\n',
+        );
       return;
     }
     const about = `planned run ${visible(cancel)}`;

@@ -17,6 +17,7 @@ import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
 import { asksForNodes, type NodeOptions, nodesText, readRunningLines, showNodes } from './job-nodes.ts';
 import { readJobNodes } from './node-requests.ts';
+import { readPlanLines } from './planned-runs.ts';
 import { showBriefly, showTop } from './top.ts';
 import { healthText, readUnrepeatedText } from './unrepeated.ts';
 
@@ -146,5 +147,6 @@ async function readWaitLines(client: ApiClient, job: AnyJob, time: TimeFormat): 
   return [
     ...(until === '' ? [] : [`Paused until ${time(until)}`]),
     ...(deliveries === 0 ? [] : [`Waiting deliveries: ${deliveries}`]),
+    ...(await readPlanLines(client, textOf(job, 'name'))),
   ];
 }

@@ -8,6 +8,7 @@ import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 import { executionPath, jobPath } from './execution-requests.ts';
+import { countPlannedRuns } from './planned-runs.ts';
 
 interface StopOptions extends ApiOptions {
   readonly all?: true;
@@ -76,7 +77,8 @@ async function stopRuns({ client, host, job, options }: Stop, run: string | unde
   if (answer.status !== 200) throw refusalOf(answer, about);
   const { stopped, remaining, found, elsewhere } = objectIn(answer);
   if (stopped.length === 0 && run !== undefined) return false;
-  const rest = json ? '' : describeRemaining(visible(job), remaining);
+  const isHeld = remaining.planned > 0 && (await countPlannedRuns(client, job)).held;
+  const rest = json ? '' : describeRemaining(visible(job), remaining, isHeld);
   if (!found)
     throw new CliError(
       `${about} has no running attempts${remaining.waiting > 0 ? `\n${rest}`.trimEnd() : ''}`,
@@ -102,14 +104,18 @@ function askWhich(message: string): CliError {
 
 type Remaining = Readonly<Record<'running' | 'waiting' | 'planned' | 'not_done', number>> & { readonly next?: string };
 
-function describeRemaining(job: string, { running, waiting, planned, not_done: notDone, next }: Remaining): string {
+function describeRemaining(
+  job: string,
+  { running, waiting, planned, not_done: notDone, next }: Remaining,
+  isHeld: boolean,
+): string {
+  const hold = isHeld ? 'A pause holds them.' : `To hold them: carillon pause ${job} --hold-planned --until TIME`;
   const lines = [
     running + waiting === 0 && `Nothing else of ${job} is running or waiting.`,
     running > 0 && `Still running: ${quantity(running, 'attempt')}.`,
     waiting > 0 && `Will still start: ${quantity(waiting, 'waiting run')}.`,
     running + waiting > 0 && `To stop all that is due: carillon stop ${job} --all --waiting`,
-    planned > 0 &&
-      `Planned for later: ${quantity(planned, 'run')}. To hold them: carillon pause ${job} --hold-planned --until TIME`,
+    planned > 0 && `Planned for later: ${quantity(planned, 'run')}. ${hold}`,
     next !== undefined && `The schedule is due again at ${shownTime(next)}.`,
     notDone > 0 && `Not done: ${quantity(notDone, 'run')}. To repeat: carillon jobs rerun --not-done --job ${job}`,
   ];

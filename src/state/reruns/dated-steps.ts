@@ -7,10 +7,18 @@ import { parentsOf } from '../runs/chains/after.ts';
 import { runsOfWork } from '../runs/chains/mark-done.ts';
 import { parentRunOf } from '../runs/chains/records.ts';
 import { findStep, readSteps, resultsOfStep } from '../runs/chains/step-inputs.ts';
-import { type DueRange, keyOfRunsSince, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
+import { type DueRange, StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { forDueTime, isPart, purposeOf, wholeOf } from '../runs/launch/purposes.ts';
 import { dateOfWork, localTimeOfRun, zoneOfDates } from '../runs/placeholders/fill-run-dates.ts';
-import { keyOfRun, type Run, type RunInput, type RunParent, startedRuns, type WholePurpose } from '../runs/records.ts';
+import {
+  keyOfRun,
+  keyOfRunsSince,
+  type Run,
+  type RunInput,
+  type RunParent,
+  startedRuns,
+  type WholePurpose,
+} from '../runs/records.ts';
 import { firstAfter } from '../runs/report/due-times.ts';
 import { hadNothingToDo } from '../runs/results/run-results.ts';
 import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';

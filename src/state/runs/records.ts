@@ -10,6 +10,7 @@ import {
   type WallMs,
   type WallNs,
   wallMs,
+  wallNsOf,
 } from '../../common/units.ts';
 import {
   absentAsNull,
@@ -539,6 +540,14 @@ export const workKey = (job: JobName, at: Stamp): string => `${job}\0${at}`;
  * each kind doesn't depend on how many there are of the other.
  */
 export const startedRuns = (job: JobName): string => `${job}\0r\0`;
+
+/** If a clock was behind, the time in the stamp of a run can be earlier than its due time. */
+const EARLY_MS = 1_000;
+
+/** Returns the key of the first run of a job that may be due at this time or later. */
+export const keyOfRunsSince = (job: JobName, dueMs: number): string =>
+  startedRuns(job) + String(wallNsOf(wallMs(Math.max(0, dueMs - EARLY_MS)))).padStart(19, '0');
+
 export const absentRuns = (job: JobName): string => `${job}\0n\0`;
 export const keyOfRun = (job: JobName, runStamp: Stamp): string => `${job}\0r\0${runStamp}`;
 /** Key of an execution's output. */

@@ -236,10 +236,12 @@ function clusterFacts({
   return facts;
 }
 
-const parentFacts = ({ parents, times }: Situation): readonly Fact[] =>
+const parentFacts = ({ parents, times, outcome }: Situation): readonly Fact[] =>
   parents.map(({ job, result, atMs, run, absentMs }) => {
     if (absentMs !== undefined)
       return fact('parent', `${job} didn't run at ${times.at(absentMs)}`, absentMs, { outcome: 'missed' });
+    if (atMs === null && isBlocked(outcome?.reason))
+      return fact('parent', `${job} has no result for this cycle. If it was disabled or skipped, backfill it`, null);
     if (atMs === null) return fact('parent', `No earlier run of ${job} is stored`, null);
     const text = result === null ? `${job} started at ${times.at(atMs)}` : describeEnd(job, result, times.at(atMs));
     return fact('parent', text, atMs, { run, outcome: result });

@@ -12,12 +12,19 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import { encodeText } from '../../outputs/outputs.ts';
 import { applyFinish } from '../attempts/end-attempt.ts';
 import { enterRun, settleRun } from '../entrance/enter-run.ts';
-import { keyOfRunsSince } from '../history/stored-outcomes.ts';
 import { refusalOf } from '../launch/check-run.ts';
 import { noRetry } from '../launch/launch-rules.ts';
 import { isPart, isSameWork, purposeOf, repairing, repeating, wholeOf } from '../launch/purposes.ts';
 import { because } from '../reasons/reasons.ts';
-import { type Run, runParent, runPurpose, startedRuns, type UnplacedWork, type WorkRef } from '../records.ts';
+import {
+  keyOfRunsSince,
+  type Run,
+  runParent,
+  runPurpose,
+  startedRuns,
+  type UnplacedWork,
+  type WorkRef,
+} from '../records.ts';
 import { attemptsOf } from '../storage/run-ledger.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork } from '../waiting/drop-work.ts';

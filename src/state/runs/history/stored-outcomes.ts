@@ -1,4 +1,4 @@
-import { type JobName, type Stamp, type WallMs, wallMs, wallNsOf } from '../../../common/units.ts';
+import { type JobName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
@@ -8,6 +8,7 @@ import {
   absentRuns,
   type DueOutcome,
   type ExecutionRecord,
+  keyOfRunsSince,
   type LateStartCause,
   type Run,
   startedRuns,
@@ -22,13 +23,6 @@ import { addRun, addScheduledResult, findRange, includesTime, isDueOutcome } fro
 export type DueRange = OutcomeRange & { readonly kind: DueOutcome };
 
 export type OutcomeReads = Pick<StateReads, 'list' | 'scan' | 'get'> & Partial<Pick<StateReads, 'scanEncoded'>>;
-
-/** If a clock was behind, the time in the stamp of a run can be earlier than its due time. */
-const EARLY_MS = 1_000;
-
-/** Returns the key of the first run of a job that may be due at this time or later. */
-export const keyOfRunsSince = (job: JobName, dueMs: number): string =>
-  startedRuns(job) + String(wallNsOf(wallMs(Math.max(0, dueMs - EARLY_MS)))).padStart(19, '0');
 
 /**
  * Returns the results of a job's runs, in the order in which they were recorded: those of deleted runs, and those in the

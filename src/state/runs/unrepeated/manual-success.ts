@@ -1,8 +1,7 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import { keyOfRunsSince } from '../history/stored-outcomes.ts';
 import { sourceOf } from '../launch/purposes.ts';
-import { type Run, startedRuns } from '../records.ts';
+import { keyOfRunsSince, type Run, startedRuns } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 
 function isManualSuccess(run: Run): boolean {

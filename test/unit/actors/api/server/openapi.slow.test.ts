@@ -446,6 +446,8 @@ const nodeCases: Case[] = [
     body: newName,
   }),
   { ask: 'GET /v1/orphaned-planned-runs' },
+  { ask: 'GET /v1/jobs/ended/planned-counts' },
+  { ask: 'GET /v1/jobs/none/planned-counts', code: 'job_not_found' },
   { ask: 'GET /v1/former-names', given: withFormerName },
   { ask: 'DELETE /v1/former-names/ended', given: withFormerName },
   { ask: 'DELETE /v1/former-names/none', code: 'former_name_not_found' },

@@ -186,3 +186,16 @@ it.each([
   expect(exitCode, error).toBe(0);
   expect(error.includes('-sync out of the pause 1de66b1e, which lasts until 2026-11-21T13:00:00Z')).toBe(leaves);
 });
+
+it('with two pauses, each command says whether planned runs are held', async () => {
+  api.create({ name: 'remind', executor_config: { command: 'true' } });
+  await api.cli(['run', 'remind', '--at', '30m']);
+  await api.cli(['pause', 'remind', '--until', '2h', '--hold-planned']);
+  expect((await api.cli(['status', 'remind'])).out).toContain('1 for later. A pause holds them');
+  expect((await api.cli(['pause', '--jobs', 'rem', '--until', '1h'])).out).not.toContain('will still start');
+  expect(await api.cli(['resume', 'remind'])).toMatchObject({
+    out: expect.stringContaining('Still paused by'),
+    error: expect.stringContaining('Planned runs that are due start now'),
+  });
+  expect((await api.cli(['status', 'remind'])).out).toContain('1 for later\n');
+});
