@@ -54,10 +54,12 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   const commandMs = timeOf(command);
   ledger.nowMs = commandMs ?? command.by?.atMs ?? wallMsOf(ledger.lastStampNs);
   const result = apply(ledger, command, out, index);
+  // Edits reach the instances first, so that no later step starts a run with an old definition.
   if (commandMs !== undefined) {
     updateInstances(ledger, first, { nowMs: commandMs, index, out }, command.type === 'import');
     dropFormerRetries(ledger, out, first, wallNsOf(commandMs));
   }
+  // Waiting work takes the room that the command has made, in an order that must be the same on all servers.
   continueChangedJoins(ledger, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs), out);
   continueReruns(ledger, out);
   continuePlans(ledger, out, first);
@@ -73,13 +75,16 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
       out.push({ type: 'audited', record });
     }
   }
+  // The history of changes, which was just written, decides whether a deletion can still be undone.
   forgetFinalDeletions(ledger);
+  // By now, the list of work that is not done has all its changes.
   reviewPlans(ledger);
   for (const name of ledger.takeQuarantined()) {
     const job = ledger.job(name);
     if (job === undefined) continue;
     out.push({ type: 'jobSet', schedule: jobSchedule(job), how: 'disabled', quarantine: job.quarantine });
   }
+  // Problems come last, because they follow from all these changes, and decide no run.
   updateProblems(ledger, out, first, commandMs ?? command.by?.atMs);
   for (const freed of ledger.pools.takeFreed()) out.push({ type: 'poolFreed', ...freed });
   return result;
