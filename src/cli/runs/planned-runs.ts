@@ -77,6 +77,7 @@ export async function plannedRunWarnings(
 
 interface PlannedOptions extends ApiOptions {
   readonly cancel?: string;
+  readonly prefix?: string;
 }
 
 const columns: readonly Column[] = ['ID', 'JOB', 'AT', 'PARAMETERS', 'BY', 'NOT RUN BECAUSE'];
@@ -86,6 +87,7 @@ export function addPlannedCommand(jobs: Command, host: CliHost): void {
     .command('planned [name]')
     .description('List runs that are planned for a later time, or cancel one')
     .usage('[name] [options]')
+    .option('--prefix <text>', 'List the runs of the job whose ids begin with this text, whatever their state is')
     .option('--cancel <id>', 'Cancel this run of the job');
   addApiOptions(planned).action((name: string | undefined, options: PlannedOptions) =>
     listOrCancel(name, options, host),
@@ -93,36 +95,77 @@ export function addPlannedCommand(jobs: Command, host: CliHost): void {
 }
 
 async function listOrCancel(name: string | undefined, options: PlannedOptions, host: CliHost): Promise<void> {
-  const { api, json, cancel } = options;
-  if (cancel !== undefined && name === undefined) throw new CliError('--cancel requires the name of the job');
-  const path = name === undefined ? 'v1/planned-runs' : jobPath(name, '/planned-runs');
+  const { api, json, cancel, prefix } = options;
+  if (cancel !== undefined && prefix !== undefined)
+    throw new CliError("--cancel takes one id, so it can't be combined with --prefix");
+  if ((cancel ?? prefix) !== undefined && name === undefined)
+    throw new CliError(`${cancel === undefined ? '--prefix' : '--cancel'} requires the name of the job`);
   await withApi(api, host, async (client) => {
-    if (cancel === undefined) {
-      const runs: Listed<'GET /v1/planned-runs'>[] = [];
-      for (let isComplete = false; !isComplete; ) {
-        const answer = await client.ask({
-          method: 'GET',
-          path: `${path}?_start=${runs.length}`,
-          about: 'planned runs',
-        });
-        const page = objectsIn(answer);
-        isComplete = runs.push(...page) >= answer.total || page.length === 0;
-      }
-      const time = await timeFormatFor(client, name);
-      const rows = runs.map((run) => rowOf(run, time));
-      host.output.out(json ? `${JSON.stringify(runs)}\n` : renderTable(columns, rows, painter(host)));
-      if (json) return;
-      for (const line of name === undefined ? [] : await readPlanLines(client, name)) host.output.error(`${line}\n`);
-      if (runs.some(({ state }) => state === 'not_run'))
-        host.output.error(
-          'Only the latest runs that could not start are shown. For all of them: carillon jobs rerun --not-done\n',
-        );
+    if (cancel === undefined || name === undefined) {
+      if (json) host.output.out(`${JSON.stringify(await readAll(client, name, prefix))}\n`);
+      else await showFirstPage(client, name, prefix, host);
       return;
     }
     const about = `planned run ${visible(cancel)}`;
-    const answer = await client.ask({ method: 'DELETE', path: `${path}/${encodeURIComponent(cancel)}`, about });
-    host.output.out(json ? `${answer.text}\n` : `Cancelled the planned run of ${visible(name ?? '')}\n`);
+    const answer = await client.ask({
+      method: 'DELETE',
+      path: `${jobPath(name, '/planned-runs')}/${encodeURIComponent(cancel)}`,
+      about,
+    });
+    host.output.out(json ? `${answer.text}\n` : `Cancelled the planned run of ${visible(name)}\n`);
   });
+}
+
+async function readPage(client: ApiClient, name: string | undefined, query: Readonly<Record<string, string>>) {
+  const path = name === undefined ? 'v1/planned-runs' : jobPath(name, '/planned-runs');
+  const answer = await client.ask({
+    method: 'GET',
+    path: `${path}?${new URLSearchParams(query)}`,
+    about: 'planned runs',
+  });
+  return { runs: objectsIn(answer), total: answer.total };
+}
+
+async function readAll(client: ApiClient, name: string | undefined, prefix: string | undefined) {
+  const all: Listed<'GET /v1/planned-runs'>[] = [];
+  let after: string | undefined;
+  do {
+    const { runs } = await readPage(client, name, {
+      ...(prefix !== undefined && { prefix }),
+      ...(after !== undefined && { after }),
+    });
+    all.push(...runs);
+    after = runs.at(-1)?.cursor;
+  } while (after !== undefined);
+  return all;
+}
+
+const ROWS_PER_PAGE = 200;
+
+async function showFirstPage(
+  client: ApiClient,
+  name: string | undefined,
+  prefix: string | undefined,
+  host: CliHost,
+): Promise<void> {
+  const { runs, total } = await readPage(client, name, {
+    _end: String(ROWS_PER_PAGE + 1),
+    ...(prefix !== undefined && { prefix }),
+  });
+  const time = await timeFormatFor(client, name);
+  const stateOf = ({ state, result }: (typeof runs)[number]) =>
+    prefix === undefined ? [] : [state === 'started' ? (result ?? state) : state];
+  const rows = runs.slice(0, ROWS_PER_PAGE).map((run) => [...rowOf(run, time), ...stateOf(run)]);
+  host.output.out(renderTable(prefix === undefined ? columns : [...columns, 'STATE'], rows, painter(host)));
+  const notes = [
+    runs.length > ROWS_PER_PAGE &&
+      `These are the first ${ROWS_PER_PAGE}${prefix === undefined ? ` of ${total}` : ''}. To find some, use --prefix. To get all, use --json`,
+    ...(name === undefined ? [] : await readPlanLines(client, name)),
+    prefix === undefined &&
+      runs.some(({ state }) => state === 'not_run') &&
+      'Only the latest runs that could not start are shown. For all of them: carillon jobs rerun --not-done',
+  ];
+  for (const note of notes) if (note !== false) host.output.error(`${note}\n`);
 }
 
 const rowOf = (run: Listed<'GET /v1/planned-runs'>, time: TimeFormat) => [

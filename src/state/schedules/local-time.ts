@@ -84,7 +84,8 @@ export function readLocalTime(
   nowMs: WallMs,
   day: 'today' | 'next' | 'latest',
 ): WallMs | null {
-  const full = readTime(text);
+  // Python and SQL write a space between the date and the time.
+  const full = readTime(text.replace(' ', 'T'));
   if (full.ok) return wallMsOfInstant(full.time.instant);
   const periodMs = durationMsOf(text.replace(/^\+/, ''));
   if (periodMs !== null && periodMs > 0) return wallMs(day === 'next' ? nowMs + periodMs : nowMs - periodMs);
