@@ -59,7 +59,10 @@ function missOfInstance(ledger: Ledger, instance: JobRecord, miss: Trouble, nowM
   if (row === undefined) return miss;
   const kind = isDown(ledger, node) ? 'down' : 'away';
   const missesInRow = (row.absence?.missesInRow ?? 0) + miss.evidence.run.count;
-  const unplanned = isWorthAlert(instance, missesInRow, wallMsOfInstant(instance.next), nowMs) ? 'counting' : 'brief';
+  // If each run counts, the next one doesn't make up for this one.
+  const counts =
+    instance.latestOnly === false || isWorthAlert(instance, missesInRow, wallMsOfInstant(instance.next), nowMs);
+  const unplanned = counts ? 'counting' : 'brief';
   const weight = isAwayAsPlanned(ledger.reads, node, nowMs) ? 'planned' : unplanned;
   nodeRows.put(name, { ...row, absence: { kind, weight, missesInRow } });
   const worseOrder = nodeRows.reviewAbsences(name, kind, problems.nextOrder());

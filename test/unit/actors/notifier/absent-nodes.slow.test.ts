@@ -65,3 +65,12 @@ it('a job whose only host is cordoned causes an alert at once', async () => {
   fleet.setCordon(['web-0'], true);
   expect(await hours(fleet, 1)).toEqual([expect.stringContaining('web-0')]);
 });
+
+it.each([
+  [true, 0],
+  [false, 1],
+])('with latest_only: %s, a single miss of a host causes %i alerts', async (latestOnly, alerts) => {
+  const fleet = await fleetOf(5, { perNode: true, latestOnly });
+  fleet.shutDown(['web-0']);
+  expect(await hours(fleet, 1)).toHaveLength(alerts);
+});
