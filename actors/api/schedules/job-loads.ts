@@ -9,6 +9,7 @@ import {
 } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { pausedInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { isOnlyDueFrom, timingText } from '../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -78,9 +79,9 @@ export class JobLoads {
     this.#after = after;
   }
 
-  /** Must be called when these jobs were changed, deleted or run. */
+  /** Must be called when these jobs were changed, deleted or run. An instance is part of its job's load. */
   changed(names: readonly JobName[]): void {
-    if (this.#isComplete) for (const name of names) this.#changed.add(name);
+    if (this.#isComplete) for (const name of names) this.#changed.add(jobOfInstance(name));
   }
 
   /** Must be called if changes may have been missed. */

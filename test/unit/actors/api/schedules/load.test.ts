@@ -4,6 +4,7 @@ import { jobName } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { WhyWorld } from '../../../../support/api/why-world.ts';
+import { matchNodes } from '../../../../support/state/fleet-jobs.ts';
 
 const minute = 60_000;
 let world: WhyWorld;
@@ -119,8 +120,8 @@ it('lists the jobs of a period, with those that run after them', () => {
   expect(send('GET', '/v1/forecast/jobs?from=2027-03-12T01:00:00Z&to=2027-03-12T01:00:00Z').status).toBe(400);
 });
 
-it('takes into account on how many nodes untagged jobs run now', () => {
-  const loads = new JobLoads(
+const newLoads = () =>
+  new JobLoads(
     world.api.state.reader,
     () => 'all',
     (_, turn) => {
@@ -128,6 +129,20 @@ it('takes into account on how many nodes untagged jobs run now', () => {
       return () => undefined;
     },
   );
+
+it("doesn't count a changed instance in addition to its job", () => {
+  const loads = newLoads();
+  world.api.state.setJob('dump', { perNode: true, schedule: '@daily' });
+  const sizes: number[] = [];
+  loads.read(({ size }) => sizes.push(size));
+  matchNodes(world.api.state, 'dump', { matched: ['a1'] });
+  loads.changed([jobName('dump@a1')]);
+  loads.read(({ size }) => sizes.push(size));
+  expect(sizes).toEqual([sizes[0], sizes[0]]);
+});
+
+it('takes into account on how many nodes untagged jobs run now', () => {
+  const loads = newLoads();
   const nodesOf = (job: string): number | undefined => {
     let found: number | undefined;
     loads.read((all) => {

@@ -104,6 +104,16 @@ describe('with per_node, a pause after failures', () => {
     expect(get('/v1/jobs/dump')).toMatchObject({ paused_after_failures: 1, paused_nodes: hosts.length });
   });
 
+  it('keeps the job from being moved if it affects all nodes', async () => {
+    const { state, cli, launch } = await start({ ...settings, schedule: '0 0 2 * * *' });
+    launch(at('02:00'), hosts, hosts);
+    const { out, error } = await cli('jobs', 'move', 'dump', '--by=5m', '--yes');
+    expect(out + error).toContain('not due in this period');
+    await cli('resume', 'dump');
+    await cli('jobs', 'move', 'dump', '--by=5m', '--yes');
+    expect(state.job('dump').schedule).toBe('0 5 2 * * *');
+  });
+
   it.each([[['resume dump']], [['jobs disable dump', 'jobs enable dump']]])('ends with %j', async (commands) => {
     const { cli, launch } = await start(settings);
     launch(at('02:00'), hosts, ['h-0001']);
