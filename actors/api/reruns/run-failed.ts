@@ -47,7 +47,7 @@ const limits = {
   stepWaitMs: 60_000,
 } as const;
 
-type Repeating = Running & Pick<Services, 'rules' | 'after'>;
+type Repeating = Running & Pick<Services, 'after'>;
 type Failures = readonly [JobRecord, readonly PastRun[]];
 
 const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
@@ -80,7 +80,11 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
       const planner = plannerFor(services, input.caller, job, ownNodes);
       return startPlan(input, services, job, planLatestFailures(sourcesOf(services), [[job, failures]], planner));
     }
-    if (typeof found === 'string') return refuse('run_invalid', `job ${job.name} ${found}`);
+    if (typeof found === 'string')
+      return refuse(
+        'run_invalid',
+        `job ${job.name} ${found}${found === stillRunning ? '' : earlierWorkHint(services, job)}`,
+      );
     const { runStamp: _, hasSeveral: __, ...rerun } = found;
     if (rerun.input !== undefined) checkOverrides(services.state, input.caller, job, rerun.input);
     return showJob(input, services, job, rerun);
@@ -88,6 +92,15 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
 });
 
 export const failedNodeRoutes = [runOnFailedNodes];
+
+function earlierWorkHint({ state }: Repeating, { name }: JobRecord): string {
+  const hasWork = [`${name}\0`, instanceName(name, '')].some(
+    (prefix) => state.lastKeys('unrepeated', prefix, 1).length > 0,
+  );
+  return hasWork
+    ? `. Earlier runs are not done, though. To repeat them: carillon jobs rerun --not-done --job ${name}`
+    : '';
+}
 
 const sourcesOf = ({ state, rules, nowMs }: Repeating) => ({
   state,
@@ -102,7 +115,9 @@ const sourcesOf = ({ state, rules, nowMs }: Repeating) => ({
  * and add new nodes to a rollout. Returns whether this would miss the given work, or some of its input.
  */
 function needsRerun({ state }: Repeating, job: JobRecord, found: FailedNodes | string, run: PastRun): boolean {
-  if (typeof found === 'string') return found !== stillRunning;
+  if (found === stillRunning)
+    return state.openRuns(job.name).every((open) => (purposeOf(open)?.forMs ?? open.scheduledAtMs) < run.purpose.forMs);
+  if (typeof found === 'string') return true;
   const latest = state.run({ job: job.name, runStamp: found.runStamp });
   if (latest === undefined) return true;
   const work = purposeOf(latest);
@@ -159,7 +174,11 @@ function startPlan(
   const start = (plan: RerunPlan | string): Reply<never> => {
     if (typeof plan === 'string') return refuse('run_invalid', plan);
     const warnings = describeLeftOut(job.name, plan);
-    if (plan.steps.length === 0) refuse('run_invalid', warnings.join('; ') || `job ${job.name} is failing on no node`);
+    if (plan.steps.length === 0)
+      refuse(
+        'run_invalid',
+        warnings.join('; ') || `job ${job.name} is failing on no node${earlierWorkHint(services, job)}`,
+      );
     return proposeInOrder(services.writes, commandsOf(services, input.caller, job, plan), () => {
       const rerun = services.state.list('reruns').findLast((one) => one.plan === plan.id) ?? refuse('outcome_unknown');
       return respond(input, services, job, rerun, warnings);

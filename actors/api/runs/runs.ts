@@ -33,6 +33,7 @@ import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
 import { findJobToStart, type Services, shownJob } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
+import { warnOfCordons, warnOfOtherParams, warnOfPausedNodes } from './node-warnings.ts';
 import {
   type RunReads,
   readWaitMs,
@@ -44,7 +45,7 @@ import {
 } from './run-details.ts';
 import { checkInput, readRunKey, runInput } from './run-input.ts';
 
-export type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets' | 'nowMs'>;
+export type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets' | 'nowMs' | 'rules'>;
 
 const startCodes = [
   'job_not_found',
@@ -108,7 +109,11 @@ const runJob = {
     const { wish, unknownKeys } = readWish(input.call, services, job);
     const nodes = readNodes(input.call, job);
     if (job.perNode === true) return runEachNode(input, services, job, { ...wish, ...(nodes && { nodes }) });
-    return showJob(input, services, job, wish, unknownKeys);
+    const ofNodes =
+      wish.input?.node === undefined
+        ? warnOfCordons(services, job)
+        : warnOfOtherParams(services, job, [wish.input.node], wish.input.params);
+    return showJob(input, services, job, wish, [...unknownKeys.map(describeUnknownKey), ...ofNodes]);
   },
 } as const;
 
@@ -139,7 +144,10 @@ function runEachNode(request: RunningInput, services: Running, job: JobRecord, {
   const unknown = chosen?.find((name) => services.state.get('nodeRows', rowKey(job.name, name)) === undefined);
   if (unknown !== undefined)
     reject('nodes', `the node ${JSON.stringify(unknown)} doesn't match the tags of job ${job.name}`);
-  const warnings = checkAvailability(services, job, chosen);
+  const warnings = [
+    ...checkAvailability(services, job, chosen),
+    ...warnOfOtherParams(services, job, chosen ?? [], shared.params),
+  ];
   const given = {
     ...(chosen && { nodes: chosen }),
     ...(input && { input: shared }),
@@ -160,12 +168,13 @@ function runEachNode(request: RunningInput, services: Running, job: JobRecord, {
     );
 }
 
-/** Refuses a run of instances if none of them can start. If only some nodes are away, returns a warning. */
+/** Refuses a run of instances if none of them can start. Returns warnings about nodes that are away or paused. */
 function checkAvailability(
-  { state, cluster }: Running,
+  services: Running,
   job: JobRecord,
   chosen: readonly NodeName[] | undefined,
 ): readonly string[] {
+  const { state, cluster } = services;
   const nodes = chosen ?? rowsOf(state, job.name).map(({ node }) => node);
   const lacksParentRun = (node: NodeName): boolean => {
     const instance = state.job(instanceName(job.name, node));
@@ -176,10 +185,15 @@ function checkAvailability(
   const members = cluster.regionMembers().filter(({ status, cordon }) => status === 'alive' && cordon === undefined);
   const available = new Set(members.map(({ name }) => name));
   const away = nodes.filter((node) => !available.has(node));
-  if (away.length === 0 || job.disabled) return [];
+  const ofPauses = warnOfPausedNodes(
+    services,
+    job,
+    nodes.filter((node) => available.has(node)),
+  );
+  if (away.length === 0 || job.disabled) return ofPauses;
   const absence = `${describeNames(away)} ${away.length === 1 ? 'is' : 'are'} offline or cordoned`;
   if (away.length === nodes.length) refuse('no_targets', `the job was not run: ${absence}`);
-  return [`${absence}. To complete the run later: carillon run ${job.name} --failed-nodes`];
+  return [`${absence}. To complete the run later: carillon run ${job.name} --failed-nodes`, ...ofPauses];
 }
 
 type Wish = Omit<ManualRunRequest, 'name' | 'tags'>;
@@ -210,7 +224,7 @@ export function showJob(
   services: Running,
   job: JobRecord,
   wish: Wish,
-  unknownKeys: readonly string[] = [],
+  warnings: readonly string[] = [],
 ) {
   const awaitsEnd = query.wait === true;
   return startRun<never>(call, services, job, wish, awaitsEnd, (runStamp) => {
@@ -221,7 +235,7 @@ export function showJob(
       call.json(200, shownJob(services, shown), [
         ['Location', call.request.target],
         ['Carillon-Launch', String(runStamp)],
-        ...unknownKeys.map((key): Header => ['Carillon-Warning', headerText(describeUnknownKey(key))]),
+        ...warnings.map((warning): Header => ['Carillon-Warning', headerText(warning)]),
       ]);
   });
 }

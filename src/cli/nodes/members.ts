@@ -21,7 +21,7 @@ import { type Cell, type Column, painter, renderTable, type StyleName } from '..
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
 import { hasTags, type NodeTagOptions, nodeTagOption } from './node-tags.ts';
-import { readInterruptedText, readStrandedText, showNode } from './node-work.ts';
+import { readInterruptedText, readOwedText, readStrandedText, showNode } from './node-work.ts';
 import { addOutboundCommands, revoke } from './outbound-agents.ts';
 
 const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'VERSION', 'LAST CONTACT', 'TAGS'];
@@ -246,12 +246,13 @@ async function removeNode(client: ApiClient, node: string, host: CliHost): Promi
   const path = `v1/members/${encodeURIComponent(node)}` as const;
   const stranded = await readStrandedText(client, node);
   const interrupted = await readInterruptedText(client, node);
+  const owed = await readOwedText(client, node);
   const answer = await client.ask({ method: 'DELETE', path, about: `the node ${node}` });
   const { outbound, registration_token: token } = objectIn(answer);
   const sequel = outbound
     ? ', and its key was revoked'
     : ' from the list. If it is started again, it rejoins the cluster';
-  host.output.error(`${visible(node)} was removed${sequel}\n${interrupted}${stranded}`);
+  host.output.error(`${visible(node)} was removed${sequel}\n${interrupted}${stranded}${owed}`);
   host.output.error(
     `Long outputs that ${visible(node)} has kept can no longer be fetched in full; only their ends are stored\n`,
   );

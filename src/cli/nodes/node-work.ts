@@ -74,3 +74,13 @@ export async function readStrandedText(client: ApiClient, node: string): Promise
     total > jobs.length ? ` and ${total - jobs.length} more. To list them: carillon jobs list --host ${node}` : '';
   return `Warning: ${quantity(total, 'job')} can't run on any other node: ${visible(jobs.join(', ') + more)}\n`;
 }
+
+/** Returns a warning about the work that a node leaves undone when it is removed. */
+export async function readOwedText(client: ApiClient, node: string): Promise<string> {
+  const path = `v1/members/${encodeURIComponent(node)}/work` as const;
+  const answer = await client.send({ method: 'GET', path, about: `the node ${visible(node)}` });
+  const owed = answer.status === 200 ? objectIn(answer).owed : undefined;
+  if (owed === undefined || owed.total === 0) return '';
+  const jobs = [...new Set(owed.rows.map(({ job }) => job))].join(', ');
+  return `Warning: ${visible(node)} still owed ${quantity(owed.total, 'run')}, which may no longer be listed as not done. Check these jobs: ${visible(jobs)}\n`;
+}

@@ -181,6 +181,7 @@ async function runOnEach(
     const request = { method: 'POST', about, body: JSON.stringify({ ...input, node }), timeoutMs: 0 } as const;
     const answer = await client.send({ ...request, path: jobPath(name, waits ? '/run?wait' : '/run') });
     if (answer.status >= 300) return { node, state: 'not started', reason: refusalOf(answer, about).message };
+    printWarnings(answer, host);
     return { node, state: waits ? ((await readRunResult(client, name, answer, host)) ?? 'not started') : 'started' };
   };
   const results = await Promise.all(nodes.map(runOn));

@@ -8,28 +8,4 @@ interface KnownDifference extends SavedHistory {
   readonly seeds?: readonly number[];
 }
 
-export const knownDifferences: readonly KnownDifference[] = [
-  {
-    title: 'while a retry waits, only an instance repeats a later missed run with --failed-nodes',
-    pair: 'per_node',
-    history: {
-      jobs: {
-        w: {
-          tags: { node: 'a1' },
-          schedule: '1,2 0 * * *',
-          retries: 1,
-          retry: { interval: '34s' },
-          pause_after_failures: 1,
-          latest_only: false,
-        },
-      },
-      steps: [
-        [0, 'behaviour', 'w', 'fails'],
-        [3, 'carillon', 'run $w --detach --yes'],
-        [4, 'carillon', 'run $w --failed-nodes --detach --yes'],
-      ],
-      rounds: 5,
-    },
-    fact: 'w attempt 1 for 01-01T00:02:00 on a1 (work, usual): failure',
-  },
-];
+export const knownDifferences: readonly KnownDifference[] = [];

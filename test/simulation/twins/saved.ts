@@ -93,4 +93,26 @@ export const savedHistories: readonly SavedHistory[] = [
       rounds: 9,
     },
   },
+  {
+    title: 'while a retry waits, --failed-nodes repeats a later missed run',
+    pair: 'per_node',
+    history: {
+      jobs: {
+        w: {
+          tags: { node: 'a1' },
+          schedule: '1,2 0 * * *',
+          retries: 1,
+          retry: { interval: '34s' },
+          pause_after_failures: 1,
+          latest_only: false,
+        },
+      },
+      steps: [
+        [0, 'behaviour', 'w', 'fails'],
+        [3, 'carillon', 'run $w --detach --yes'],
+        [4, 'carillon', 'run $w --failed-nodes --detach --yes'],
+      ],
+      rounds: 5,
+    },
+  },
 ];

@@ -3,6 +3,7 @@ import {
   type JobName,
   type NodeName,
   type WallMs,
+  wallMs,
   wallMsOf,
   wallMsOfInstant,
   wallNs,
@@ -11,8 +12,10 @@ import { instanceName } from '../../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import type { JobRecord, Progress } from '../../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
+import { followsParentNodes } from '../../../../src/state/runs/chains/parent-nodes.ts';
 import { purposeOf } from '../../../../src/state/runs/launch/purposes.ts';
 import type { NodeRow } from '../../../../src/state/runs/node-rows/records.ts';
+import { rowKey } from '../../../../src/state/runs/node-rows/records.ts';
 import { absentRuns } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import { latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
@@ -46,6 +49,7 @@ const order: readonly Shortfall['state'][] = ['blocked', 'overdue', 'paused', 's
 /** Returns a function that finds the shortfall of a job's node. Runs that the nodes share are only read once. */
 export function shortfallsOf({ state, nowMs }: WorkSources, job: JobRecord) {
   const atMs = nowMs();
+  const sharedMs = latestSharedWork(state, job);
   const pauses = state
     .list('schedulePauses')
     .filter(({ fromMs, untilMs, isEnded }) => !isEnded && fromMs <= atMs && atMs < untilMs);
@@ -65,8 +69,24 @@ export function shortfallsOf({ state, nowMs }: WorkSources, job: JobRecord) {
     const unfinished = unfinishedOf(job.perNode === true ? instanceName(job.name, node) : job.name);
     const applies = ({ nodes, isOutdatedBy }: Unfinished): boolean =>
       nodes?.has(node) !== false && (success === null || !isOutdatedBy(success));
-    return unfinished.find(applies) ?? null;
+    const isLeftOut = success !== null && success.forMs < sharedMs;
+    return unfinished.find(applies) ?? (isLeftOut ? { state: 'missed', sinceMs: sharedMs } : null);
   };
+}
+
+/** Returns the time of the latest ended run for all nodes, or 0. A node that it left out, such as a cordoned one, is listed nowhere. */
+function latestSharedWork(state: StateReads, job: JobRecord): WallMs {
+  if (job.perNode === true || followsParentNodes(job)) return wallMs(0);
+  const failed = job.failure && state.run({ job: job.name, runStamp: job.failure.runStamp });
+  const failedMs = failed && failed.input?.node === undefined ? purposeOf(failed)?.forMs : 0;
+  const forMs = Math.max(job.lastDone?.forMs ?? 0, failedMs ?? 0);
+  // Work that a person has marked as done has run on no node.
+  let hasRun = false;
+  state.scan('nodeRows', rowKey(job.name), (_, { lastSuccess, lastFailure }) => {
+    hasRun = lastSuccess?.forMs === forMs || lastFailure?.forMs === forMs;
+    return !hasRun;
+  });
+  return wallMs(hasRun ? forMs : 0);
 }
 
 /** Number of a job's latest listed runs that are examined. */

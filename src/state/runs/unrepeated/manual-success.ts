@@ -3,6 +3,7 @@ import type { TableReader } from '../../machine/overlay.ts';
 import { sourceOf } from '../launch/purposes.ts';
 import { keyOfRunsSince, type Run, startedRuns } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
+import { findUnrepeatedFor } from './long-lists.ts';
 
 function isManualSuccess(run: Run): boolean {
   if (run.result !== 'succeeded' || isTrialRun(run)) return false;
@@ -11,12 +12,17 @@ function isManualSuccess(run: Run): boolean {
 }
 
 /** Returns the time of the latest successful manual run after `sinceMs`. It settles no other work, but may have done it. */
-export function findManualSuccess(reads: Pick<TableReader, 'scan'>, job: JobName, sinceMs: WallMs): WallMs | undefined {
-  let latestMs: WallMs | undefined;
+export function findManualSuccess(
+  reads: Pick<TableReader, 'get' | 'scan'>,
+  job: JobName,
+  sinceMs: WallMs,
+): WallMs | undefined {
+  const times: WallMs[] = [];
   const visit = (_: string, run: Run): boolean => {
-    if (isManualSuccess(run) && run.scheduledAtMs > sinceMs) latestMs = run.scheduledAtMs;
+    if (isManualSuccess(run) && run.scheduledAtMs > sinceMs) times.push(run.scheduledAtMs);
     return true;
   };
   reads.scan('runs', startedRuns(job), visit, keyOfRunsSince(job, sinceMs));
-  return latestMs;
+  // A run also succeeds if some of its nodes have missed it.
+  return times.findLast((forMs) => findUnrepeatedFor(reads, job, forMs, () => true) === undefined);
 }

@@ -27,11 +27,11 @@ const noSpace: ErrorOn = (node) => (node === 'h-0019' ? 'No space left on device
 const twoErrors: ErrorOn = (node) => (/^h-000[2-5]$/.test(node) ? 'Could not resolve host: vault' : noSpace(node));
 
 /** The job has worked everywhere. One host has failed for three days, and four others since the last run. */
-function fleetWith(isPerNode: boolean) {
+function fleetWith(isPerNode: boolean, settings: object = {}) {
   const api = new ApiHarness();
   const { state } = api;
   api.members = hosts.map((name) => memberOf(name));
-  const job = { name: 'backup', schedule: '@daily', tags: { fleet: 'app' }, per_node: isPerNode };
+  const job = { name: 'backup', schedule: '@daily', tags: { fleet: 'app' }, per_node: isPerNode, ...settings };
   api.send('POST', '/v1/jobs', {
     body: JSON.stringify({ ...job, executor: 'shell', executor_config: { command: 'b' } }),
   });
@@ -77,6 +77,12 @@ function launchWithout(state: StateHarness, isPerNode: boolean, away: readonly s
   for (const { name } of items) state.finishAll(name);
   state.nowMs = wallMs(state.nowMs + HOUR_MS);
   assignWaiting(state, false);
+}
+
+function runByHand(state: StateHarness, nodes: readonly string[], further: object = {}): void {
+  state.nowMs = wallMs(state.nowMs + 1_000);
+  const targets = nodes.map((node) => ({ node: nodeName(node), epoch: epoch(1) }));
+  state.apply({ type: 'run', name: state.job('backup').name, nowNs: wallNsOf(state.nowMs), targets, ...further });
 }
 
 describe.each([
@@ -147,6 +153,33 @@ describe.each([
     assignWaiting(state, true);
     for (const name of state.reader.allNamesAfter('', 100)) state.finishAll(name);
     expect(get('/v1/jobs/backup/nodes').totals.fine).toBe(20);
+  });
+
+  it('that have missed an earlier run point to the rerun, and warn when they are removed', async () => {
+    const { api, run } = fleetWith(isPerNode, { latest_only: false });
+    const cli = await commandLineOf(api);
+    launchWithout(api.state, isPerNode, ['h-0018']);
+    run(() => null);
+    expect((await cli('run', 'backup', '--failed-nodes')).error).toContain('jobs rerun --not-done --job backup');
+    api.members = hosts.map((name) => memberOf(name, name === 'h-0018' ? 'failed' : 'alive'));
+    expect((await cli('members', '--remove', 'h-0018')).error).toContain('h-0018 still owed 1 run');
+  });
+
+  it('get a warning if they run with other parameters than in their failed run', async () => {
+    const { api } = fleetWith(isPerNode, { params: [{ name: 'dry', default: 'no' }] });
+    const { state } = api;
+    const cli = await commandLineOf(api);
+    state.nowMs = wallMs(state.nowMs + 1);
+    if (isPerNode) await cli('run', 'backup', '--param', 'dry=yes', '--detach');
+    else runByHand(state, hosts, { input: { params: { dry: 'yes' } } });
+    assignWaiting(state, true);
+    endAttempts(
+      state,
+      (isPerNode ? hosts.map((node) => `backup@${node}`) : ['backup']).flatMap((name) => state.running(name)),
+      noSpace,
+    );
+    expect((await cli('run', 'backup', '--node', 'h-0001', '--detach')).error).not.toContain('another value');
+    expect((await cli('run', 'backup', '--node', 'h-0019', '--detach')).error).toContain('another value of dry');
   });
 
   it('are overdue if they still hang at the next due time, and stopped after a stop', async () => {
@@ -272,4 +305,44 @@ it('run-failed includes a failed node, even if a manual run succeeded there whil
   endAttempts(state, state.running('backup'), () => null);
   expect(api.send('POST', '/v1/jobs/backup/run-failed').status).toBeLessThan(300);
   expect(api.runs.at(-1)?.nodes).toEqual(['h-0019']);
+});
+
+it("a node that the latest run for all nodes has left out isn't fine", async () => {
+  const { api, get, run } = fleetWith(false);
+  const { state } = api;
+  run(() => null);
+  const cli = await commandLineOf(api);
+  const chosen = hosts.slice(1, 4);
+  for (const node of chosen) {
+    runByHand(state, [node], { input: { params: {}, node } });
+    endAttempts(state, state.running('backup'), () => (node === chosen[0] ? null : 'No space left on device'));
+  }
+  expect(get('/v1/jobs/backup/nodes').totals.fine).toBe(18);
+  await cli('run', 'backup', '--failed-nodes', '--detach');
+  for (const _ of chosen) {
+    assignWaiting(state, true);
+    state.finishAll('backup');
+  }
+  expect(get('/v1/jobs/backup/nodes').totals.fine).toBe(20);
+  runByHand(state, hosts.slice(1));
+  state.finishAll('backup');
+  expect(get('/v1/jobs/backup/nodes').totals).toMatchObject({ missed: 1, fine: 19 });
+  await cli('cordon', 'h-0000');
+  const [cordon] = state.reader.list('cordons');
+  api.members = api.members.map((member) => (member.name === cordon?.node ? { ...member, cordon } : member));
+  expect((await cli('run', 'backup', '--detach')).error).toContain('cordoned nodes: h-0000');
+});
+
+it("a manual run that a node has missed isn't a reason to dismiss work", () => {
+  const { api, get } = fleetWith(false);
+  runByHand(api.state, hosts.slice(1), { absentNodes: ['h-0000'] });
+  api.state.finishAll('backup');
+  assignWaiting(api.state, false);
+  expect(get('/v1/not-repeated-runs?job=backup&earlier=true').manual_success_at).toBeUndefined();
+});
+
+it('a manual run names the nodes on which the job is paused', async () => {
+  const cli = await commandLineOf(fleetWith(true).api);
+  await cli('pause', 'backup@h-0003', '--until', '2026-11-28T12:00:00Z');
+  expect((await cli('run', 'backup', '--detach')).error).toContain('paused on h-0003');
 });
