@@ -65,7 +65,7 @@ function previousState(context: Context<StateCommand>, store: Store, replies: st
   context.ready();
   return {
     peerStarted: (actor) => (actor === 'log' ? follow() : undefined),
-    timer: () => sender.timerFired(),
+    timer: (key) => (key === SnapshotSender.timer ? sender.timerFired() : undefined),
     receive(message, reply) {
       if (message.type === 'openSnapshot')
         sender.open(
