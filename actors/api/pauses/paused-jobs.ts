@@ -49,11 +49,14 @@ export function* countHeldDeliveries(
 }
 
 /** Counts the planned runs of a pause's jobs that have yet to start, or to be retried. */
-export function* countPlannedRuns(state: StateReads, { id, selector, fromMs }: SchedulePause): TimeSliced<number> {
-  const others = state.list('schedulePauses').filter((other) => other.id !== id);
+export function* countPlannedRuns(
+  state: StateReads,
+  { selector, fromMs }: Pick<SchedulePause, 'selector' | 'fromMs'>,
+  otherPauses: readonly SchedulePause[] = [],
+): TimeSliced<number> {
   const isSelected = oncePerKey((name: JobName) => {
     const job = state.job(name);
-    return job !== undefined && selectsJob(selector, job) && !others.some((other) => holdsPlansOf(other, job));
+    return job !== undefined && selectsJob(selector, job) && !otherPauses.some((other) => holdsPlansOf(other, job));
   });
   const open = new Set<Stamp>();
   for (const slice of scanInSlices(state, 'work', '', RECORDS_PER_SLICE)) {

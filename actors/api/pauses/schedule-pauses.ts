@@ -159,7 +159,8 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
     };
     return propose(writes, { type: 'pauseSchedules', pause }, () => ({ answer }) => {
       const shown = { ...pauseJson(pause, rules), handed_over: countHandedOver(state, pause) || undefined };
-      runInSlices(countPlannedRuns(state, pause), after, (planned) =>
+      const others = state.list('schedulePauses').filter((other) => other.id !== id);
+      runInSlices(countPlannedRuns(state, pause, others), after, (planned) =>
         answer({ ...shown, planned_runs: planned || undefined }),
       );
     });

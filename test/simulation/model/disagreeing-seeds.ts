@@ -19,7 +19,7 @@ export const disagreeingSeeds: readonly DisagreeingSeed[] = [
       'part of the first backfill as a separate run, which the model takes for the second backfill. No host runs more often ' +
       'than was requested.',
   },
-  
+
   {
     seed: 13062,
     rule: 'a message is missing (missed)',

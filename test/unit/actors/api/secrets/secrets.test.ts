@@ -165,6 +165,7 @@ describe('secrets', () => {
       arm: () => undefined,
       disarm: () => undefined,
       count: () => undefined,
+      send: () => undefined,
       monoNow: () => 0,
       random: { below: () => 1 },
       ask: (_to: unknown, _question: unknown, _ms: number, done: (outcome: object) => void) =>

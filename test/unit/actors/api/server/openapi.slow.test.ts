@@ -20,6 +20,7 @@ import { crontabKey } from '../../../../../src/state/crontabs/crontab-key.ts';
 import { hashKey, lineKey } from '../../../../../src/state/crontabs/crontab-switches.ts';
 import { namedFields } from '../../../../../src/state/jobs/job-fields.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
+import { renamedFromKey, shortKeys } from '../../../../../src/state/jobs/spelling/short-keys.ts';
 import { crontabsTag } from '../../../../../src/state/nodes/targets.ts';
 import {
   ApiHarness,
@@ -1398,7 +1399,10 @@ describe('GET /v1/openapi.json', () => {
 
   it('documents every key of a job', () => {
     const { Job, SubmittedJob } = openApi.components.schemas;
-    expect(Object.keys(SubmittedJob?.properties ?? {})).toEqual(namedFields.map(({ key }) => key));
+    expect(Object.keys(SubmittedJob?.properties ?? {})).toEqual([
+      ...namedFields.map(({ key }) => key),
+      ...Object.keys(shortKeys).filter((key) => key !== renamedFromKey),
+    ]);
     const {
       waits_for: awaited,
       paused_after_failures: failures,
