@@ -1412,7 +1412,7 @@ describe('GET /v1/openapi.json', () => {
       paused_nodes: pausedNodes,
       ...kept
     } = Job?.properties ?? {};
-    expect(kept).toEqual(SubmittedJob?.properties);
+    expect(kept).toEqual(Object.fromEntries(namedFields.map(({ key }) => [key, SubmittedJob?.properties?.[key]])));
     expect([awaited, failures, skips, held, lastNext, pausedNodes]).not.toContain(undefined);
     expect(errorsOf(SubmittedJob ?? {}, richJob)).toEqual([]);
     expect(errorsOf(SubmittedJob ?? {}, { ...richJob, name: 1, retries: -1 })).toHaveLength(2);
