@@ -150,7 +150,6 @@ it.each([
   ['c2391537', '2026-12-20'],
   ['09219287', '2026-12-23'],
   ['567da8ef', '2026-12-23'],
-  ['a773620d0', '2026-12-29'],
   ['df5fa31c1', '2026-12-30'],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
@@ -193,6 +192,7 @@ it.each([
 it.each([
   ['99884471', '2026-12-24'],
   ['c1f810b07', '2026-12-26'],
+  ['a773620d0', '2026-12-28'],
 ])(
   'a backfill that is only in the log of a killed server of %s may have run, so it is recorded as missed',
   {
