@@ -55,7 +55,11 @@ describe('a long-running job', needsProc, () => {
         await waitUntil(() => processesWith(marker).length >= 3, { what: 'all processes of the job are running' });
 
         const stopped = await run(node, node.dataDir, ['executions', 'stop', 'long', '--wait']);
-        expect([stopped.code, stopped.out, stopped.error]).toEqual([0, expect.stringMatching(/ was stopped\n$/), '']);
+        expect([stopped.code, stopped.out, stopped.error]).toEqual([
+          0,
+          expect.stringMatching(/ was stopped\n$/),
+          'Nothing else of long is running or waiting.\n',
+        ]);
         expect(processesWith(marker)).toEqual([]);
         const followed = await follower.ended;
         expect([followed.code, followed.out]).toEqual([5, expect.stringMatching(/^begun\n.*stopped/s)]);
@@ -150,7 +154,7 @@ describe('a long-running job, on two terminals', needsProc, () => {
           await follower.untilShown('begun');
           await runOnTerminal(node, ['executions', 'stop', 'long', '--wait'], options, async (stopper) => {
             expect(await stopper.ended).toEqual({ code: 0, isRestored: true });
-            expect(stopper.screen.text).toMatch(/\n\d+-n0 was stopped$/);
+            expect(stopper.screen.text).toMatch(/\n\d+-n0 was stopped\nNothing else of long is running or waiting\.$/);
           });
           expect(processesWith(marker)).toEqual([]);
           expect(await follower.ended).toEqual({ code: 5, isRestored: true });

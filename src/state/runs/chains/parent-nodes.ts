@@ -23,11 +23,14 @@ export function findParentNodes(
   reads: Reads,
   child: JobRecord,
   run: Pick<Run, 'startedBy' | 'purpose'>,
+  hasCurrentRules = true,
 ): readonly NodeName[] {
   const parentRun = findParentRun(reads, child, run);
   if (parentRun === undefined) return [];
   const { job, purpose, startedBy } = parentRun;
-  if (startedBy?.how === 'done' && purpose !== undefined) return nodesOfMarkedStep(reads, job, purpose);
+  // For release 0.11, a step that was marked as done has no nodes.
+  if (hasCurrentRules && startedBy?.how === 'done' && purpose !== undefined)
+    return nodesOfMarkedStep(reads, job, purpose);
   return nodesOfRun(reads, parentRun, nodesBeforeRepair(reads, parentRun));
 }
 

@@ -1,6 +1,7 @@
 import { jobName, type NodeName, type WallMs, type WallNs, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
 import { openParts } from '../absences/absent-parts.ts';
@@ -42,7 +43,7 @@ export function findParentParts(ledger: Ledger, child: JobRecord, of: ChildWork)
 /** Returns the nodes on which a run of a child starts, and those on which it has to wait for its parent. */
 export function nodesOfChild(ledger: Ledger, child: JobRecord, run: Run) {
   const { purpose, startedBy } = run;
-  const found = findParentNodes(ledger.reads, child, run);
+  const found = findParentNodes(ledger.reads, child, run, ledger.hasRules(release012Level));
   if (purpose === undefined) return { nodes: found, absent: [] };
   if (isPart(purpose)) return { nodes: purpose.nodes, absent: [] };
   const parentRun = findParentRun(ledger.reads, child, run);

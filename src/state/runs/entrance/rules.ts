@@ -294,7 +294,7 @@ function checkNode(ledger: Ledger, job: JobRecord, { origin }: StartRequest): Ob
   if (command.targets.length > 0) return null;
   if (!followsParentNodes(job) || command.input?.node !== undefined)
     return stoppedBy(missingNodeReason(job.name, command));
-  const [node] = findParentNodes(ledger.reads, job, {});
+  const [node] = findParentNodes(ledger.reads, job, {}, ledger.hasRules(release012Level));
   return stoppedBy(node === undefined ? unknownParentNode(job) : because('parent_node_away', node));
 }
 
