@@ -135,7 +135,7 @@ export class RunsWithoutNodes {
   }
 
   /** Returns for how long after its due time a run may delay what depends on its end. */
-  #patienceMs({ job: name, runStamp, scheduledAtMs, isCatchUp }: UnplacedWork): number {
+  #patienceMs({ job: name, runStamp, scheduledAtMs, isCatchUp, reason }: UnplacedWork): number {
     const job = this.#stored.job(name);
     if (job === undefined) return Number.POSITIVE_INFINITY;
     if (job.runsWaiting > 0 || isDueAfterEnd(job.schedule)) return 0;
@@ -143,8 +143,9 @@ export class RunsWithoutNodes {
     const isDueSoon =
       wallMsOfInstant(job.next) > scheduledAtMs && wallMsOfInstant(job.next) - scheduledAtMs <= dispatcherLimits.bootMs;
     const { pending = 0, succeeded = 0, failed = 0 } = this.#stored.get('runs', keyOfRun(name, runStamp)) ?? {};
-    // Without the only node of a run, its children can't start anyway.
-    if (job.dependentJobs !== null && pending + succeeded + failed > 1) return isDueSoon ? 0 : dispatcherLimits.bootMs;
+    // Giving up the retry on the only node of a run would start no child.
+    const isOnlyRetry = !isFirstAttempt(reason) && pending + succeeded + failed <= 1;
+    if (job.dependentJobs !== null && !isOnlyRetry) return isDueSoon ? 0 : dispatcherLimits.bootMs;
     // Nobody hears of a failure on the other nodes before the run has ended.
     return failed > 0 ? dispatcherLimits.bootMs : Number.POSITIVE_INFINITY;
   }
