@@ -352,7 +352,7 @@ const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
       objectOf({
         waiting: { ...count, description: 'Runs that are due, or wait for a retry.' },
         later: { ...count, description: 'Runs whose time has not come.' },
-        held: { ...flag, description: 'Whether a pause holds them.' },
+        held: { ...flag, description: 'Whether a pause with `hold_planned` keeps these runs from starting.' },
       }),
     ],
   },

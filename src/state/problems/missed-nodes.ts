@@ -54,7 +54,8 @@ function missOfSharedRun(ledger: Ledger, miss: Trouble, nodes: readonly NodeName
 
 function missOfInstance(ledger: Ledger, instance: JobRecord, miss: Trouble, nowMs: WallMs): Trouble {
   const { nodeRows, problems } = ledger;
-  const [name, node] = [jobOfInstance(instance.name), nodeOfInstance(instance.name)];
+  const name = jobOfInstance(instance.name);
+  const node = nodeOfInstance(instance.name);
   const row = nodeRows.row(name, node);
   if (row === undefined) return miss;
   const kind = isDown(ledger, node) ? 'down' : 'away';

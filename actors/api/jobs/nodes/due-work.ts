@@ -46,7 +46,7 @@ type Success = Pick<NonNullable<NodeRow['lastSuccess']>, 'forMs' | 'atMs'>;
 /** The first of these that applies is shown. */
 const order: readonly Shortfall['state'][] = ['blocked', 'overdue', 'paused', 'stopped', 'missed'];
 
-/** Returns a function that finds the shortfall of a job's node. Runs that the nodes share are only read once. */
+/** Returns a function that says why a node's latest due work isn't done. Runs that the nodes share are only read once. */
 export function shortfallsOf({ state, nowMs }: WorkSources, job: JobRecord) {
   const atMs = nowMs();
   const sharedMs = latestSharedWork(state, job);

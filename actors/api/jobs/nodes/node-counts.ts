@@ -46,7 +46,10 @@ const NODES_PER_SLICE = 200;
 
 function* countNodes(sources: Sources): TimeSliced<readonly NodeCount[]> {
   const names: JobName[] = [];
-  sources.state.scan('nodeTotals', '', (name) => names.push(jobName(name)) < limits.countedJobs);
+  sources.state.scan('nodeTotals', '', (name) => {
+    names.push(jobName(name));
+    return names.length < limits.countedJobs;
+  });
   const counts: NodeCount[] = [];
   let inSlice = 0;
   for (const name of names) {

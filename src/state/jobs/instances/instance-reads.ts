@@ -41,7 +41,10 @@ type Tables = Pick<TableReader, 'get' | 'scan'>;
 /** Returns the names of the instances whose nodes match. The others are never due. */
 export function matchedInstances(reads: Tables, job: JobName, limit = Number.POSITIVE_INFINITY): readonly JobName[] {
   const names: JobName[] = [];
-  reads.scan('nodeRows', rowKey(job), (_, { node }) => names.push(instanceName(job, node)) < limit);
+  reads.scan('nodeRows', rowKey(job), (_, { node }) => {
+    names.push(instanceName(job, node));
+    return names.length < limit;
+  });
   return names;
 }
 

@@ -69,7 +69,8 @@ export function outdatedOffsets<Job extends JobDefinition>(
   const withoutOffset = rhythms.map((rhythm, at) => (offsetOf(join, parents[at] ?? '') === 0 ? rhythm : null));
   const base = rhythms[leaderAmong(withoutOffset) ?? -1];
   return parents.filter((parent, at) => {
-    const [offsetMs, rhythm] = [offsetOf(join, parent), rhythms[at]];
+    const offsetMs = offsetOf(join, parent);
+    const rhythm = rhythms[at];
     if (offsetMs === 0) return false;
     if (!base || !rhythm) return true;
     const errorMs = dueMsOf(rhythm.root) - dueMsOf(base.root) - offsetMs;

@@ -167,7 +167,8 @@ export abstract class StoredCycles {
       const { deadlineMs: _, ...rest } = cycle;
       return Number.isFinite(atMs) ? { ...rest, deadlineMs: wallMs(atMs) } : rest;
     });
-    const [formerMs, firstMs] = [firstDeadlineOf(this.stored), firstDeadlineOf(this.cycles)];
+    const formerMs = firstDeadlineOf(this.stored);
+    const firstMs = firstDeadlineOf(this.cycles);
     if (Number.isFinite(formerMs)) dropJoinDeadline(this.ledger, this.job.name, wallMs(formerMs));
     if (Number.isFinite(firstMs)) awaitParents(this.ledger, this.job.name, wallMs(firstMs));
   }
