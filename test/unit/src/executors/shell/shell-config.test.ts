@@ -305,8 +305,8 @@ describe.each(modes)('the environment of a shell job in %s mode', (mode) => {
   });
 
   it('a job that sets CARILLON_NODE keeps its own value', async () => {
-    const { output } = await jobs.record({ command: 'echo $CARILLON_NODE', shell: 'true', env: 'CARILLON_NODE=mine' });
-    expect(output).toBe('mine\n');
+    const { output } = await jobs.record({ command: '/usr/bin/env', env: 'CARILLON_NODE=mine' });
+    expect(output.match(/^CARILLON_NODE=.*/gm)).toEqual(['CARILLON_NODE=mine']);
   });
 
   it('a command that runs without a shell gets no additional environment variables', async () => {
