@@ -2,7 +2,12 @@ import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts
 import { type JobName, type NodeName, wallNsOf } from '../../../src/common/units.ts';
 import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { describeNames } from '../../../src/encoding/name-ranges.ts';
-import { instanceName, isInstanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
+import {
+  instanceName,
+  isInstanceName,
+  jobOfInstance,
+  nodeOfInstance,
+} from '../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { release012Level } from '../../../src/state/machine/command-levels.ts';
@@ -18,6 +23,7 @@ import { refusalOf } from '../../../src/state/runs/launch/check-run.ts';
 import { isSameWork, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
+import { allUndoneTotals } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import type { Caller } from '../access/authentication.ts';
 import {
   checkOverrides,
@@ -97,7 +103,8 @@ function earlierWorkHint({ state }: Repeating, { name }: JobRecord): string {
   const hasWork = [`${name}\0`, instanceName(name, '')].some(
     (prefix) => state.lastKeys('unrepeated', prefix, 1).length > 0,
   );
-  return hasWork
+  const hasPlans = allUndoneTotals(state).some(({ job }) => jobOfInstance(job) === name);
+  return hasWork || hasPlans
     ? `. Earlier runs are not done, though. To repeat them: carillon jobs rerun --not-done --job ${name}`
     : '';
 }

@@ -17,6 +17,7 @@ import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import type { ConversionStep } from './conversion-step.ts';
 import { limits } from './conversion-step.ts';
 import { withPurpose } from './convert-runs.ts';
+import { moveUndonePlans } from './move-undone-plans.ts';
 import { waitsForOfEnds } from './previous-parent-ends.ts';
 
 const RELEASE_08_FORMAT = 4;
@@ -26,6 +27,10 @@ const RELEASE_010_FORMAT = 6;
 export function completeJobs(store: Store, origin: number, zones?: ZoneSource): ConversionStep {
   const reader = new StateReader(store);
   const ledger = new Ledger(reader, zones);
+  if (reader.single('convertedJob') === undefined && moveUndonePlans(ledger, limits.recordsPerStep)) {
+    const moved = stateWrites(ledger.drain(), reader.appliedIndex());
+    return { writes: [{ key: singleKey('check'), value: null }, ...moved], jobs: 0 };
+  }
   const nowMs = wallMsOf(ledger.lastStampNs);
   const format = reader.meta().format ?? 0;
   const hasPurposes = format >= RELEASE_08_FORMAT;
@@ -56,7 +61,7 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
   const counters = { ...(singles.counters ?? reader.meta()), ...(isComplete && { origin, format: STATE_FORMAT }) };
   // The hash is computed anew after the conversion.
   const deleted = isComplete
-    ? (['check', 'convertedJob', 'convertedPlan', 'lacksProblems'] as const)
+    ? (['check', 'convertedJob', 'convertedPlan', 'convertedWork', 'lacksProblems'] as const)
     : (['check'] as const);
   const writes = stateWrites({ tables, singles: { ...singles, counters } }, reader.appliedIndex());
   return { writes: [...deleted.map((name) => ({ key: singleKey(name), value: null })), ...writes], jobs };

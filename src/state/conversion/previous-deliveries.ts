@@ -14,7 +14,7 @@ export function previousDeliveriesOf(
 ): readonly Omit<Delivery, 'state'>[] {
   const previous = reads.get('previousDeliveries', job);
   if (previous === undefined) return [];
-  const listed = new Map(unrepeatedRuns(reads, job).map(({ input, purpose }) => [input?.delivery, purpose]));
+  const listed = new Map(unrepeatedRuns(reads, job, 'limited').map(({ input, purpose }) => [input?.delivery, purpose]));
   return previous.map((one) => {
     const ownStamp = stamp(BigInt(one.id));
     const stored = listed.get(one.id) ?? reads.get('runs', keyOfRun(job, one.runStamp))?.purpose;

@@ -37,14 +37,22 @@ import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/histo
 import { hasSameTiming, rememberJobOfRuns } from '../runs/launch/ephemeral-jobs.ts';
 import { isExclusive, placementOf } from '../runs/launch/launch-rules.ts';
 import { forgetRunKeys } from '../runs/launch/run-keys.ts';
+import { unlistPlansInSteps } from '../runs/planned/plan-holds.ts';
 import { parkPlans, unparkPlans } from '../runs/planned/plans-of-job.ts';
 import type { ExecutionRecord, StopReason } from '../runs/records.ts';
 import { failureOfStatus, withNewRow } from '../runs/results/job-health.ts';
 import { lastAttempts } from '../runs/results/run-results.ts';
 import { keepWorkOfDeleted, restoreWorkOfDeleted } from '../runs/unrepeated/deleted-work.ts';
+import { NEVER_MS } from '../runs/unrepeated/expiry.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
-import { forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
+import { beforeTime } from '../runs/unrepeated/undone-plans.ts';
+import {
+  adoptUndonePlans,
+  forgetUnrepeated,
+  recountUnrepeated,
+  replacedLists,
+} from '../runs/unrepeated/unrepeated-ledger.ts';
 import { isFromCrontab } from '../schedules/catchup.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
@@ -143,9 +151,11 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
   if (stored === undefined && command.url !== undefined) restoreUrl(ledger, job.name, command.url);
   const isUndone = stored === undefined && isRestored;
+  const mayHavePlans = isUndone || (stored === undefined && isInstanceName(job.name));
+  if (mayHavePlans) adoptUndonePlans(ledger, job.name);
   const hasList = isUndone && restoreWorkOfDeleted(ledger, job.name, command.nowMs, out);
   if (isUndone && job.perNode !== true) deriveFromPastRuns(ledger, job.name, command.nowMs, hasList);
-  if (isUndone || (stored === undefined && isInstanceName(job.name))) unparkPlans(ledger, job.name, command.nowMs);
+  if (mayHavePlans) unparkPlans(ledger, job.name, command.nowMs);
   const [oldParents, parents] = [stored === undefined ? [] : parentsOf(stored), parentsOf(job)];
   for (const parent of oldParents) if (!parents.includes(parent)) removeChild(ledger, parent, job.name);
   for (const parent of parents) if (!oldParents.includes(parent)) addChild(ledger, parent, job.name);
@@ -411,7 +421,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   ledger.overlay.table('parentCycles').delete(name);
   forgetCycles(ledger, name);
   forgetSteps(ledger, name);
-  forgetUnrepeated(ledger, name);
+  forgetUnrepeated(ledger, name, replacedLists(ledger));
   forgetInbound(ledger, name);
   ledger.overlay.table('rewoundJobs').delete(ledger.idOf(name));
   for (const parent of parentsOf(job)) removeChild(ledger, parent, name);
@@ -459,7 +469,8 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
 export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandResult {
   if (ledger.job(name)?.perNode === true)
     for (const instance of instanceNames(ledger.reads, name)) applyDeleteExecutions(ledger, instance);
-  forgetUnrepeated(ledger, name);
+  const lists = unlistPlansInSteps(ledger, name, beforeTime(NEVER_MS), null);
+  forgetUnrepeated(ledger, name, lists);
   const stored = ledger.job(name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
   for (const child of childrenOf(ledger, stored)) forgetSteps(ledger, child.name);

@@ -73,6 +73,7 @@ export const singles = {
   convertedJob: single(field(text()), clusterInternals),
   /** The same for the planned runs, which follow the jobs. */
   convertedPlan: single(field(text()), clusterInternals),
+  convertedWork: single(field(text()), clusterInternals),
   /** Only during a conversion: whether the state is from a release that didn't store problems. */
   lacksProblems: single(field(flag), clusterInternals),
   ...jobSingles,

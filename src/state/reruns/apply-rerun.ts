@@ -9,6 +9,7 @@ import { enterRun, settleRun } from '../runs/entrance/enter-run.ts';
 import { checkRun, refusalOf } from '../runs/launch/check-run.ts';
 import { hasTooManyRuns } from '../runs/launch/launch-rules.ts';
 import { forDueTime, repeating } from '../runs/launch/purposes.ts';
+import { listsAtOnce } from '../runs/planned/plan-holds.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import { dropIfWaiting, dropWaiting } from '../runs/waiting/drop-work.ts';
@@ -104,7 +105,7 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandRe
     );
   if (hasTooManyRuns(checked.job)) return refusalOf(name, because('too_many_runs'));
   // The runs of a child are listed under the times at which they started, and not under those of their cycles.
-  const listed = checked.job.parentJob === '' ? [] : unrepeatedRuns(ledger.runs.reads, name);
+  const listed = checked.job.parentJob === '' ? [] : unrepeatedRuns(ledger.runs.reads, name, listsAtOnce(ledger, name));
   const cycles = new Map(listed.map(({ atMs, purpose }) => [atMs, purpose]));
   const steps = dueTimes.map((scheduledAtMs, at): PlannedStep => {
     const params = ownParams[at] ?? {};

@@ -11,7 +11,8 @@ import { isSameWork } from '../runs/launch/purposes.ts';
 import type { RunParent, WorkRef } from '../runs/records.ts';
 import { keyOfRun } from '../runs/records.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
-import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
+import { isPlannedWork } from '../runs/unrepeated/undone-plans.ts';
+import { findUnrepeated, shortLists, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 
 /* What a rerun means for the jobs that run after the repeated ones. */
 
@@ -32,7 +33,7 @@ export function followersIn(state: Reads): (parent: JobRecord, work: WorkRef) =>
   const blockedRuns = oncePerKey((child: JobName) => {
     // The result of a daily parent can block several cycles of a join.
     const byBlocker = new Map<string, readonly UnrepeatedRun[]>();
-    for (const run of unrepeatedRuns(state, child))
+    for (const run of unrepeatedRuns(state, child, shortLists(state, child)))
       for (const key of (run.blockedBy ?? []).map(({ job, work }) => textOf(job, work)))
         byBlocker.set(key, [...(byBlocker.get(key) ?? []), run]);
     return byBlocker;
@@ -40,9 +41,14 @@ export function followersIn(state: Reads): (parent: JobRecord, work: WorkRef) =>
   const childrenToStart = oncePerKey((parent: JobRecord) => childrenOf(state, parent).filter(followsSuccess));
   return (parent, work) =>
     childrenToStart(parent).flatMap((job) => {
-      const runs = blockedRuns(job.name).get(textOf(parent.name, work)) ?? [undefined];
+      const runs = blockedRuns(job.name).get(textOf(parent.name, work)) ?? [findBlockedPlan(state, job, parent, work)];
       return runs.map((blocked) => ({ job, blocked }));
     });
+}
+
+function findBlockedPlan(state: Reads, child: JobRecord, parent: JobRecord, work: WorkRef): UnrepeatedRun | undefined {
+  const listed = isPlannedWork(work) ? findUnrepeated(state, child, work) : undefined;
+  return listed?.blockedBy?.some(({ job }) => job === parent.name) ? listed : undefined;
 }
 
 /** Returns a warning if a job with several parents can't start for a blocked cycle, even if the rerun succeeds. */

@@ -26,7 +26,7 @@ import { nodeRow, nodeTotals } from './node-rows/records.ts';
 import { planTables } from './planned/tables.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
 import { decodeRun, encodeRun, executionCodec } from './storage/run-codec.ts';
-import { unrepeatedRun } from './unrepeated/records.ts';
+import { undoneTotals, unrepeatedRun } from './unrepeated/records.ts';
 import { backedUpWork } from './unrepeated/saved-records.ts';
 
 export const runTables = {
@@ -73,6 +73,10 @@ export const runTables = {
   ),
   /** Keys: see `unrepeatedKey`. */
   unrepeated: table(115, fields(unrepeatedRun), inBackups),
+  /** The same for planned runs, and their totals. See undone-plans.ts. */
+  undonePlans: table(207, fields(unrepeatedRun), inBackups),
+  undoneTotals: table(208, fields(undoneTotals), derivedData),
+  undoneTimes: table(209, field(count()), derivedData),
   /** Keys: the job and the node. */
   nodeRows: table(200, fields(nodeRow), inBackups),
   /** Keys: the job. */

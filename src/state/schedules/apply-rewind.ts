@@ -8,6 +8,7 @@ import { childrenOf } from '../runs/chains/after.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { addRun } from '../runs/history/outcome-ranges.ts';
 import { runLimits } from '../runs/limits.ts';
+import { listsAtOnce } from '../runs/planned/plan-holds.ts';
 import { noteOf, type Run, type RunNote } from '../runs/records.ts';
 import { visitExecutions } from '../runs/storage/run-ledger.ts';
 import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
@@ -89,6 +90,7 @@ function forgetMissesAhead(ledger: Ledger, first: JobRecord, nowMs: WallMs): voi
     dropUnrepeated(
       ledger,
       job.name,
+      listsAtOnce(ledger, job.name),
       ({ state, atMs }) => atMs <= nowMs || !['missed', 'blocked'].includes(state),
       nowMs,
     );

@@ -22,7 +22,7 @@ import type { ExecutionRecord, ParentEnd, Run } from '../records.ts';
 import { keyOfRun, startedRuns } from '../records.ts';
 import { isFailedResult } from '../results/run-results.ts';
 import { visitExecutions } from '../storage/run-ledger.ts';
-import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
+import { findUnrepeated, listsWith, runsNeedingResults, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
 export const retentionLimits = {
   /** Default number of stored attempts of an instance. A job has thousands of instances, so they keep less than other jobs. */
@@ -225,8 +225,7 @@ function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySe
     for (const { results } of awaitsAll(child) ? readCycles(reads, child.name) : [])
       add(results.filter(({ outcome }) => startsChild(child, outcome)));
     // A rerun of the child gets the same results again.
-    for (const { follows, state } of child.unrepeated === null ? [] : unrepeatedRuns(reads, child.name))
-      if (state !== 'blocked' || followsParentNodes(child)) add(follows);
+    for (const { follows } of runsNeedingResults(reads, child)) add(follows);
     for (const { cycle } of heldDeliveriesOf(reads, child)) add(cycle?.follows);
     add(resultsForEndOfPause(reads, child));
     let open = child.openRuns;
@@ -270,7 +269,9 @@ function otherPartsOf(
   const divided = needed.filter((run) => isBelated(run.purpose) || (run.absentNodes ?? run.failedNodes) !== undefined);
   const dividedMs = new Set(divided.flatMap((run) => purposeOf(run)?.forMs ?? []));
   // If a user has stopped the parent on some nodes, the child isn't listed as blocked, but a rerun will still start it.
-  for (const { nodes, purpose, wasDone } of unrepeated === null ? [] : unrepeatedRuns(reads, name))
+  for (const { nodes, purpose, wasDone } of unrepeated === null
+    ? []
+    : unrepeatedRuns(reads, name, listsWith(reads, name, 'withNodes')))
     if (nodes !== undefined && wasDone !== true) dividedMs.add(purpose.forMs);
   const runs: Run[] = [];
   const collect = (_: string, run: Run): boolean => {

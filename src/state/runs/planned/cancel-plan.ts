@@ -10,6 +10,7 @@ import { because } from '../reasons/reasons.ts';
 import type { PlannedRunRef, Run, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
 import { settle } from '../unrepeated/settle-work.ts';
+import { takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork, markRetryCancelled, repeatedBy } from '../waiting/drop-work.ts';
 import { findDue, hasJob, planOfKey, readOwn } from './find-plan.ts';
@@ -59,7 +60,7 @@ export function cancelPlan(ledger: Ledger, plan: Plan, out: Change[]): boolean {
   if (planTransitions[state].cancel === undefined || run.result === 'succeeded') return false;
   const job = hasJob(ledger.runs.reads, run) ? ledger.job(run.job) : undefined;
   if (!isEndedState(state) && (!hasBegun(run) || job === undefined)) return cancelUnopened(ledger, plan);
-  if (job === undefined) return ledger.hasRules(release012Level) && storeCancelled(ledger, plan, ledger.requester);
+  if (job === undefined) return ledger.hasRules(release012Level) && cancelOfDeleted(ledger, plan);
   if (run.plan.retry !== undefined) reopenSleeper(ledger, plan, out);
   const open = openRunsFor(ledger, job, run);
   const waiting = waitingAttemptsOf(ledger, job.name, open);
@@ -76,6 +77,11 @@ function cancelUnopened(ledger: Ledger, plan: Plan): boolean {
   ledger.runs.plans.change(plan, 'cancel', withoutStart(run, because('cancelled', ledger.requester), endedAtMs));
   redateCancellation(ledger.runs, run.plan, nowMs);
   return true;
+}
+
+function cancelOfDeleted(ledger: Ledger, plan: Plan): boolean {
+  takeUndoneOfDeleted(ledger.overlay, plan.run.plan.jobId, workOfPlan(plan.run));
+  return storeCancelled(ledger, plan, ledger.requester);
 }
 
 /** If the running attempt fails, `reviewPlans` completes the cancellation. */

@@ -103,7 +103,7 @@ export const hasJob = (reads: Reads, { job, plan }: PlannedRecord): boolean => r
 /** Returns the first keys that begin with a text. */
 export function firstKeys(
   reads: Pick<TableReader, 'scan'>,
-  table: 'runs' | 'planIndex',
+  table: 'runs' | 'planIndex' | 'undonePlans',
   prefix: string,
   limit: number,
 ): readonly string[] {

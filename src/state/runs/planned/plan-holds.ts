@@ -1,4 +1,5 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
+import { wallMsOf } from '../../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { release012Level } from '../../machine/command-levels.ts';
@@ -6,8 +7,11 @@ import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
-import { because } from '../reasons/reasons.ts';
-import type { Run, UnplacedWork } from '../records.ts';
+import { isEarlierWork } from '../launch/purposes.ts';
+import { because, type Reason } from '../reasons/reasons.ts';
+import type { Run, UnplacedWork, WorkRef } from '../records.ts';
+import { beforeTime } from '../unrepeated/undone-plans.ts';
+import { type Lists, shortLists } from '../unrepeated/unrepeated-reads.ts';
 import { countUpcoming, hasDuePlans } from './plan-lists.ts';
 import { isPlanned, type PlannedRecord, type PlanRef } from './planned-record.ts';
 import type { GivenUpRuns } from './records.ts';
@@ -24,7 +28,7 @@ export const holdsPlansOf = (pause: SchedulePause, job: SelectableJob): boolean 
   pause.holdsPlanned === true && !pause.isEnded && selectsJob(pause.selector, job);
 
 export const isSweepPending = (reads: Reads, job: JobName): boolean =>
-  reads.get('planSweeps', reads.get('jobIds', job) ?? '') !== undefined;
+  reads.get('planSweeps', reads.get('jobIds', job) ?? '')?.action === 'release';
 
 /** Returns when the planned runs of a job were last released. 0 if they were never held, and infinity while they are. */
 export function heldUntilMs(reads: Reads, { jobId }: Pick<PlanRef, 'jobId'>): number {
@@ -61,7 +65,8 @@ export function holdPlannedAttempt(ledger: Ledger, job: JobRecord, work: Unplace
 /** Begins a sweep that ends some runs as not done, and then lets the others start. */
 export function releasePlans(ledger: Ledger, job: JobName, given?: GivenUpRuns): void {
   const jobId = ledger.idOf(job);
-  const earlier = ledger.runs.reads.get('planSweeps', jobId)?.givesUp;
+  const known = ledger.runs.reads.get('planSweeps', jobId);
+  const earlier = known?.givesUp;
   const givesUp =
     given === undefined
       ? earlier
@@ -70,7 +75,9 @@ export function releasePlans(ledger: Ledger, job: JobName, given?: GivenUpRuns):
           dueUntilMs: Math.max(given.dueUntilMs, earlier?.dueUntilMs ?? 0),
           retriesUntilMs: Math.max(given.retriesUntilMs, earlier?.retriesUntilMs ?? 0),
         };
-  ledger.overlay.table('planSweeps').put(jobId, { job, action: 'release', steps: 0, ...(givesUp && { givesUp }) });
+  ledger.overlay
+    .table('planSweeps')
+    .put(jobId, { ...known, job, action: 'release', steps: 0, ...(givesUp && { givesUp }) });
   ledger.runs.plans.isSweeping = true;
 }
 
@@ -110,4 +117,23 @@ export function reviewPlanHold(ledger: Ledger, name: JobName): void {
 /** Called for a run whose job is missing. It may have outlived the erasure, or stem from a release that erased nothing. */
 export function checkDeletion(ledger: Ledger, { job, plan }: PlannedRecord): void {
   if (ledger.hasRules(release012Level)) ledger.changes.mayBeFinal(job, plan.jobId);
+}
+
+/** Returns the lists of work that is not done which one command can go through. */
+export const listsAtOnce = (ledger: Ledger, job: JobName): Lists =>
+  ledger.hasRules(release012Level) ? shortLists(ledger.runs.reads, job) : 'all';
+
+/** If many planned runs are not done, begins a sweep that removes those before some work. Returns the lists that it leaves to the caller. */
+export function unlistPlansInSteps(ledger: Ledger, job: JobName, work: WorkRef, reason: Reason | null): Lists {
+  const lists = listsAtOnce(ledger, job);
+  if (lists === 'all') return lists;
+  const sweeps = ledger.overlay.table('planSweeps');
+  const known = sweeps.get(ledger.idOf(job));
+  const { forMs, id } =
+    known?.unlists !== undefined && isEarlierWork(work, known.unlists.before) ? known.unlists.before : work;
+  const sinceMs = Math.max(ledger.nowMs, wallMsOf(ledger.lastStampNs));
+  const unlists = { after: beforeTime(0), before: { forMs, id }, sinceMs, reason };
+  sweeps.put(ledger.idOf(job), { job, action: 'unlist', steps: 0, ...known, unlists });
+  ledger.runs.plans.isSweeping = true;
+  return lists;
 }

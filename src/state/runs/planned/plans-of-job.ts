@@ -6,6 +6,8 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { runLimits } from '../limits.ts';
 import { owed } from '../reasons/reason-rows.ts';
 import { because } from '../reasons/reasons.ts';
+import type { WorkRef } from '../records.ts';
+import { renameUndonePlans, undoneListOf } from '../unrepeated/undone-plans.ts';
 import { firstKeys, hasJob, readOwn } from './find-plan.ts';
 import { releasePlans } from './plan-holds.ts';
 import { allOwnRecords, plansOfJob, renamedKey } from './plan-keys.ts';
@@ -21,6 +23,7 @@ export function renamePlans(ledger: Ledger, jobId: string, to: JobName): void {
   const { overlay } = ledger;
   const index = overlay.table('planIndex');
   if (index.get(renamedKey(jobId)) !== undefined || hasOwnRecords(ledger, jobId)) index.put(renamedKey(jobId), to);
+  renameUndonePlans(overlay, jobId, to);
   const hold = overlay.table('planHolds').get(jobId);
   if (hold !== undefined) overlay.table('planHolds').put(jobId, { ...hold, job: to });
   const sweep = overlay.table('planSweeps').get(jobId);
@@ -66,8 +69,24 @@ export function orphansOf(ledger: Ledger, jobId: string, limit: number): readonl
   });
 }
 
+/** The same for their entries in the list of work that is not done. */
+export function listedOrphansOf(
+  { runs: { reads } }: Ledger,
+  jobId: string,
+  limit: number,
+): readonly { readonly ownerId: string; readonly work: WorkRef }[] {
+  const keys = [undoneListOf(jobId), `${jobId}@`].flatMap((prefix) => firstKeys(reads, 'undonePlans', prefix, limit));
+  return keys.slice(0, limit).flatMap((key) => {
+    const ownerId = key.slice(0, key.indexOf('\0'));
+    const owner = reads.get('undoneTotals', ownerId)?.job ?? '';
+    const work = reads.get('undonePlans', key)?.purpose;
+    return work === undefined || reads.get('jobIds', owner) === ownerId ? [] : { ownerId, work };
+  });
+}
+
 /** Begins to erase the runs of a job, unless it exists or its deletion can still be undone. */
 export function erasePlans(ledger: Ledger, job: JobName, jobId: string, canUndo: () => boolean): void {
-  if (orphansOf(ledger, jobId, 1).length === 0 || !ledger.hasRules(release012Level) || canUndo()) return;
+  const hasOrphans = orphansOf(ledger, jobId, 1).length + listedOrphansOf(ledger, jobId, 1).length > 0;
+  if (!hasOrphans || !ledger.hasRules(release012Level) || canUndo()) return;
   ledger.overlay.table('planSweeps').put(jobId, { job, action: 'erase', steps: 0 });
 }

@@ -56,13 +56,22 @@ export const planHold = record({ job: text<JobName>(), releasedMs: nullable(amou
 const givenUpRuns = record({ reason: reasonShape, dueUntilMs: amount(), retriesUntilMs: amount() });
 export type GivenUpRuns = Static<typeof givenUpRuns>;
 
+const listPosition = record({ forMs: amount<WallMs>(), id: text() });
+
 /** An action on any number of a job's planned runs, which takes several commands. */
 export const planSweep = record({
   job: text<JobName>(),
-  /** `release`: the runs that aren't given up may start afterwards. */
-  action: oneOf('release', 'erase'),
+  /** `release`: the runs that aren't given up may start afterwards. `unlist` holds no runs back. */
+  action: oneOf('release', 'erase', 'unlist'),
   /** Number of steps so far, by which the scheduler sees that its command was applied. */
   steps: count(),
   givesUp: later(givenUpRuns),
+  /**
+   * The work between `after` and `before` leaves the list of what is not done, unless it has failed since `sinceMs`.
+   * Without a reason, the history doesn't record that.
+   */
+  unlists: later(
+    record({ after: listPosition, before: listPosition, sinceMs: amount(), reason: nullable(reasonShape) }),
+  ),
 });
 export type PlanSweep = Static<typeof planSweep>;

@@ -6,8 +6,12 @@ import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { turnAwayPlan } from '../entrance/turn-away.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
+import { isEarlierWork } from '../launch/purposes.ts';
 import type { UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
+import { settle } from '../unrepeated/settle-work.ts';
+import { firstUndonePlans, takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
+import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { dropWork } from '../waiting/drop-work.ts';
 import { firstKeys, readOwn } from './find-plan.ts';
 import { removeExpiredPlans } from './plan-expiry.ts';
@@ -17,7 +21,7 @@ import { activeSweeps } from './plan-lists.ts';
 import { reopenSleeper } from './plan-queue.ts';
 import { isEndedState } from './plan-state.ts';
 import { hasBegun } from './planned-record.ts';
-import { orphansOf } from './plans-of-job.ts';
+import { listedOrphansOf, orphansOf } from './plans-of-job.ts';
 import type { PlanSweep } from './records.ts';
 
 const limits = {
@@ -45,8 +49,10 @@ export function continueSweeps(ledger: Ledger, nowNs: WallNs, out: Change[]): vo
   for (const [jobId, sweep] of activeSweeps(ledger.runs.reads, left / COST_OF_RELEASE)) {
     const step = { jobId, sweep, most: left, nowNs };
     left -= sweep.action === 'erase' ? erase(ledger, step) : giveUp(ledger, step, out);
+    const unlisted = unlist(ledger, { ...step, most: left });
+    left -= unlisted.examined;
     if (left <= 0) {
-      sweeps.put(jobId, { ...sweep, steps: sweep.steps + 1 });
+      sweeps.put(jobId, { ...unlisted.sweep, steps: sweep.steps + 1 });
       return;
     }
     sweeps.delete(jobId);
@@ -69,8 +75,26 @@ function erase(ledger: Ledger, { jobId, most }: Step): number {
     ledger.runs.plans.change(plan, 'erase', plan.run);
     if (isEndedState(plan.state)) index.delete(expiryKeyOf(plan.run));
   }
-  if (orphans.length < most) index.delete(renamedKey(jobId));
-  return orphans.length;
+  if (orphans.length === most) return most;
+  index.delete(renamedKey(jobId));
+  const listed = listedOrphansOf(ledger, jobId, most - orphans.length);
+  for (const { ownerId, work } of listed) takeUndoneOfDeleted(ledger.overlay, ownerId, work);
+  return orphans.length + listed.length;
+}
+
+/** Returns the sweep with its new position in the list of what is not done. */
+function unlist(ledger: Ledger, { sweep, most }: Step): { readonly sweep: PlanSweep; readonly examined: number } {
+  const { job, unlists } = sweep;
+  if (unlists === undefined) return { sweep, examined: 0 };
+  const { after, before, sinceMs, reason } = unlists;
+  const next = firstUndonePlans(ledger.runs.reads, job, most, after).filter(({ purpose }) =>
+    isEarlierWork(purpose, before),
+  );
+  const runs = next.filter(({ recordedMs }) => recordedMs <= sinceMs);
+  if (reason !== null) settle(ledger, job, runs, reason);
+  else for (const { purpose } of runs) takeUnrepeated(ledger, job, purpose);
+  const { forMs, id } = next.at(-1)?.purpose ?? after;
+  return { sweep: { ...sweep, unlists: { ...unlists, after: { forMs, id } } }, examined: next.length };
 }
 
 /** Returns the number of runs that it has ended. */

@@ -4,7 +4,6 @@ import { stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release012Level } from '../../machine/command-levels.ts';
-import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
@@ -29,7 +28,7 @@ import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { settleOtherWork } from '../unrepeated/settle-work.ts';
 import { addUnrepeated, countUnlisted, takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
-import { findUnrepeated, listsOfJob, mayBeCounted } from '../unrepeated/unrepeated-reads.ts';
+import { findUnrepeated, mayBeCounted, visitListsFrom } from '../unrepeated/unrepeated-reads.ts';
 import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
 import {
   hadNothingToDo,
@@ -340,11 +339,11 @@ function countReplacements(ledger: Ledger, { job: { name }, run, purpose }: Ende
 /** A job can owe a million planned runs, so this only reads the later ones, and no more than can be in its row of failures. */
 function countLaterFailures({ runs }: Ledger, { name, failuresInRow }: JobRecord, { forMs }: RunPurpose): number {
   let count = 0;
-  const add = (_: string, { state, purpose }: UnrepeatedRun): boolean => {
+  const add = ({ state, purpose }: UnrepeatedRun): boolean => {
     if (state !== 'missed' && state !== 'blocked' && purpose.forMs > forMs) count += 1;
     return count < failuresInRow;
   };
-  for (const list of listsOfJob(name)) runs.reads.scan('unrepeated', list, add, `${list}${timeKey(forMs)}`);
+  visitListsFrom(runs.reads, name, forMs, add);
   return count;
 }
 

@@ -13,11 +13,13 @@ import { planDoneAfterDeletion } from '../planned/plan-events.ts';
 import { erasePlans } from '../planned/plans-of-job.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
+import { findUnrepeatedFor } from './long-lists.ts';
 import type { UnrepeatedRun } from './records.ts';
 import type { BackedUpWork } from './saved-records.ts';
 import { restoreWork, saveRows, saveWork } from './saved-work.ts';
-import { addUnrepeated, takeUnrepeated } from './unrepeated-ledger.ts';
-import { eachRunOf } from './unrepeated-reads.ts';
+import { isPlannedWork, takeUndoneOfDeleted } from './undone-plans.ts';
+import { addUnrepeated, replacedLists, takeUnrepeated } from './unrepeated-ledger.ts';
+import { eachRunOf, runsNeedingResults } from './unrepeated-reads.ts';
 
 /* What a deleted job owes stays with its deliveries for as long as the deletion can be undone. */
 
@@ -35,14 +37,20 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   const { overlay, runs } = ledger;
   const jobId = ledger.idOf(job.name);
   adoptDeliveries(ledger, job.name);
-  const pieces = [...saveWork(runs.reads, job, wallMsOf(ledger.lastStampNs), interrupted)];
+  const pieces = [...saveWork(runs.reads, job, wallMsOf(ledger.lastStampNs), interrupted, replacedLists(ledger))];
+  // The undo finds the job blocked again if the saved work says so.
+  const blocked =
+    job.blocked && findUnrepeatedFor(runs.reads, job.name, job.blocked.forMs, ({ state }) => state === 'blocked');
+  if (blocked != null && isPlannedWork(blocked.purpose))
+    pieces.push({ job: job.name, isFirst: false, runs: [blocked], cycles: [] });
   // The pieces also show that the deliveries with this ID belong to no job.
   if (pieces.length === 0 && overlay.table('deliveryTotals').get(jobId) !== undefined)
     pieces.push({ job: job.name, isFirst: true, runs: [], cycles: [] });
   pieces.push(...saveRows(runs.reads, job.name));
   for (const [at, piece] of pieces.entries())
     overlay.table('deletedWork').put(prefixOf(job.name, jobId) + timeKey(at), piece);
-  const results = pieces.flatMap((piece) => piece.runs).flatMap(({ follows = [] }) => follows);
+  const owed = [...pieces.flatMap((piece) => piece.runs), ...runsNeedingResults(runs.reads, job)];
+  const results = owed.flatMap(({ follows = [] }) => follows);
   for (const parent of results.length === 0 ? [] : parentsOf(job))
     overlay.table('keptResults').put(`${ledger.idOf(jobName(parent))}\0${jobId}`, results);
   for (const held of heldDeliveriesOf(runs.reads, job)) endHold(ledger, job.name, held);
@@ -66,8 +74,9 @@ export function noteSuccessOfDeleted(ledger: Ledger, run: Run, node: NodeName): 
   const done = ledger.hasRules(release012Level) ? { by: run.runStamp, atMs: ledger.nowMs } : null;
   table.visit(`${run.job}\0`, (key, piece) => {
     const saved = piece.runs.flatMap(eachRunOf);
-    if (!saved.some(isThisWork)) return true;
-    const runs = saved.flatMap(without);
+    const undone = piece.isFirst ? takeUndoneOfDeleted(ledger.overlay, jobIdIn(key), purpose) : undefined;
+    if (undone === undefined && !saved.some(isThisWork)) return true;
+    const runs = (undone === undefined ? saved : [undone, ...saved]).flatMap(without);
     table.put(key, { ...piece, runs });
     if (!runs.some(isThisWork)) planDoneAfterDeletion(ledger.runs, jobIdIn(key), purpose, done);
     return true;

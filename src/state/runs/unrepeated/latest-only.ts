@@ -19,9 +19,16 @@ export const isCountingDelivery = (job: Pick<JobRecord, 'latestOnly'>, work: Wor
 export const isBeforeSuccess = ({ lastDone }: Pick<JobRecord, 'lastDone'>, { forMs }: WorkRef): boolean =>
   forMs < (lastDone?.forMs ?? 0);
 
-/** Whether work may be unnecessary, but the job doesn't say. Pages and commands only mention it briefly. */
+/**
+ * Whether work may be unnecessary, but the job doesn't say. Pages and commands only mention it briefly.
+ * The success of one planned run says nothing about another.
+ */
 export const isEarlierRun = (job: Pick<JobRecord, 'latestOnly' | 'heartbeat' | 'lastDone'>, work: Work): boolean =>
-  job.latestOnly === null && !eachCounts(job, work) && job.heartbeat === null && isBeforeSuccess(job, work);
+  job.latestOnly === null &&
+  sourceOf(work) !== 'plan' &&
+  !eachCounts(job, work) &&
+  job.heartbeat === null &&
+  isBeforeSuccess(job, work);
 
 interface SomeWork {
   readonly purpose: Work;

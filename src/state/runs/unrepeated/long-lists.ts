@@ -1,9 +1,18 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
-import { timeKey } from '../../machine/keys.ts';
+import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { scanInSlices } from '../../machine/table-slices.ts';
-import type { UnrepeatedRun } from './records.ts';
-import { eachRunOf, listsOfJob, unrepeatedRuns } from './unrepeated-reads.ts';
+import type { UndoneTotals, UnrepeatedRun } from './records.ts';
+import {
+  allUndoneTotals,
+  hasManyUndonePlans,
+  lastUndonePlans,
+  type ReadsFromEnd,
+  limits as undoneLimits,
+  undonePlanSlices,
+  undoneTotalsOf,
+} from './undone-plans.ts';
+import { eachRunOf, unrepeatedRuns, visitListsFrom } from './unrepeated-reads.ts';
 
 /* A job can have a million planned runs that are not done. These functions never hold all of them in memory. */
 
@@ -20,37 +29,64 @@ type Reads = Pick<TableReader, 'get' | 'scan'>;
 
 const oldestFirst = (runs: UnrepeatedRun[]): readonly UnrepeatedRun[] => runs.sort((a, b) => a.atMs - b.atMs);
 
+/** Returns what stands for the planned runs of a job that has many, such as the latest ones. */
+export type PlanSample = (totals: UndoneTotals) => readonly UnrepeatedRun[];
+
 /**
  * Yields the runs of one job, or of all jobs in the order of their names. Each part belongs to one job, and is sorted by
  * time. Only a long list has several parts. Empty parts in between let a caller that counts parts pause in time.
  */
-export function* unrepeatedParts(reads: Reads, job?: JobName): Generator<readonly UnrepeatedRun[], void> {
+export function* unrepeatedParts(
+  reads: Reads,
+  job?: JobName,
+  sample?: PlanSample,
+): Generator<readonly UnrepeatedRun[], void> {
   let runs: UnrepeatedRun[] = [];
-  for (const slice of scanInSlices(reads, 'unrepeated', job === undefined ? '' : `${job}\0`, RECORDS_PER_READ))
-    for (const [at, record] of slice.entries()) {
-      if (runs.length >= limits.unrepeatedInMemory || (runs.length > 0 && runs[0]?.job !== record.job)) {
-        yield oldestFirst(runs);
-        runs = [];
-      } else if ((at + 1) % RECORDS_PER_YIELD === 0) yield [];
-      runs.push(...eachRunOf(record));
-    }
+  let read = 0;
+  for (const record of recordsByJob(reads, job, sample)) {
+    read += 1;
+    if (runs.length >= limits.unrepeatedInMemory || (runs.length > 0 && runs[0]?.job !== record.job)) {
+      yield oldestFirst(runs);
+      runs = [];
+    } else if (read % RECORDS_PER_YIELD === 0) yield [];
+    runs.push(...eachRunOf(record));
+  }
   if (runs.length > 0) yield oldestFirst(runs);
+}
+
+/** The planned runs of each job follow its other records. */
+function* recordsByJob(
+  reads: Reads,
+  job: JobName | undefined,
+  sample: PlanSample | undefined,
+): Generator<UnrepeatedRun, void> {
+  const owners = (job === undefined ? allUndoneTotals(reads) : [undoneTotalsOf(reads, job)]).toReversed();
+  function* plansBefore(name: JobName | null): Generator<UnrepeatedRun, void> {
+    for (let next = owners.at(-1); next !== undefined; next = owners.at(-1)) {
+      if (name !== null && compareBytewise(next.job, name) >= 0) return;
+      owners.pop();
+      if (sample !== undefined && hasManyUndonePlans(reads, next.job)) yield* sample(next);
+      else if (next.runs > 0) for (const slice of undonePlanSlices(reads, next.job, RECORDS_PER_READ)) yield* slice;
+    }
+  }
+  for (const slice of scanInSlices(reads, 'unrepeated', job === undefined ? '' : `${job}\0`, RECORDS_PER_READ))
+    for (const record of slice) {
+      if (owners.length > 0) yield* plansBefore(record.job);
+      yield record;
+    }
+  yield* plansBefore(null);
 }
 
 export const isLongList = (summary: { readonly listed: number } | null | undefined): boolean =>
   (summary?.listed ?? 0) > limits.unrepeatedInMemory;
 
-/** Like `unrepeatedRuns`, but of a long list, it only returns the latest due times, requests and deliveries. */
-export function latestUnrepeated(
-  reads: Reads & { lastKeys(table: 'unrepeated', prefix: string, limit: number): readonly string[] },
-  job: JobName,
-): readonly UnrepeatedRun[] {
-  if (!isLongList(reads.get('progress', job)?.unrepeated)) return unrepeatedRuns(reads, job);
-  const keys = listsOfJob(job).flatMap((list) =>
-    reads.lastKeys('unrepeated', list, limits.unrepeatedInMemory).toReversed(),
-  );
-  const records = keys.flatMap((key) => reads.get('unrepeated', key) ?? []);
-  return oldestFirst(records.flatMap(eachRunOf));
+/** Like `unrepeatedRuns`, but with only the latest of many planned runs. */
+export function latestUnrepeated(reads: ReadsFromEnd, job: JobName): readonly UnrepeatedRun[] {
+  if (!hasManyUndonePlans(reads, job)) return unrepeatedRuns(reads, job);
+  return oldestFirst([
+    ...unrepeatedRuns(reads, job, 'limited'),
+    ...lastUndonePlans(reads, job, undoneLimits.undonePlansAtOnce),
+  ]);
 }
 
 /** Searches the runs of a job whose work is for this time, up to `limits.unrepeatedInMemory` of them. */
@@ -62,12 +98,12 @@ export function findUnrepeatedFor(
 ): UnrepeatedRun | undefined {
   let found: UnrepeatedRun | undefined;
   let left: number = limits.unrepeatedInMemory;
-  const visit = (_: string, record: UnrepeatedRun): boolean => {
+  const visit = (record: UnrepeatedRun): boolean => {
     if (record.purpose.forMs !== forMs) return false;
     found ??= eachRunOf(record).find(isWanted);
     left -= 1;
     return found === undefined && left > 0;
   };
-  for (const list of listsOfJob(job)) reads.scan('unrepeated', list, visit, list + timeKey(forMs));
+  visitListsFrom(reads, job, forMs, visit);
   return found;
 }

@@ -19,7 +19,7 @@ import { isBeforeSuccess } from './latest-only.ts';
 import { unrepeatedOf } from './record-of-run.ts';
 import { unrepeatedStates } from './records.ts';
 import { addUnrepeated, limits, takeUnrepeated } from './unrepeated-ledger.ts';
-import { findRecord, unrepeatedRuns } from './unrepeated-reads.ts';
+import { findRecord, shortLists, unrepeatedRuns } from './unrepeated-reads.ts';
 
 /**
  * Derives from the stored runs and the history of a job whether it works, and which work wasn't done. Called after the
@@ -95,7 +95,7 @@ export function deriveFromPastRuns(ledger: Ledger, name: JobName, nowMs: WallMs,
   }
   if (job.parentJob === '') return;
   const current = ledger.job(name) ?? job;
-  const blocked = unrepeatedRuns(reads, name).findLast(({ state }) => state === 'blocked');
+  const blocked = unrepeatedRuns(reads, name, shortLists(reads, name)).findLast(({ state }) => state === 'blocked');
   if (blocked !== undefined) markBlocked(ledger, current, blocked.purpose.forMs, blocked.blockedBy);
 }
 

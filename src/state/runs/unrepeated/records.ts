@@ -70,7 +70,21 @@ export const unrepeatedSummary = record({
   deliveryRecords: later(amount(), 0),
   /** Number of records with `succeededAgainMs`. */
   expiringRecords: later(amount(), 0),
-  /** Number of records for planned runs, which is a part of `requestRecords`. It may lack some that are from release 0.10. */
+  /** Number of records for planned runs, which is a part of `requestRecords`. */
   planRecords: later(count()),
 });
 export type UnrepeatedSummary = Static<typeof unrepeatedSummary>;
+
+/** The running totals of a job's planned runs that are not done. */
+export const undoneTotals = record({
+  /** The job's latest name. The totals outlive its deletion. */
+  job: text<JobName>(),
+  runs: count(),
+  /** Number of those that were blocked by parents, that need the results of parents, and that name nodes. */
+  blocked: count(),
+  withResults: count(),
+  withNodes: count(),
+  /** No run is for a later time. */
+  latestMs: amount<WallMs>(),
+});
+export type UndoneTotals = Static<typeof undoneTotals>;

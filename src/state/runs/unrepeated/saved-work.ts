@@ -21,8 +21,9 @@ import { attemptsOf } from '../storage/run-ledger.ts';
 import { unrepeatedOf } from './record-of-run.ts';
 import type { UnrepeatedRun } from './records.ts';
 import type { BackedUpWork } from './saved-records.ts';
-import { addUnrepeated, dropUnrepeated, restoreCounted } from './unrepeated-ledger.ts';
-import { storedRecords } from './unrepeated-reads.ts';
+import { undonePlanSlices } from './undone-plans.ts';
+import { addUnrepeated, forgetUnrepeated, replacedLists, restoreCounted } from './unrepeated-ledger.ts';
+import { type Lists, storedRecords, unrepeatedKey } from './unrepeated-reads.ts';
 
 /* The list of a job is data: backups and deletions save it, and bring it back as it was. */
 
@@ -41,11 +42,13 @@ export function* saveWork(
   job: JobRecord,
   nowMs: WallMs,
   interrupted: Interruption,
+  lists: Lists = 'all',
 ): Generator<BackedUpWork> {
   const { name, unrepeated: summary } = job;
-  const listed = summary === null ? [] : storedRecords(reads, name);
+  const listed = summary === null ? [] : storedRecords(reads, name, 'limited');
   const held = heldDeliveriesOf(reads, job).map((one) => ({ ...workOfHeld(name, one, nowMs), ...interrupted(false) }));
-  const runs = [...listed, ...openWork(reads, job, nowMs, interrupted), ...held];
+  const open = openWork(reads, job, nowMs, interrupted);
+  const runs = [...listed, ...open, ...held];
   const cycles = awaitsAll(job) ? readCycles(reads, name) : [];
   // An empty list is data too, if the history of the job suggests something else.
   const mayImplyWork = job.errorCount > 0 || job.notesKept > 0 || summary !== null;
@@ -54,6 +57,16 @@ export function* saveWork(
   yield { job: name, isFirst: true, runs: runs.slice(0, RUNS_PER_PIECE), cycles, ...counted };
   for (let at = RUNS_PER_PIECE; at < runs.length; at += RUNS_PER_PIECE)
     yield { job: name, isFirst: false, runs: runs.slice(at, at + RUNS_PER_PIECE), cycles: [] };
+  if (lists !== 'all' || summary === null) return;
+  // Work that a rerun is repeating was already saved as interrupted.
+  const saved = new Set(open.map(({ purpose }) => unrepeatedKey(name, purpose)));
+  for (const slice of undonePlanSlices(reads, name, RUNS_PER_PIECE))
+    yield {
+      job: name,
+      isFirst: false,
+      runs: slice.filter(({ purpose }) => !saved.has(unrepeatedKey(name, purpose))),
+      cycles: [],
+    };
 }
 
 /** Yields the rows of a job's nodes. */
@@ -138,9 +151,7 @@ export function restoreWork(
   for (const step of steps) putStep(ledger, name, step);
   if (learned !== undefined) ledger.overlay.table('parentCycles').put(name, learned);
   // A restore has already listed the planned runs that have become due since the backup.
-  const isKept = (listed: UnrepeatedRun): boolean =>
-    planKeyOf(listed) !== undefined && ledger.hasRules(release012Level);
-  if (isFirst) dropUnrepeated(ledger, name, isKept, Number.POSITIVE_INFINITY);
+  if (isFirst) forgetUnrepeated(ledger, name, replacedLists(ledger));
   for (const run of runs) {
     reportInterruptedPlan(ledger, name, run, out);
     addUnrepeated(ledger, { ...run, job: name });

@@ -5,14 +5,16 @@ import { childrenOf } from '../chains/after.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../launch/purposes.ts';
 import { planSettled } from '../planned/plan-events.ts';
 import { settlingMs } from '../planned/plan-expiry.ts';
+import { unlistPlansInSteps } from '../planned/plan-holds.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { EndedRun, RunInput, RunPurpose, WorkRef } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
 import { needsEachNode, owingNodes } from './each-node.ts';
 import { isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
 import type { UnrepeatedRun } from './records.ts';
+import { allUndoneTotals, beforeTime, undoneTotalsOf, visitUndonePlans } from './undone-plans.ts';
 import { addUnrepeated, dropCounted, startExpiry, takeUnrepeated } from './unrepeated-ledger.ts';
-import { countLimitedRequests, unrepeatedRuns } from './unrepeated-reads.ts';
+import { countLimitedRequests, type Lists, listsWith, unrepeatedRuns } from './unrepeated-reads.ts';
 
 /*
  * Work is owed for each input, and for each node if its job needs each node. Besides its own success, only a later one
@@ -44,18 +46,22 @@ export function settleOtherWork(
   nowMs: WallMs,
 ): void {
   const remainingOf = remainingAfter(ledger, job, run, purpose);
-  const earlier = (): readonly UnrepeatedRun[] =>
-    unrepeatedRuns(ledger.runs.reads, job.name).filter((one) => isEarlierWork(one.purpose, purpose));
+  const earlier = (lists: Lists): readonly UnrepeatedRun[] =>
+    unrepeatedRuns(ledger.runs.reads, job.name, lists).filter((one) => isEarlierWork(one.purpose, purpose));
   if (needsOnlyLatest(job)) {
-    settle(ledger, job.name, narrow(ledger, earlier(), remainingOf), because('superseded'));
-    if (run.result === 'succeeded' && !isPart(purpose)) dropCounted(ledger, job.name, purpose.forMs);
+    const isWholeSuccess = run.result === 'succeeded' && !isPart(purpose);
+    const coversAll =
+      isWholeSuccess && (!needsEachNode(ledger, job) || undoneTotalsOf(ledger.runs.reads, job.name).withNodes === 0);
+    const lists = coversAll ? unlistPlansInSteps(ledger, job.name, purpose, because('superseded')) : 'all';
+    settle(ledger, job.name, narrow(ledger, earlier(lists), remainingOf), because('superseded'));
+    if (isWholeSuccess) dropCounted(ledger, job.name, purpose.forMs);
     return;
   }
   if (run.result !== 'succeeded') return;
   if (job.latestOnly === null) startExpiry(ledger, job, purpose.forMs, (one) => remainingOf(one)?.length === 0, nowMs);
   if (run.startedBy?.how !== 'request' || countLimitedRequests(job.unrepeated) === 0) return;
   // People repeat a failed manual run by requesting it again. The new run also starts the children that the old one has blocked.
-  const same = earlier().filter((one) => isSameRequest(one, run));
+  const same = earlier('limited').filter((one) => isSameRequest(one, run));
   const settled = narrow(ledger, same, (one) => (one.nodes === undefined ? [] : remainingOf(one)));
   settleWithBlockedChildren(ledger, job, settled, because('repeated_meanwhile'));
 }
@@ -100,11 +106,15 @@ function narrow(ledger: Ledger, runs: readonly UnrepeatedRun[], remainingOf: Rem
 export function settlePartsOfNode(ledger: Ledger, node: NodeName): readonly JobName[] {
   const names = new Set<JobName>();
   const wholeRuns: UnrepeatedRun[] = [];
-  ledger.overlay.table('unrepeated').visit('', (_, listed) => {
+  const { reads } = ledger.runs;
+  const collect = (listed: UnrepeatedRun): boolean => {
     if (listed.nodes?.includes(node)) names.add(listed.job);
     else if (listed.onlyNode?.node === node) wholeRuns.push(listed);
     return true;
-  });
+  };
+  reads.scan('unrepeated', '', (_, listed) => collect(listed));
+  for (const { job, withNodes } of allUndoneTotals(reads))
+    if (withNodes > 0) visitUndonePlans(reads, job, beforeTime(0), collect);
   for (const { onlyNode: _, ...listed } of wholeRuns) addUnrepeated(ledger, listed);
   const jobs = [...names].flatMap((name) => ledger.job(name) ?? []).filter((job) => needsEachNode(ledger, job));
   const remainingOf: Remaining = ({ nodes }) => nodes?.filter((other) => other !== node);
@@ -112,7 +122,7 @@ export function settlePartsOfNode(ledger: Ledger, node: NodeName): readonly JobN
     settle(
       ledger,
       name,
-      narrow(ledger, unrepeatedRuns(ledger.runs.reads, name), remainingOf),
+      narrow(ledger, unrepeatedRuns(reads, name, listsWith(reads, name, 'withNodes')), remainingOf),
       because('node_removed', node),
     );
   return jobs.map(({ name }) => name);
@@ -122,7 +132,8 @@ export function settlePartsOfNode(ledger: Ledger, node: NodeName): readonly JobN
 export function settleWorkBeforeSuccess(ledger: Ledger, name: JobName): void {
   const job = ledger.job(name);
   if (job?.unrepeated == null) return;
-  const earlier = unrepeatedRuns(ledger.runs.reads, name).filter(({ purpose }) => isBeforeSuccess(job, purpose));
+  const lists = unlistPlansInSteps(ledger, name, beforeTime(job.lastDone?.forMs ?? 0), because('superseded'));
+  const earlier = unrepeatedRuns(ledger.runs.reads, name, lists).filter(({ purpose }) => isBeforeSuccess(job, purpose));
   settle(ledger, name, earlier, because('superseded'));
   dropCounted(ledger, name, job.lastDone?.forMs ?? 0);
 }
@@ -152,7 +163,7 @@ function settleWithBlockedChildren(
     settleWithBlockedChildren(
       ledger,
       child,
-      unrepeatedRuns(ledger.runs.reads, child.name).filter(isBlockedByThem),
+      unrepeatedRuns(ledger.runs.reads, child.name, 'limited').filter(isBlockedByThem),
       reason,
     );
 }

@@ -3,6 +3,7 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
@@ -10,11 +11,13 @@ import { forDueTime, isSameWork, sourceOf } from '../launch/purposes.ts';
 import { planListChanged } from '../planned/plan-events.ts';
 import type { WorkRef } from '../records.ts';
 import { type Expiring, expiryOf, mayExpire, NEVER_MS } from './expiry.ts';
-import type { UnrepeatedRun, UnrepeatedSummary } from './records.ts';
+import type { UndoneTotals, UnrepeatedRun, UnrepeatedSummary } from './records.ts';
+import { isPlannedWork, renameUndonePlans, undoneTotalsOf, writeUndonePlan } from './undone-plans.ts';
 import {
   countLimitedRequests,
   eachRunOf,
   findRecord,
+  type Lists,
   listOfWork,
   listsBySource,
   storedRecords,
@@ -39,8 +42,6 @@ const lists = {
 } as const;
 
 const listOf = (work: WorkRef) => lists[listsBySource[sourceOf(work)]];
-
-const isUnlimited = (work: WorkRef): boolean => sourceOf(work) === 'plan';
 
 const DAY_MS = 86_400_000;
 const nothing: UnrepeatedSummary = {
@@ -73,9 +74,9 @@ function changeSummary(ledger: Ledger, name: JobName, change: (before: Unrepeate
 /** Stores a record if `by` is 1, and deletes it if `by` is -1. */
 function write(ledger: Ledger, run: UnrepeatedRun, by: 1 | -1): void {
   const { job, purpose } = run;
-  const [table, key] = [ledger.overlay.table('unrepeated'), unrepeatedKey(job, purpose)];
-  if (by > 0) table.put(key, run);
-  else table.delete(key, run);
+  if (isPlannedWork(purpose)) writeUndonePlan(ledger.overlay, ledger.idOf(job), run, by);
+  else if (by > 0) ledger.overlay.table('unrepeated').put(unrepeatedKey(job, purpose), run);
+  else ledger.overlay.table('unrepeated').delete(unrepeatedKey(job, purpose), run);
   changeSummary(ledger, job, (before) => withRecord(ledger, before, run, by));
   reviewDelivery(ledger, job, run.input);
   planListChanged(ledger.runs, job, purpose);
@@ -86,7 +87,7 @@ function withRecord(ledger: Ledger, before: UnrepeatedSummary, run: UnrepeatedRu
   const records = listOf(purpose).counter;
   return {
     ...before,
-    ...(isUnlimited(purpose) && { planRecords: Math.max(0, (before.planRecords ?? 0) + by) }),
+    ...(isPlannedWork(purpose) && { planRecords: Math.max(0, (before.planRecords ?? 0) + by) }),
     [records]: before[records] + by,
     listed: before.listed + by * (1 + laterMs.length),
     expiringRecords: before.expiringRecords + (succeededAgainMs === undefined ? 0 : by),
@@ -99,8 +100,29 @@ function withRecord(ledger: Ledger, before: UnrepeatedSummary, run: UnrepeatedRu
 export function recountUnrepeated(ledger: Ledger, { name, unrepeated }: JobRecord): UnrepeatedSummary | null {
   const { counted, countedUntilMs, expiresMs } = unrepeated ?? nothing;
   let summary = { ...nothing, counted, countedUntilMs, expiresMs };
-  for (const run of storedRecords(ledger.runs.reads, name)) summary = withRecord(ledger, summary, run, 1);
+  for (const run of storedRecords(ledger.runs.reads, name, 'limited')) summary = withRecord(ledger, summary, run, 1);
+  summary = withPlans(summary, undoneTotalsOf(ledger.runs.reads, name));
   return summary.listed + counted.length === 0 ? null : summary;
+}
+
+function withPlans(before: UnrepeatedSummary, { runs, latestMs }: UndoneTotals): UnrepeatedSummary {
+  const added = runs - (before.planRecords ?? 0);
+  if (added === 0) return before;
+  return {
+    ...before,
+    planRecords: runs,
+    requestRecords: before.requestRecords + added,
+    listed: before.listed + added,
+    latestMs: wallMs(Math.max(before.latestMs, latestMs)),
+  };
+}
+
+/** Called when a deleted job returns. Its planned runs that are not done have stayed where they were. */
+export function adoptUndonePlans(ledger: Ledger, name: JobName): void {
+  const totals = undoneTotalsOf(ledger.runs.reads, name);
+  if (totals.runs === 0) return;
+  renameUndonePlans(ledger.overlay, ledger.idOf(name), name);
+  changeSummary(ledger, name, (before) => withPlans(before, totals));
 }
 
 /** Called after a success for `forMs`. `isCovered`: whether it has included all nodes that lack some earlier work. */
@@ -151,7 +173,6 @@ export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
   if (limited > (counter === 'dueRecords' ? dueTimeLimit(ledger, run) : most))
     ledger.overlay.table('unrepeated').visit(listOfWork(run.job, run.purpose), (_, oldest) => {
       const { purpose, laterMs = [] } = oldest;
-      if (isUnlimited(purpose)) return true;
       countUnlisted(ledger, oldest, 1 + laterMs.length, laterMs.at(-1) ?? purpose.forMs);
       write(ledger, oldest, -1);
       return false;
@@ -222,11 +243,12 @@ export function takeUnrepeated(ledger: Ledger, name: JobName, work: WorkRef): Un
 export function dropUnrepeated(
   ledger: Ledger,
   name: JobName,
+  lists: Lists,
   isKept: (run: UnrepeatedRun) => boolean,
   nowMs: number,
 ): void {
   if (ledger.job(name)?.unrepeated == null) return;
-  const stored = storedRecords(ledger.runs.reads, name);
+  const stored = storedRecords(ledger.runs.reads, name, lists);
   for (const { purpose } of stored.flatMap(eachRunOf).filter((run) => !isKept(run)))
     takeUnrepeated(ledger, name, purpose);
   changeSummary(ledger, name, (before) => {
@@ -235,14 +257,16 @@ export function dropUnrepeated(
       ...counted.map(({ expiresMs }) => expiresMs),
       ...stored.filter(isKept).map((run) => expiryIn(ledger, run)),
     ];
-    // A job can owe more planned runs than a function can have arguments.
     const expiresMs = times.reduce((first, atMs) => wallMs(Math.min(first, atMs)), nothing.expiresMs);
     return { ...before, counted, expiresMs };
   });
 }
 
 export const expireUnrepeated = (ledger: Ledger, job: JobName, nowMs: WallMs): void =>
-  dropUnrepeated(ledger, job, (run) => expiryIn(ledger, run) > nowMs, nowMs);
+  dropUnrepeated(ledger, job, 'limited', (run) => expiryIn(ledger, run) > nowMs, nowMs);
 
-export const forgetUnrepeated = (ledger: Ledger, job: JobName): void =>
-  dropUnrepeated(ledger, job, () => false, Number.POSITIVE_INFINITY);
+export const forgetUnrepeated = (ledger: Ledger, job: JobName, lists: Lists = 'all'): void =>
+  dropUnrepeated(ledger, job, lists, () => false, Number.POSITIVE_INFINITY);
+
+/** The lists that a deletion or a restore replaces. Release 0.11 includes the planned runs. */
+export const replacedLists = (ledger: Ledger): Lists => (ledger.hasRules(release012Level) ? 'limited' : 'all');

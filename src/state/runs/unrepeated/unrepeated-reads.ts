@@ -2,17 +2,29 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
+import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { eachPurposeOf, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { WorkRef } from '../records.ts';
 import type { UnrepeatedRun } from './records.ts';
+import {
+  beforeTime,
+  findUndonePlan,
+  hasManyUndonePlans,
+  isPlannedWork,
+  undoneTotalsOf,
+  visitUndonePlans,
+} from './undone-plans.ts';
 
-/** Each job has three lists, with separate limits, so that frequent due times don't displace a payment. */
+/**
+ * Each job has three lists, with separate limits, so that frequent due times don't displace a payment. Planned runs count
+ * as requests, but `undone-plans.ts` stores them.
+ */
 export const listsBySource = { due_time: 'd', request: 'r', plan: 'r', delivery: 'w' } as const;
 
 /** The keys of the table `unrepeated` begin with the job, and sort by time within each of its lists. */
 export const listOfWork = (job: JobName, work: Pick<WorkRef, 'id'>): string =>
   `${job}\0${listsBySource[sourceOf(work)]}\0`;
-export const listsOfJob = (job: JobName): readonly string[] =>
+const listsOfJob = (job: JobName): readonly string[] =>
   [...new Set(Object.values(listsBySource))].map((list) => `${job}\0${list}\0`);
 export const unrepeatedKey = (job: JobName, work: WorkRef): string =>
   `${listOfWork(job, work)}${timeKey(work.forMs)}${work.id}`;
@@ -38,6 +50,7 @@ type ListOwner = Pick<JobRecord, 'name' | 'unrepeated'>;
 /** Returns the stored record that contains this work. */
 export function findRecord(reads: Reads, job: ListOwner, work: WorkRef): UnrepeatedRun | undefined {
   if (job.unrepeated === null || work.forMs > job.unrepeated.latestMs) return undefined;
+  if (isPlannedWork(work)) return findUndonePlan(reads, job.name, work);
   let found = reads.get('unrepeated', unrepeatedKey(job.name, work));
   const search = (_: string, one: UnrepeatedRun): boolean => {
     if (one.purpose.id === work.id && one.laterMs?.includes(work.forMs)) found = one;
@@ -53,20 +66,42 @@ export function findUnrepeated(reads: Reads, job: ListOwner, work: WorkRef): Unr
   return found && eachRunOf(found).find(({ purpose }) => isSameWork(purpose, work));
 }
 
+/** `limited`: all but the planned runs, of which a job can have a million. */
+export type Lists = 'all' | 'limited' | 'due_time';
+
 /** Returns the records of a job as they are stored, so one of them can stand for several due times. */
-export function storedRecords(reads: Reads, job: JobName, only?: 'due_time'): readonly UnrepeatedRun[] {
+export function storedRecords(reads: Reads, job: JobName, lists: Lists = 'all'): readonly UnrepeatedRun[] {
   const records: UnrepeatedRun[] = [];
-  reads.scan(
-    'unrepeated',
-    only === undefined ? `${job}\0` : listOfWork(job, { id: '' }),
-    (_, one) => records.push(one) > 0,
-  );
+  const add = (record: UnrepeatedRun): boolean => {
+    records.push(record);
+    return true;
+  };
+  reads.scan('unrepeated', lists === 'due_time' ? listOfWork(job, { id: '' }) : `${job}\0`, (_, one) => add(one));
+  if (lists === 'all') visitUndonePlans(reads, job, beforeTime(0), add);
   return records;
 }
 
+/** Leaves out the planned runs unless one of them is of the kind that the caller looks for. */
+export const listsWith = (reads: Reads, job: JobName, kind: 'blocked' | 'withResults' | 'withNodes'): Lists =>
+  undoneTotalsOf(reads, job)[kind] > 0 ? 'all' : 'limited';
+
+/** Leaves out the planned runs if they are too many to be read at once. */
+export const shortLists = (reads: Reads, job: JobName): Lists => (hasManyUndonePlans(reads, job) ? 'limited' : 'all');
+
+/** Visits the records for this time or later, list by list. When `visit` returns false, it continues with the next list. */
+export function visitListsFrom(
+  reads: Reads,
+  job: JobName,
+  forMs: WallMs,
+  visit: (record: UnrepeatedRun) => boolean,
+): void {
+  for (const list of listsOfJob(job)) reads.scan('unrepeated', list, (_, one) => visit(one), list + timeKey(forMs));
+  visitUndonePlans(reads, job, beforeTime(forMs), visit);
+}
+
 /** Returns the runs of a job that weren't repeated, oldest first. */
-export function unrepeatedRuns(reads: Reads, job: JobName, only?: 'due_time'): readonly UnrepeatedRun[] {
-  const runs = storedRecords(reads, job, only).flatMap(eachRunOf);
+export function unrepeatedRuns(reads: Reads, job: JobName, lists: Lists = 'all'): readonly UnrepeatedRun[] {
+  const runs = storedRecords(reads, job, lists).flatMap(eachRunOf);
   return runs.sort((a, b) => a.atMs - b.atMs);
 }
 
@@ -85,3 +120,12 @@ export const countUnrepeated = ({ unrepeated }: Pick<Progress, 'unrepeated'>): n
 /** Returns the number of records for requested runs, apart from planned ones, which have no limit. */
 export const countLimitedRequests = (summary: Progress['unrepeated']): number =>
   (summary?.requestRecords ?? 0) - (summary?.planRecords ?? 0);
+
+/** Returns the listed runs of a child whose reruns get the results of its parents. */
+export function runsNeedingResults(reads: Reads, child: JobRecord): readonly UnrepeatedRun[] {
+  if (child.unrepeated === null) return [];
+  if (followsParentNodes(child)) return unrepeatedRuns(reads, child.name);
+  return unrepeatedRuns(reads, child.name, listsWith(reads, child.name, 'withResults')).filter(
+    ({ state }) => state !== 'blocked',
+  );
+}

@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { jobName } from '../../../../../src/common/units.ts';
 import { latestUnrepeated, limits, unrepeatedParts } from '../../../../../src/state/runs/unrepeated/long-lists.ts';
+import { limits as undoneLimits } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
 import { ReminderWorld } from '../../../../support/api/reminder-world.ts';
 
 const FAILED = 23;
@@ -19,6 +20,9 @@ function afterFailures(fields: ConstructorParameters<typeof ReminderWorld>[0] = 
 function lowerLimit(): void {
   const original = { ...limits };
   Object.assign(limits, { unrepeatedInMemory: 5 });
+  const undone = { ...undoneLimits };
+  Object.assign(undoneLimits, { undonePlansAtOnce: 5 });
+  onTestFinished(() => void Object.assign(undoneLimits, undone));
   onTestFinished(() => void Object.assign(limits, original));
 }
 
