@@ -32,7 +32,7 @@ import { runId } from '../../../src/state/runs/runs.ts';
 import { expiryOf } from '../../../src/state/runs/unrepeated/expiry.ts';
 import { latestForEachNode } from '../../../src/state/runs/unrepeated/later-work.ts';
 import { isBeforeSuccess, isEarlierRun } from '../../../src/state/runs/unrepeated/latest-only.ts';
-import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
+import { type PlanSample, unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import { findManualSuccess } from '../../../src/state/runs/unrepeated/manual-success.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts';
@@ -55,6 +55,7 @@ interface Selection {
   readonly isLatestOnly: boolean;
   /** Only the earlier runs (see `isEarlierRun`), or only the others. Undefined for both. */
   readonly earlier?: boolean | undefined;
+  readonly sample?: PlanSample | undefined;
 }
 
 type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'listedJob'>;
@@ -167,7 +168,7 @@ const namesToRead = (state: Reads, names: readonly JobName[]): ReadonlySet<JobNa
 /** Returns the selected runs, in the parts of `unrepeatedParts`. They are only read while the result is iterated. */
 export function selectUnrepeated(
   state: Reads,
-  { prefixes, selector, problem: id, isLatestOnly, earlier }: Selection,
+  { prefixes, selector, problem: id, isLatestOnly, earlier, sample }: Selection,
 ): Iterable<readonly UnrepeatedRun[]> {
   const problem = id === undefined ? undefined : (findProblem(state, id) ?? refuse('problem_not_found'));
   const select = (all: readonly UnrepeatedRun[]): readonly UnrepeatedRun[] => {
@@ -179,10 +180,10 @@ export function selectUnrepeated(
     return affected === undefined ? [] : unrepeatedInProblem(problem, affected, all);
   };
   function* ofNamedJobs(): Generator<readonly UnrepeatedRun[]> {
-    for (const name of namesToRead(state, selector.names)) yield* unrepeatedParts(state, name);
+    for (const name of namesToRead(state, selector.names)) yield* unrepeatedParts(state, name, sample);
   }
   function* read(): Generator<readonly UnrepeatedRun[]> {
-    for (const all of selector.names.length > 0 ? ofNamedJobs() : unrepeatedParts(state)) {
+    for (const all of selector.names.length > 0 ? ofNamedJobs() : unrepeatedParts(state, undefined, sample)) {
       const selected = select(all);
       yield earlier === undefined ? selected : splitByAge(state, selected)[earlier ? 'earlier' : 'current'];
     }

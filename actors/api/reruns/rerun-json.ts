@@ -17,6 +17,7 @@ import {
 import { selectorSchema } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { CausedRun } from '../../../src/state/reruns/caused-runs.ts';
+import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import type { LeftOutRuns, RerunPlan } from '../../../src/state/reruns/plan.ts';
 import {
   type PlannedStep,
@@ -47,8 +48,7 @@ import { repeatedParams } from './repeated-params.ts';
 const limits = {
   /** Maximum number of concurrent steps of a rerun. */
   maxConcurrentRerunSteps: 50,
-  /** Maximum number of steps in a response with `steps=notable`. */
-  notableSteps: 100,
+
   /** Number of steps of a plan for which the runs of their parents are read, which takes a few milliseconds. */
   stepsWithParentInput: 200,
 } as const;
@@ -136,6 +136,10 @@ export const planSchema = objectOf({
     description: 'The runs of later jobs that start if all runs before them succeed.',
   },
   hidden_runs: { ...count, description: 'Number of further such runs, of jobs that the caller may not see.' },
+  further_runs: optional({
+    ...listOf(objectOf({ job: text, runs: count })),
+    description: 'Planned runs that are repeated after the steps, and are only counted here.',
+  }),
   left_out: leftOutRuns,
   jobs: {
     ...listOf(objectOf({ job: text, owner: text, follows: flag })),
@@ -210,7 +214,7 @@ export const stepsOf = (state: Pick<StateReads, 'list'>, rerun: Rerun): readonly
 export const stepChoice = {
   ...oneOf(['all', 'notable', 'none']),
   default: 'all',
-  description: `Which steps to list. \`notable\`: the first ${limits.notableSteps} that are running, have failed or were cancelled.`,
+  description: `Which steps to list. \`notable\`: the first ${rerunLimits.notableSteps} that are running, have failed or were cancelled.`,
 } as const;
 
 /** Returns the steps that a client has asked for. `visible`: all that it may see, if some are hidden from it. */
@@ -225,7 +229,7 @@ export function chosenSteps(
   const isActive = isRerunActive(rerun);
   const isNotable = (one: RerunStep): boolean => one.state !== 'succeeded' && !(isActive && one.state === 'waiting');
   const notable = isActive ? rerun.running + rerun.failed + rerun.cancelled : rerun.total - rerun.succeeded;
-  const wanted = Math.min(limits.notableSteps, notable);
+  const wanted = Math.min(rerunLimits.notableSteps, notable);
   if (visible !== undefined) return visible.filter(isNotable).slice(0, wanted);
   const found: RerunStep[] = [];
   if (wanted > 0) state.scan('rerunSteps', stepsPrefix(rerun), (_, one) => !isNotable(one) || found.push(one) < wanted);
@@ -270,7 +274,7 @@ function listedFields({ cause }: PlannedStep, listed: UnrepeatedRun | undefined)
 export const planJson = (
   sources: DateSources,
   request: RerunRequest,
-  { id, steps, leftOut, triggered, listedOf, notes }: RerunPlan,
+  { id, steps, leftOut, triggered, listedOf, notes, further }: RerunPlan,
   mayAccessJob: (job: string) => boolean,
 ): Omit<ValueOf<typeof planSchema>, 'jobs' | 'following_runs' | 'hidden_runs'> => ({
   id,
@@ -283,6 +287,7 @@ export const planJson = (
       triggers: (triggered.get(step.job) ?? []).filter(mayAccessJob),
     }),
   ),
+  further_runs: further?.map(({ step, runs }) => ({ job: steps[step]?.job ?? '', runs })),
   notes: notes.filter(({ job }) => mayAccessJob(job)),
   left_out: leftOut.map(leftOutFields),
 });

@@ -19,6 +19,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { findCausedRuns } from '../../../src/state/reruns/caused-runs.ts';
 import { findDatedStep } from '../../../src/state/reruns/dated-steps.ts';
+import { FoldedPlans } from '../../../src/state/reruns/fold-plans.ts';
 import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import {
@@ -40,6 +41,7 @@ import {
   describeRunWithoutParents,
 } from '../../../src/state/runs/explanations/manual-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
+import { lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
@@ -118,7 +120,16 @@ const wish = {
   ...objectOf(wishMembers),
   example: '{"from":"01:00","to":"04:20","states":["failed","lost","missed"],"selector":{"owner":"billing"}}',
 };
-type Wish = ValueOf<typeof wish> & { readonly new_runs?: readonly string[] | undefined };
+type Wish = ValueOf<typeof wish> & {
+  readonly new_runs?: readonly string[] | undefined;
+  readonly fold?: boolean | undefined;
+};
+
+const fold = {
+  ...flag,
+  description:
+    'If very many planned runs of a job are not done, only the first ones get steps. The others are `further_runs`. Use the same value for the plan and its start.',
+};
 
 type Planning = Pick<Services, 'state' | 'rules' | 'nowMs' | 'after'>;
 
@@ -126,6 +137,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   id: 'planRerun',
   summary: 'List the runs that a rerun would repeat, in order, without starting them.',
   access: 'viewer of their jobs',
+  query: { fold },
   body: {
     ...objectOf({
       ...wishMembers,
@@ -140,8 +152,8 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   },
   invalid: 'rerun_invalid',
   answers: { 200: ['The plan.', planSchema] },
-  errors: ['problem_not_found', 'step_not_found', 'step_conflict'],
-  handle({ body, caller }, services: Planning & Pick<Services, 'jobOwner'>) {
+  errors: ['query_invalid', 'problem_not_found', 'step_not_found', 'step_conflict'],
+  handle({ body, query, caller }, services: Planning & Pick<Services, 'jobOwner'>) {
     const request = requestIn(body, services);
     const isVisible = (job: string): boolean => mayAccessJob(caller, job);
     const fresh = (body.new_runs ?? []).filter((job) => isJobName(job) && isVisible(job)).map(jobName);
@@ -156,7 +168,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
     return planned(
       services,
       caller,
-      body,
+      { ...body, fold: query.fold },
       request,
       (plan) =>
         ({ answer }) =>
@@ -185,7 +197,7 @@ const startRerun = route('POST /v1/reruns', {
   id: 'startRerun',
   summary: 'Start a rerun, which repeats past runs of several jobs.',
   access: 'runner of their jobs',
-  query: { steps: stepChoice },
+  query: { steps: stepChoice, fold },
   body: wish,
   invalid: 'rerun_invalid',
   answers: {
@@ -209,28 +221,37 @@ const startRerun = route('POST /v1/reruns', {
     const request = requestIn(body, services);
     if (body.plan === undefined && body.runs === undefined)
       reject('plan', 'plan must be the id of a plan from POST /v1/reruns/plan');
-    return planned(services, caller, body, request, ({ id: plan, steps, leftOut }) => {
-      const { plan: shown = plan, at_once: atOnce = rerunLimits.concurrentRerunSteps } = body;
-      // A client that has received no response may repeat its request. It then gets the rerun that its first request
-      // has started.
-      const known = rerunsOf(state, 'rerun').find((rerun) => rerun.plan === shown && isRerunActive(rerun));
-      if (known !== undefined && mayAccessAll(caller, services, known))
-        return shownRerun(services, { rerun: known }, query.steps);
-      if (plan !== shown) refuse('plan_changed');
-      if (steps.length === 0) {
-        const [left] = leftOut;
-        const why = left === undefined ? '' : `: the run of ${left.job} ${left.reason}`;
-        reject('', `the plan contains no runs${why}`);
-      }
-      const who = caller?.name ?? '';
-      const commands = commandsToStart({ nowNs: wallNsOf(nowMs()), plan, who, request, atOnce, steps });
-      return proposeInOrder(writes, commands, () => {
-        // Two active reruns never have the same plan, because they can't have jobs in common. So the rerun with this
-        // plan is the new one.
-        const started = rerunsOf(state, 'rerun').findLast((rerun) => rerun.plan === plan) ?? refuse('rerun_not_found');
-        return ({ answer }) => answer(shownRerun(services, { rerun: started }, query.steps, leftOut), { status: 201 });
-      });
-    });
+    return planned(
+      services,
+      caller,
+      { ...body, fold: query.fold },
+      request,
+      ({ id: plan, steps, leftOut, further: lists }) => {
+        const { plan: shown = plan, at_once: atOnce = rerunLimits.concurrentRerunSteps } = body;
+        // A client that has received no response may repeat its request. It then gets the rerun that its first request
+        // has started.
+        const known = rerunsOf(state, 'rerun').find((rerun) => rerun.plan === shown && isRerunActive(rerun));
+        if (known !== undefined && mayAccessAll(caller, services, known))
+          return shownRerun(services, { rerun: known }, query.steps);
+        if (plan !== shown) refuse('plan_changed');
+        if (steps.length === 0) {
+          const [left] = leftOut;
+          const why = left === undefined ? '' : `: the run of ${left.job} ${left.reason}`;
+          reject('', `the plan contains no runs${why}`);
+        }
+        const who = caller?.name ?? '';
+        const further = lists && { further: { lists, atOnce: body.at_once ?? rerunLimits.concurrentFurtherRuns } };
+        const commands = commandsToStart({ nowNs: wallNsOf(nowMs()), plan, who, request, atOnce, steps, ...further });
+        return proposeInOrder(writes, commands, () => {
+          // Two active reruns never have the same plan, because they can't have jobs in common. So the rerun with this
+          // plan is the new one.
+          const started =
+            rerunsOf(state, 'rerun').findLast((rerun) => rerun.plan === plan) ?? refuse('rerun_not_found');
+          return ({ answer }) =>
+            answer(shownRerun(services, { rerun: started }, query.steps, leftOut), { status: 201 });
+        });
+      },
+    );
   },
 });
 
@@ -248,7 +269,7 @@ const planned =
   <Body>(
     { state, rules, nowMs, after }: Planning,
     caller: Caller | null,
-    { runs, not_repeated: isListed, problem, latest, earlier, step }: Wish,
+    { runs, not_repeated: isListed, problem, latest, earlier, step, fold }: Wish,
     request: RerunRequest,
     make: (plan: RerunPlan) => Reply<Body>,
   ): Reply<Body> =>
@@ -259,12 +280,14 @@ const planned =
       mayUseInput: (job, input) => refuseOverrides(state, caller, job, input) === null,
     };
     const sources = { state, rules, nowMs: nowMs() };
+    const folded = new FoldedPlans(state, fold === true);
     const listed = selectUnrepeated(state, {
       prefixes: planner.prefixes,
       selector: request.selector,
       problem,
       isLatestOnly: latest === true,
       earlier,
+      sample: latest === true ? ({ job }) => lastUndonePlans(state, job, 1) : folded.sample,
     });
     if (step !== undefined) {
       const job =
@@ -290,7 +313,9 @@ const planned =
         : isListed === true || problem !== undefined
           ? planUnrepeated(sources, listed, planner)
           : planRerun(sources, request, planner);
-    runInSlices(work, after, (plan) => reply(() => make(typeof plan === 'string' ? reject('', plan) : plan)));
+    runInSlices(work, after, (plan) =>
+      reply(() => make(typeof plan === 'string' ? reject('', plan) : folded.complete(plan))),
+    );
   };
 
 /**

@@ -7,8 +7,9 @@ import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { nextDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import type { Rerun } from '../../../src/state/reruns/records.ts';
 import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
-import { stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
-import { countUpcoming, duePlans } from '../../../src/state/runs/planned/plan-lists.ts';
+import { stepKey, stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
+import { countPlansUntil, countSleepers } from '../../../src/state/runs/planned/plan-counts.ts';
+import { countUpcoming } from '../../../src/state/runs/planned/plan-lists.ts';
 import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { timeOf } from '../server/answers.ts';
@@ -60,21 +61,22 @@ export function* countPlans(
   nowMs: WallMs,
 ): TimeSliced<{ readonly waiting: number; readonly later: number }> {
   const [upcoming] = countUpcoming(state, job);
-  const found = { due: 0, asleep: 0 };
-  for (const kind of duePlans(state, job, nowMs)) {
-    found[kind] += 1;
-    if (found[kind] % ITEMS_PER_SLICE === 0) yield;
-  }
-  return { waiting: found.due + found.asleep, later: Math.max(0, (upcoming?.[1] ?? 0) - found.due) };
+  const due = yield* countPlansUntil(state, state.get('jobIds', job) ?? '', nowMs);
+  return { waiting: due + countSleepers(state, job), later: Math.max(0, (upcoming?.[1] ?? 0) - due) };
 }
 
 function* countWaitingSteps(state: StateReads, jobs: ReadonlySet<JobName>): TimeSliced<number> {
   const mayInclude = ({ jobsPrefix }: Rerun): boolean => [...jobs].some((job) => job.startsWith(jobsPrefix));
   let waiting = 0;
-  for (const rerun of state.list('reruns').filter(isRerunActive).filter(mayInclude))
+  for (const rerun of state.list('reruns').filter(isRerunActive).filter(mayInclude)) {
+    for (const { step, runs } of rerun.further?.lists ?? []) {
+      const job = state.get('rerunSteps', stepKey(rerun, step))?.planned.job;
+      if (job !== undefined && jobs.has(job)) waiting += runs;
+    }
     for (const steps of scanInSlices(state, 'rerunSteps', stepsPrefix(rerun), ITEMS_PER_SLICE)) {
       waiting += steps.filter((step) => step.state === 'waiting' && jobs.has(step.planned.job)).length;
       yield;
     }
+  }
   return waiting;
 }

@@ -34,7 +34,7 @@ interface RerunOptions extends ApiOptions, SelectorOptions {
   readonly for?: string;
   /** Value of `--run [plan]`: the ID of a plan, or true if the option has no value. */
   readonly run?: string | true;
-  readonly atOnce: string;
+  readonly atOnce?: string;
   readonly stop?: true;
   readonly wait?: true;
 }
@@ -74,7 +74,10 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
       '--run [plan]',
       'Start the rerun. With the ID of a plan, only if the plan has not changed since it was shown',
     )
-    .option('--at-once <number>', 'Maximum number of concurrent runs', String(rerunLimits.concurrentRerunSteps))
+    .option(
+      '--at-once <number>',
+      `Maximum number of concurrent runs (default: ${rerunLimits.concurrentRerunSteps}; for very many planned runs, what the job's pool or connections allow)`,
+    )
     .option('--wait', 'Wait until the rerun has ended. The exit code is 5 if a run has failed or was cancelled')
     .option('--stop', 'Start no further runs of the rerun; running ones continue');
   addApiOptions(addSelectorOptions(rerun)).action((id: string | undefined, options: RerunOptions) =>
@@ -138,11 +141,27 @@ async function readSelection(client: ApiClient, options: RerunOptions): Promise<
   };
 }
 
+/** Scripts get each run, and people a summary. The two plans have different IDs, and `--run` accepts both. */
+async function readPlan(client: ApiClient, wish: object, { json, run }: RerunOptions) {
+  const read = async (isFolded: boolean) => {
+    const path = isFolded ? 'v1/reruns/plan?fold=true' : 'v1/reruns/plan';
+    const answer = await client.ask({ method: 'POST', path, about: 'the rerun', body: JSON.stringify(wish) });
+    return { answer, isFolded };
+  };
+  const usual = await read(json !== true);
+  if (typeof run !== 'string' || objectIn(usual.answer).id === run) return usual;
+  const other = await read(json === true);
+  return objectIn(other.answer).id === run ? other : usual;
+}
+
 async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost): Promise<void> {
   const { from, run, atOnce, json, wait } = options;
   const about = 'the rerun';
-  const wish = { ...(await readSelection(client, options)), at_once: Number(atOnce) };
-  const answer = await client.ask({ method: 'POST', path: 'v1/reruns/plan', about, body: JSON.stringify(wish) });
+  const wish = {
+    ...(await readSelection(client, options)),
+    at_once: atOnce === undefined ? undefined : Number(atOnce),
+  };
+  const { answer, isFolded } = await readPlan(client, wish, options);
   const plan = objectIn(answer);
   const steps = objectsOf(plan, 'steps');
   if (json && (run === undefined || steps.length === 0)) host.output.out(`${answer.text}\n`);
@@ -152,7 +171,8 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   await warnOfUnknownJobs(client, unplanned, host);
   if (steps.length === 0) host.output.error('There is nothing to repeat\n');
   else if (run === undefined) {
-    const runs = steps.length === 1 ? 'this run' : `these ${steps.length} runs`;
+    const count = (plan.further_runs ?? []).reduce((sum, further) => sum + further.runs, steps.length);
+    const runs = count === 1 ? 'this run' : `these ${count} runs`;
     host.output.error(`To repeat ${runs}, add --run ${id}\n`);
   } else if (run !== true && run !== id) {
     const advice = `to start the plan as it is now, use --run ${id}`;
@@ -164,7 +184,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
     const body = JSON.stringify({ ...wish, ...times, plan: id });
     const started = await client.ask({
       method: 'POST',
-      path: json && !wait ? 'v1/reruns' : 'v1/reruns?steps=none',
+      path: `v1/reruns?steps=${json && !wait ? 'all' : 'none'}&fold=${isFolded}`,
       about,
       body,
     });

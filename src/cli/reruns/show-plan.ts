@@ -23,6 +23,10 @@ export function showPlan(plan: Plan, host: CliHost): void {
   const notes = objectsOf(plan, 'notes');
   const tables = [stepsText(steps, paint), followingText(following, paint), leftOutText(leftOut, paint)];
   host.output.out(tables.filter((table) => table !== '').join('\n'));
+  for (const { job, runs } of plan.further_runs ?? [])
+    host.output.out(
+      `And ${quantity(runs, 'further planned run')} of ${visible(job)}${following.length > 0 ? ', with the jobs that follow them' : ''}\n`,
+    );
   if (hidden > 0) host.output.out(`Followed by ${quantity(hidden, 'run')} of jobs that you may not see\n`);
   host.output.error(notesText(notes));
   host.output.error(selectionHint(leftOut));

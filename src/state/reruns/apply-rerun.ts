@@ -14,8 +14,9 @@ import { because } from '../runs/reasons/reasons.ts';
 import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import { dropIfWaiting, dropWaiting } from '../runs/waiting/drop-work.ts';
 import type { DraftRerun, StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
+import { jobOfList, startFurtherRuns, withFurtherRuns, withoutLists } from './further-runs.ts';
 import type { PlannedStep, Rerun } from './records.ts';
-import { isRerunActive, type NewRerun } from './reruns.ts';
+import { isRerunActive, type NewRerun, plannedStepsOf } from './reruns.ts';
 import { requestOfStep } from './step-requests.ts';
 
 export const limits = {
@@ -39,6 +40,7 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
       ? ledger.reruns.begin(given, steps, nowNs)
       : ledger.reruns.beginDraft({ ...given, id: draft.id }, jobs, nowNs);
   takeOverFromPauses(ledger, rerun);
+  if (command.further !== undefined) ledger.reruns.put(withFurtherRuns(rerun, command.further));
   return DONE;
 }
 
@@ -169,7 +171,8 @@ export function stopStepsOf(ledger: Ledger, jobs: ReadonlySet<JobName>, nowNs: W
     }
     const steps = [...reruns.waitingSteps(rerun)].filter(([, { planned }]) => jobs.has(planned.job));
     for (const [at, step] of steps) reruns.putStep(rerun, at, { ...step, ...ending });
-    reruns.put({ ...rerun, cancelled: rerun.cancelled + steps.length });
+    const lists = rerun.further?.lists.filter((list) => jobs.has(jobOfList(ledger, rerun, list))) ?? [];
+    reruns.put(withoutLists({ ...rerun, cancelled: rerun.cancelled + steps.length }, lists));
   }
   for (const job of jobs) reruns.jobChanged(job, nowNs);
 }
@@ -178,11 +181,8 @@ function stop(ledger: Ledger, rerun: Rerun, nowNs: WallNs, out: Change[]): void 
   const { reruns } = ledger;
   const stoppedAtMs = wallMsOf(nowNs);
   reruns.put({ ...rerun, stoppedAtMs, endedAtMs: rerun.running === 0 ? stoppedAtMs : null });
-  for (let [at, running] = [0, rerun.running]; at < rerun.total && running > 0; at += 1) {
-    const { state, runStamp, planned } = reruns.step(rerun, at) ?? {};
-    running -= Number(state === 'running');
-    const run =
-      state === 'running' && runStamp && planned ? ledger.runs.open({ job: planned.job, runStamp }) : undefined;
+  for (const { runStamp, planned } of reruns.runningSteps(rerun)) {
+    const run = runStamp ? ledger.runs.open({ job: planned.job, runStamp }) : undefined;
     const drop = rerun.kind === 'failed_nodes' ? dropWaiting : dropIfWaiting;
     if (run === undefined || !drop(ledger, run)) continue;
     reruns.setReason(run, because('rerun_stopped'));
@@ -208,7 +208,8 @@ export function continueReruns(ledger: Ledger, out: Change[]): void {
  */
 function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change[]): void {
   const { reruns } = ledger;
-  const { total, atOnce, retrying = 0 } = before;
+  const { atOnce, retrying = 0 } = before;
+  const total = plannedStepsOf(before);
   const nowMs = wallMsOf(nowNs);
   const isActive = isRerunActive(before);
   let { next, running, cancelled } = before;
@@ -246,8 +247,18 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
       out,
       'manual',
     );
-  const isOver = running === 0 && (stoppedAtMs !== null || next === total);
-  reruns.put({ ...before, next, running, cancelled, stoppedAtMs, endedAtMs: isOver ? nowMs : null });
+  storeProgress(ledger, { ...before, next, running, cancelled, stoppedAtMs }, mayBegin(), nowNs, out);
+}
+
+/** `hasRoom`: whether the steps have left a place free. Further runs then begin, and keep their places from then on. */
+function storeProgress(ledger: Ledger, stepped: Rerun, hasRoom: boolean, nowNs: WallNs, out: Change[]): void {
+  const { further, next } = stepped;
+  const hasBegunSteps = next === plannedStepsOf(stepped);
+  const isTheirTurn = further !== undefined && (hasBegunSteps || hasRoom || further.next > further.first);
+  const rerun = isTheirTurn && isRerunActive(stepped) ? startFurtherRuns(ledger, stepped, nowNs, out) : stepped;
+  const hasBegunAll = hasBegunSteps && (rerun.further?.lists.length ?? 0) === 0;
+  const isOver = rerun.running === 0 && (rerun.stoppedAtMs !== null || hasBegunAll);
+  ledger.reruns.put({ ...rerun, endedAtMs: isOver ? wallMsOf(nowNs) : null });
 }
 
 /** Returns how many runs users have stopped before they could start. */

@@ -1,7 +1,7 @@
 import { count, later, listOf, oneOf, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
 import { job, wallMs, wallNs } from '../machine/command-fields.ts';
 import { runInput } from '../runs/records.ts';
-import { plannedStep, rerunRequest } from './records.ts';
+import { furtherLists, plannedStep, rerunRequest } from './records.ts';
 
 export const backfillFields = record({
   nowNs: wallNs,
@@ -32,6 +32,7 @@ export const startRerunFields = record({
   draft: later(record({ steps: count(), jobs: text() })),
   /** Undefined for the kind `rerun`. */
   kind: later(oneOf('failed_nodes')),
+  further: later(furtherLists),
 });
 export type StartRerun = Static<typeof startRerunFields>;
 

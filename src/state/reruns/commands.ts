@@ -36,7 +36,7 @@ export const rerunCommands = {
   startRerun: command({
     code: 37,
     fields: startRerunFields,
-    level: ({ kind }) => (kind === undefined ? oldestLevel : release012Level),
+    level: ({ kind, further }) => ((kind ?? further) === undefined ? oldestLevel : release012Level),
     purpose: 'change',
     audit: ({ steps, draft }) => ({ action: 'rerun_started', about: draft?.jobs ?? jobsOfSteps(steps) }),
     apply: applyStartRerun,

@@ -11,13 +11,14 @@ import { type OutcomeReads, StoredOutcomes } from '../runs/history/stored-outcom
 import { forDueTime, forRequest, purposeOf, repairing, repeating } from '../runs/launch/purposes.ts';
 import { previousDueMs } from '../runs/placeholders/fill-run-dates.ts';
 import { isBlocked, isLeftByPause } from '../runs/reasons/reasons.ts';
-import type { DueOutcome, Run, RunInput, RunPurpose } from '../runs/records.ts';
+import type { DueOutcome, Run, RunPurpose } from '../runs/records.ts';
 import { isFailedResult } from '../runs/results/run-results.ts';
 import { isRepetition, isRequestedRun, type StoredRun } from '../runs/runs.ts';
 import { unrepeatedParts } from '../runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { mayBeCounted } from '../runs/unrepeated/unrepeated-reads.ts';
 import { rerunLimits } from './limits.ts';
+import { causeOfResult, stepOfListed } from './listed-step.ts';
 import { readCyclesByTime } from './past-cycles.ts';
 import type { PlannedStep, RerunCause, RerunRequest } from './records.ts';
 import { workKey } from './triggered-work.ts';
@@ -64,18 +65,6 @@ export interface PastRun extends Omit<PlannedStep, 'after' | 'cause' | 'purpose'
   /** Why the run doesn't have to be repeated. Null if it has to be. */
   readonly settled: string | null;
 }
-
-const causeOfResult: Readonly<Record<DueOutcome | 'blocked', RerunCause | null>> = {
-  blocked: 'missed',
-  succeeded: null,
-  failed: 'failed',
-  partially_failed: 'failed',
-  lost: 'lost',
-  stopped: 'failed',
-  replaced: 'failed',
-  missed: 'missed',
-  skipped: 'skipped',
-};
 
 /** The result of a due time, or that of one of the requested runs at this time. */
 interface Found {
@@ -165,34 +154,17 @@ export function pastRunOf(
   run: UnrepeatedRun,
   { skipsRecovered }: Pick<RerunRequest, 'skipsRecovered'>,
 ): PastRun {
-  const { atMs, state, purpose, runStamp, follows, blockedBy, recordedMs, wasDone } = run;
+  const { purpose, blockedBy, recordedMs, wasDone } = run;
   const isRunning = job.openRuns > 0 && sources.openWorkOf(job.name).has(workKey(job.name, purpose));
-  const own = inputToRepeat(run);
   return {
-    job: job.name,
-    scheduledAtMs: atMs,
-    cause: causeOfResult[state] ?? 'failed',
+    ...stepOfListed(run),
     purpose: repairing(withGap(sources, job, purpose)),
-    ...(own && { input: own }),
-    ...(purpose.id !== '' && follows === undefined && runStamp && { repeats: runStamp }),
-    ...(follows?.length && { follows: follows.map((parent) => ({ ...parent, endedAtMs: atMs, origins: [] })) }),
     blockedBy,
     listed: run,
     haveChildrenRun: wasDone,
     isInputLost: false,
     settled: (isRunning ? 'is running now' : null) ?? describeRecovery(job, recordedMs, skipsRecovered),
   };
-}
-
-/** If work was done, only the nodes on which it has failed afterwards have to do it again. */
-function inputToRepeat({ input, state, wasDone, nodes = [] }: UnrepeatedRun): RunInput | undefined {
-  const [first, ...others] = nodes;
-  if (first !== undefined && others.length === 0 && wasDone && state !== 'missed')
-    return { params: {}, ...input, node: first };
-  if (input === undefined || nodes.every((node) => node === input.node)) return input;
-  // Several runs with `--node` share one record, which has the input of the first.
-  const { node: _, ...shared } = input;
-  return shared;
 }
 
 const describeRecovery = ({ lastDone }: PastJob, endedMs: number, skipsRecovered: boolean): string | null =>

@@ -40,7 +40,7 @@ import {
   pastRunOf,
   readListed,
 } from './past-runs.ts';
-import { type PlannedStep, type RerunRequest, rerunCauses } from './records.ts';
+import { type FurtherRuns, type PlannedStep, type RerunRequest, rerunCauses } from './records.ts';
 import { isRerunActive } from './reruns.ts';
 import { stepsPrefix } from './step-keys.ts';
 import { TriggeredWork, workKey } from './triggered-work.ts';
@@ -81,6 +81,7 @@ export interface RerunPlan {
   /** Checksum of the steps and of the current definitions of their jobs. */
   readonly id: string;
   readonly steps: readonly PlannedStep[];
+  readonly further?: readonly FurtherRuns[];
   readonly leftOut: readonly LeftOutRuns[];
   /** For the job of each step, the jobs that start after it has succeeded, one after the other. */
   readonly triggered: ReadonlyMap<JobName, readonly JobName[]>;

@@ -76,6 +76,23 @@ export type RerunStep = Static<typeof rerunStepRecord>;
  */
 export const rerunKinds = ['rerun', 'backfill', 'plan', 'pause', 'failed_nodes', 'nodes'] as const;
 
+/** The planned runs of a job that a rerun repeats after its steps. They only become steps when it is their turn. */
+export const furtherRuns = record({
+  /** Position of a step of this job. It has the job's current name. */
+  step: count(),
+  jobId: text(),
+  /** The runs are those in the job's list that follow this work, and are for no later time than `untilMs`. */
+  after: record({ forMs: amount<WallMs>(), id: text() }),
+  untilMs: amount<WallMs>(),
+  /** Their number, if the list doesn't change. */
+  runs: count(),
+  /** The IDs of the work that an earlier rerun was still repeating. */
+  running: listOf(text()),
+});
+export type FurtherRuns = Static<typeof furtherRuns>;
+
+export const furtherLists = record({ lists: listOf(furtherRuns), atOnce: count() });
+
 /** A rerun of any kind. Its steps are stored separately. */
 export const rerunRecord = record({
   id: count(),
@@ -105,6 +122,8 @@ export const rerunRecord = record({
   /** Number of running steps that have given up their place, because their planned runs need retries. */
   retrying: later(count()),
   runnable: runnableJobs,
+  /** `first`, `next`: the positions of the first further run and of the next one. `total` includes all of them. */
+  further: later(record({ lists: listOf(furtherRuns), atOnce: count(), first: count(), next: count() })),
 });
 export type Rerun = Static<typeof rerunRecord>;
 

@@ -4,6 +4,7 @@ import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import { because, type Reason } from '../runs/reasons/reasons.ts';
 import type { RerunRef, Run, RunInput } from '../runs/records.ts';
 import { LargeRerunLedger } from './large-reruns.ts';
+import { rerunLimits } from './limits.ts';
 import type { PlannedStep, Rerun, RerunRequest, RerunStep } from './records.ts';
 import { rerunKey, stepKey, stepsPrefix } from './step-keys.ts';
 
@@ -15,6 +16,9 @@ export const limits = {
 } as const;
 
 export const isRerunActive = ({ stoppedAtMs, endedAtMs }: Rerun): boolean => stoppedAtMs === null && endedAtMs === null;
+
+/** Returns the number of steps that were stored when the rerun began. */
+export const plannedStepsOf = ({ total, further }: Rerun): number => further?.first ?? total;
 
 const notStarted = { succeeded: 0, failed: 0, cancelled: 0, stoppedAtMs: null, endedAtMs: null };
 
@@ -109,12 +113,24 @@ export class RerunLedger {
   }
 
   putStep(rerun: Rerun, at: number, step: RerunStep): void {
-    this.#steps.put(stepKey(rerun, at), step);
+    const isNotable = step.state !== 'succeeded' && rerun.failed + rerun.cancelled < rerunLimits.notableSteps;
+    // A million further runs must not stay behind as a million steps.
+    if (at < plannedStepsOf(rerun) || step.state === 'running' || isNotable) this.#steps.put(stepKey(rerun, at), step);
+    else this.#steps.delete(stepKey(rerun, at));
+  }
+
+  runningSteps(rerun: Rerun): readonly RerunStep[] {
+    const running: RerunStep[] = [];
+    this.#steps.visit(stepsPrefix(rerun), (_, step) => {
+      if (step.state === 'running') running.push(step);
+      return running.length < rerun.running;
+    });
+    return running;
   }
 
   /** Yields the steps that haven't begun, with their positions. */
   *waitingSteps(rerun: Rerun): Generator<readonly [at: number, step: RerunStep]> {
-    const begun = this.#begun.get(rerun.id) ?? new Uint8Array(rerun.total);
+    const begun = this.#begun.get(rerun.id) ?? new Uint8Array(plannedStepsOf(rerun));
     this.#begun.set(rerun.id, begun);
     for (let at = begun.indexOf(0, rerun.next); at >= 0; at = begun.indexOf(0, at + 1)) {
       const step = this.step(rerun, at);
@@ -196,7 +212,12 @@ export class RerunLedger {
   #delete(rerun: Rerun): void {
     this.#known.delete(rerun.id);
     this.#reruns.delete(rerunKey(rerun.id));
-    this.large.deleteSteps(rerun.id, rerun.total);
+    this.large.deleteSteps(rerun.id, plannedStepsOf(rerun));
+    const erase = (key: string): boolean => {
+      this.#steps.delete(key);
+      return true;
+    };
+    if (rerun.further !== undefined) this.#steps.visit(stepsPrefix(rerun), erase, stepKey(rerun, rerun.further.first));
   }
 
   /** Called when a run has ended. `isIdle`: whether the job has no other unfinished run. */

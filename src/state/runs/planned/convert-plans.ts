@@ -13,6 +13,8 @@ import { type Plan, type PlannedRecord, type PlanRef, workOfPlan } from './plann
 /** Stores a run from the table that releases before 0.7 have for them. */
 export function addConvertedPlan({ plans }: PlanStores, run: PlannedRecord): void {
   plans.change(undefined, run.result === null ? 'plan' : 'settle', run);
+  // `convertOwnPlans` counts it later, together with the runs of other releases.
+  if (run.result === null) plans.countInMinute(run, -1);
 }
 
 /** Converts those that are among the runs of a job. Returns their number. */
@@ -52,6 +54,7 @@ function convertOwn(ledger: Ledger, own: Plan): void {
   }
   // A run that sleeps has two further entries now.
   if (own.state === 'retrying') plans.change(undefined, 'retry', run);
+  else plans.countInMinute(run, 1);
   const isQueued =
     reads.get('planIndex', listKey(planLists.waiting(run.plan.jobId), run.scheduledAtMs, run.plan)) !== undefined;
   if (isQueued) plans.change(own, 'wait', run);

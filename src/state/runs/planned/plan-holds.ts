@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
-import { wallMsOf } from '../../../common/units.ts';
+import { type NodeName, wallMsOf } from '../../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { release012Level } from '../../machine/command-levels.ts';
@@ -124,7 +124,13 @@ export const listsAtOnce = (ledger: Ledger, job: JobName): Lists =>
   ledger.hasRules(release012Level) ? shortLists(ledger.runs.reads, job) : 'all';
 
 /** If many planned runs are not done, begins a sweep that removes those before some work. Returns the lists that it leaves to the caller. */
-export function unlistPlansInSteps(ledger: Ledger, job: JobName, work: WorkRef, reason: Reason | null): Lists {
+export function unlistPlansInSteps(
+  ledger: Ledger,
+  job: JobName,
+  work: WorkRef,
+  reason: Reason | null,
+  doneOn: () => readonly NodeName[] | null = () => null,
+): Lists {
   const lists = listsAtOnce(ledger, job);
   if (lists === 'all') return lists;
   const sweeps = ledger.overlay.table('planSweeps');
@@ -132,7 +138,7 @@ export function unlistPlansInSteps(ledger: Ledger, job: JobName, work: WorkRef, 
   const { forMs, id } =
     known?.unlists !== undefined && isEarlierWork(work, known.unlists.before) ? known.unlists.before : work;
   const sinceMs = Math.max(ledger.nowMs, wallMsOf(ledger.lastStampNs));
-  const unlists = { after: beforeTime(0), before: { forMs, id }, sinceMs, reason };
+  const unlists = { after: beforeTime(0), before: { forMs, id }, sinceMs, reason, doneOn: doneOn() };
   sweeps.put(ledger.idOf(job), { job, action: 'unlist', steps: 0, ...known, unlists });
   ledger.runs.plans.isSweeping = true;
   return lists;

@@ -58,6 +58,17 @@ export const renamedKey = (jobId: string): string => `name\0${jobId}`;
 /** The entry with the number of runs in `dueOf`. Earlier releases haven't always stored it. */
 export const countKey = (jobId: string): string => `count\0${jobId}`;
 
+/** The entries with the number of these runs for each minute, and a time that none of them exceeds. */
+export const minutesOf = (jobId: string): string => `minute\0${jobId}\0`;
+export const MINUTE_MS = 60_000;
+export const minuteKey = (jobId: string, atMs: number): string => minutesOf(jobId) + timeKey(atMs - (atMs % MINUTE_MS));
+export function parseMinute(value: string): { readonly runs: number; readonly latestMs: number } {
+  const [runs, latestMs] = value.split(' ');
+  return { runs: Number(runs), latestMs: Number(latestMs) };
+}
+/** The entry with the number of runs in `asleepOf`. */
+export const sleepersKey = (jobId: string): string => `sleepers\0${jobId}`;
+
 export const listKey = (list: string, atMs: number, { id, jobId }: PlanRef): string =>
   `${list}${timeKey(atMs)}\0${id}\0${jobId}`;
 

@@ -1,7 +1,17 @@
 import type { JobName, WallNs } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import type { Run, WorkRef } from '../records.ts';
-import { countKey, entriesOfPlan, expiryKeyOf, parseListKey, planKey, planLists } from './plan-keys.ts';
+import {
+  countKey,
+  entriesOfPlan,
+  expiryKeyOf,
+  minuteKey,
+  parseListKey,
+  parseMinute,
+  planKey,
+  planLists,
+  sleepersKey,
+} from './plan-keys.ts';
 import { isEndedState, type PlanEvent, planTransitions } from './plan-state.ts';
 import { hasBegun, type Plan, type PlannedRecord, usualStateOf } from './planned-record.ts';
 
@@ -38,6 +48,8 @@ export class PlanLedger {
     else if (before?.home === 'own') this.#runs.delete(planKey(run.plan));
     this.#replaceEntries(before, after);
     this.#count(run.plan.jobId, upcomingIn(after) - upcomingIn(before));
+    this.#countMinutes(before, after);
+    this.#countSleepers(run.plan.jobId, sleepersIn(after) - sleepersIn(before));
     if (before !== undefined && !redatingEvents.has(event)) return true;
     if (before !== undefined && isEndedState(before.state)) this.#index.delete(expiryKeyOf(before.run));
     if (after !== undefined && isEndedState(after.state)) this.awaitExpiry(expiryKeyOf(run));
@@ -66,6 +78,27 @@ export class PlanLedger {
     else this.#index.delete(countKey(jobId));
   }
 
+  #countSleepers(jobId: string, by: number): void {
+    if (by === 0) return;
+    const count = Number(this.#index.get(sleepersKey(jobId)) ?? 0) + by;
+    if (count > 0) this.#index.put(sleepersKey(jobId), String(count));
+    else this.#index.delete(sleepersKey(jobId));
+  }
+
+  #countMinutes(before: Plan | undefined, after: Plan | undefined): void {
+    if (upcomingIn(before) === upcomingIn(after) && before?.run.scheduledAtMs === after?.run.scheduledAtMs) return;
+    if (before !== undefined && upcomingIn(before) > 0) this.countInMinute(before.run, -1);
+    if (after !== undefined && upcomingIn(after) > 0) this.countInMinute(after.run, 1);
+  }
+
+  /** Only the conversion calls this from outside, for runs that an earlier release has stored. */
+  countInMinute({ plan, scheduledAtMs }: PlannedRecord, by: 1 | -1): void {
+    const key = minuteKey(plan.jobId, scheduledAtMs);
+    const { runs, latestMs } = parseMinute(this.#index.get(key) ?? '0 0');
+    if (runs + by > 0) this.#index.put(key, `${runs + by} ${Math.max(latestMs, scheduledAtMs)}`);
+    else this.#index.delete(key);
+  }
+
   #countAgain(jobId: string): number {
     let count = 0;
     this.#index.visit(planLists.dueOf(jobId), () => {
@@ -78,6 +111,9 @@ export class PlanLedger {
 
 const upcomingIn = (plan: Plan | undefined): number =>
   Number(plan !== undefined && !isEndedState(plan.state) && !hasBegun(plan.run));
+
+const sleepersIn = (plan: Plan | undefined): number =>
+  Number(plan?.home === 'own' && !isEndedState(plan.state) && plan.run.plan.retry !== undefined);
 
 function withState({ state, run }: Plan): PlannedRecord {
   if (state !== usualStateOf(run)) return { ...run, plan: { ...run.plan, state } };

@@ -6,7 +6,8 @@ import type { StoredTables } from '../../machine/stored-tables.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
 import { findPlan, hasJob, readPlan } from './find-plan.ts';
-import { begunOfJob, countKey, parseListKey, planLists, plansOfJob } from './plan-keys.ts';
+import { countSleepers, firstPlanDueMs } from './plan-counts.ts';
+import { begunOfJob, countKey, parseListKey, planLists, plansOfJob, sleepersKey } from './plan-keys.ts';
 import { isPlanned, type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
 import type { PlanSweep } from './records.ts';
 
@@ -106,18 +107,9 @@ export function* sleepingAttempts(state: Reads, job: JobName | null): Generator<
   }
 }
 
-/** Yields an item for each run of a job that isn't open, but is due or sleeps before a retry. */
-export function* duePlans(state: Reads, job: JobName, nowMs: WallMs): Generator<'due' | 'asleep'> {
-  for (const { atMs } of upcomingRefs(state, job)) {
-    if (atMs > nowMs) break;
-    yield 'due';
-  }
-  const asleep = planLists.asleepOf(state.get('jobIds', job) ?? '');
-  for (const _ of keysOf(state, asleep, asleep)) yield 'asleep';
-}
-
+/** Whether a run of the job that isn't open is due, or sleeps before a retry. */
 export const hasDuePlans = (state: Reads, job: JobName, nowMs: WallMs): boolean =>
-  duePlans(state, job, nowMs).next().done !== true;
+  countSleepers(state, job) > 0 || firstPlanDueMs(state, state.get('jobIds', job) ?? '') <= nowMs;
 
 /** Returns the first sweeps that can go on, by the IDs of their jobs. That of a deleted job waits for the undo. */
 export function activeSweeps(state: Reads, limit: number): ReadonlyMap<string, PlanSweep> {
@@ -192,8 +184,7 @@ export function* countOrphans(state: Reads): Generator<readonly [jobId: string, 
   for (const [run, count] of countUpcoming(state, null)) yield [run.plan.jobId, hasJob(state, run) ? 0 : count];
   for (const ref of firstOfEachJob(state, planLists.allAsleep)) {
     const run = readPlan(state, ref);
-    const list = planLists.asleepOf(ref.jobId);
-    if (run === undefined || hasJob(state, run)) yield [ref.jobId, 0];
-    else for (const _ of keysOf(state, list, list)) yield [ref.jobId, 1];
+    const isOrphan = run !== undefined && !hasJob(state, run);
+    yield [ref.jobId, isOrphan ? Number(state.get('planIndex', sleepersKey(ref.jobId)) ?? 0) : 0];
   }
 }

@@ -4,6 +4,7 @@ import {
   constant,
   count,
   later,
+  listOf,
   long,
   nullable,
   oneOf,
@@ -68,10 +69,16 @@ export const planSweep = record({
   givesUp: later(givenUpRuns),
   /**
    * The work between `after` and `before` leaves the list of what is not done, unless it has failed since `sinceMs`.
-   * Without a reason, the history doesn't record that.
+   * Without a reason, the history doesn't record that. With `doneOn`, work stays that other nodes owe.
    */
   unlists: later(
-    record({ after: listPosition, before: listPosition, sinceMs: amount(), reason: nullable(reasonShape) }),
+    record({
+      after: listPosition,
+      before: listPosition,
+      sinceMs: amount(),
+      reason: nullable(reasonShape),
+      doneOn: nullable(listOf(text<NodeName>())),
+    }),
   ),
 });
 export type PlanSweep = Static<typeof planSweep>;

@@ -9,6 +9,8 @@ import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isEarlierWork } from '../launch/purposes.ts';
 import type { UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
+import { owingNodes } from '../unrepeated/each-node.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { settle } from '../unrepeated/settle-work.ts';
 import { firstUndonePlans, takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
 import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
@@ -86,11 +88,16 @@ function erase(ledger: Ledger, { jobId, most }: Step): number {
 function unlist(ledger: Ledger, { sweep, most }: Step): { readonly sweep: PlanSweep; readonly examined: number } {
   const { job, unlists } = sweep;
   if (unlists === undefined) return { sweep, examined: 0 };
-  const { after, before, sinceMs, reason } = unlists;
+  const { after, before, sinceMs, reason, doneOn } = unlists;
+  const stored = ledger.job(job);
+  const isCovered = (run: UnrepeatedRun): boolean =>
+    doneOn === null ||
+    stored === undefined ||
+    (owingNodes(ledger, stored, run) ?? []).every((node) => doneOn.includes(node));
   const next = firstUndonePlans(ledger.runs.reads, job, most, after).filter(({ purpose }) =>
     isEarlierWork(purpose, before),
   );
-  const runs = next.filter(({ recordedMs }) => recordedMs <= sinceMs);
+  const runs = next.filter((run) => run.recordedMs <= sinceMs && isCovered(run));
   if (reason !== null) settle(ledger, job, runs, reason);
   else for (const { purpose } of runs) takeUnrepeated(ledger, job, purpose);
   const { forMs, id } = next.at(-1)?.purpose ?? after;

@@ -265,6 +265,13 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'run',
     text: (nodes) => `${notStartedOn(nodes)}, because the job was disabled`,
   },
+  needs_own_plan: {
+    class: 'remark',
+    problem: null,
+    notification: null,
+    subject: 'run',
+    text: () => 'the run is blocked, or has its own command or node, so it needs another rerun',
+  },
   rest_left_out: {
     class: 'remark',
     problem: 'obstacle',

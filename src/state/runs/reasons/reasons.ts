@@ -107,6 +107,7 @@ export const reasonCodes = [
   /** The job. Only its instances run. */
   'job_is_per_node',
   'marked_done',
+  'needs_own_plan',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

@@ -29,8 +29,8 @@ type Reads = Pick<TableReader, 'get' | 'scan'>;
 
 const oldestFirst = (runs: UnrepeatedRun[]): readonly UnrepeatedRun[] => runs.sort((a, b) => a.atMs - b.atMs);
 
-/** Returns what stands for the planned runs of a job that has many, such as the latest ones. */
-export type PlanSample = (totals: UndoneTotals) => readonly UnrepeatedRun[];
+/** Returns what stands for the planned runs of a job that has many, such as the latest ones. Undefined to read all. */
+export type PlanSample = (totals: UndoneTotals) => readonly UnrepeatedRun[] | undefined;
 
 /**
  * Yields the runs of one job, or of all jobs in the order of their names. Each part belongs to one job, and is sorted by
@@ -65,7 +65,8 @@ function* recordsByJob(
     for (let next = owners.at(-1); next !== undefined; next = owners.at(-1)) {
       if (name !== null && compareBytewise(next.job, name) >= 0) return;
       owners.pop();
-      if (sample !== undefined && hasManyUndonePlans(reads, next.job)) yield* sample(next);
+      const sampled = hasManyUndonePlans(reads, next.job) ? sample?.(next) : undefined;
+      if (sampled !== undefined) yield* sampled;
       else if (next.runs > 0) for (const slice of undonePlanSlices(reads, next.job, RECORDS_PER_READ)) yield* slice;
     }
   }

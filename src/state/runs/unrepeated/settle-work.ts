@@ -12,7 +12,7 @@ import { hasSucceeded } from '../results/run-results.ts';
 import { needsEachNode, owingNodes } from './each-node.ts';
 import { isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
 import type { UnrepeatedRun } from './records.ts';
-import { allUndoneTotals, beforeTime, undoneTotalsOf, visitUndonePlans } from './undone-plans.ts';
+import { allUndoneTotals, beforeTime, visitUndonePlans } from './undone-plans.ts';
 import { addUnrepeated, dropCounted, startExpiry, takeUnrepeated } from './unrepeated-ledger.ts';
 import { countLimitedRequests, type Lists, listsWith, unrepeatedRuns } from './unrepeated-reads.ts';
 
@@ -50,9 +50,8 @@ export function settleOtherWork(
     unrepeatedRuns(ledger.runs.reads, job.name, lists).filter((one) => isEarlierWork(one.purpose, purpose));
   if (needsOnlyLatest(job)) {
     const isWholeSuccess = run.result === 'succeeded' && !isPart(purpose);
-    const coversAll =
-      isWholeSuccess && (!needsEachNode(ledger, job) || undoneTotalsOf(ledger.runs.reads, job.name).withNodes === 0);
-    const lists = coversAll ? unlistPlansInSteps(ledger, job.name, purpose, because('superseded')) : 'all';
+    const doneOn = () => (needsEachNode(ledger, job) ? [...succeededNodes(ledger, run)].sort() : null);
+    const lists = isWholeSuccess ? unlistPlansInSteps(ledger, job.name, purpose, because('superseded'), doneOn) : 'all';
     settle(ledger, job.name, narrow(ledger, earlier(lists), remainingOf), because('superseded'));
     if (isWholeSuccess) dropCounted(ledger, job.name, purpose.forMs);
     return;

@@ -12,7 +12,7 @@ import { countText } from '../../format/formats.ts';
 import { withLocalTimes } from '../../format/time-of-day.ts';
 import { detailsOf, followingText, limitedTo, rowsOf, summaryOf } from './plan-rows.ts';
 import { RerunProgress, StopRerun, useRerun } from './progress.tsx';
-import { type Asked, dialog, loadPlan, newRunsOf, type Plan, start, started } from './start.ts';
+import { type Asked, countRepeated, dialog, loadPlan, newRunsOf, type Plan, start, started } from './start.ts';
 
 /** The dialog to start several runs, and afterwards their progress. Both are rendered on all pages. */
 export function RerunDialog() {
@@ -55,7 +55,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
   const isEmpty = own.length > 0 && checked.size === 0;
   const current = usePlan(wanted, !isEmpty);
   const plan = isEmpty ? undefined : current.data;
-  const count = plan === undefined ? checked.size : plan.steps.length + newRunsOf(wanted).length;
+  const count = plan === undefined ? checked.size : countRepeated(plan) + newRunsOf(wanted).length;
   const isListed = own.length + followers.length <= listedJobs;
   const isSummarized = own.length > summarizedJobs || !isListed;
   const details = all === undefined || !isListed ? undefined : detailsOf(asked, all);
@@ -155,7 +155,7 @@ interface ExtentProps {
 function Extent({ whole, latest, setLatest }: ExtentProps) {
   if (whole !== undefined && whole.steps.length === new Set(whole.steps.map(({ job }) => job)).size) return null;
   const options = [
-    [false, whole === undefined ? 'All runs' : `All ${countText(whole.steps.length, 'run')}`],
+    [false, whole === undefined ? 'All runs' : `All ${countText(countRepeated(whole), 'run')}`],
     [true, 'Latest run of each job'],
   ] as const;
   return <Segments label="Runs to repeat" options={options} value={latest} onSelect={setLatest} />;

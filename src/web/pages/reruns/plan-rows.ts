@@ -40,8 +40,14 @@ export function limitedTo(asked: Asked, plan: Plan, jobs: ReadonlySet<string>): 
 /** Number of runs of a job whose parameters are shown. */
 const shownParams = 3;
 
+const furtherRunsOf = (further: Plan['further_runs'], job: string): number =>
+  further?.find((one) => one.job === job)?.runs ?? 0;
+
 /** Describes for each job which of its runs start, and why others don't. */
-export function detailsOf(asked: Asked, { steps, left_out: leftOut }: Plan): ReadonlyMap<string, string> {
+export function detailsOf(
+  asked: Asked,
+  { steps, left_out: leftOut, further_runs: further }: Plan,
+): ReadonlyMap<string, string> {
   const times = new Map<string, number[]>();
   for (const { job, scheduled_at: at } of steps) {
     if (!times.has(job)) times.set(job, []);
@@ -50,7 +56,8 @@ export function detailsOf(asked: Asked, { steps, left_out: leftOut }: Plan): Rea
   const details = new Map(newRunsOf(asked).map((job) => [job, 'New run']));
   for (const [job, all] of times) {
     const first = whenWords(Math.min(...all));
-    details.set(job, all.length === 1 ? first : `${countText(all.length, 'run')} since ${timeOfDay(Math.min(...all))}`);
+    const runs = all.length + furtherRunsOf(further, job);
+    details.set(job, runs === 1 ? first : `${countText(runs, 'run')} since ${timeOfDay(Math.min(...all))}`);
   }
   const paramsOf = new Map<string, string[]>();
   for (const { job, params = {}, parent_input: fromParents = {} } of steps) {
@@ -91,11 +98,12 @@ function largest(counts: readonly (readonly [key: string, count: number])[]): re
 }
 
 /** Describes a long plan in a few lines, one for each reason why runs are repeated or left out, and for each note. */
-export function summaryOf({ steps, left_out: leftOut, notes }: Plan): readonly string[] {
+export function summaryOf({ steps, left_out: leftOut, notes, further_runs: further = [] }: Plan): readonly string[] {
   return [
     ...largest(steps.map(({ outcome = '', listed_as: word = outcome }) => [word, 1])).map(
       ([outcome, runs]) => `Repeats ${countText(runs, `${outcome} run`.trim())}`,
     ),
+    ...further.map(({ job, runs }) => `Repeats ${countText(runs, 'further planned run')} of ${job}`),
     ...largest(leftOut.map(({ reason, runs }) => [reason, runs])).map(
       ([reason, runs]) => `Leaves out ${countText(runs, 'run')}: ${runs === 1 ? 'it' : 'each'} ${reason}`,
     ),

@@ -60,7 +60,15 @@ const selectionOf = ({ selector, problem, earlier }: Unrepeated) => ({
 export const dismissalOf = (asked: Asked) => ('runs' in asked ? wishOf(asked) : selectionOf(asked));
 
 export const loadPlan = async (asked: Asked): Promise<Plan> =>
-  (await request('POST /v1/reruns/plan', { body: { ...wishOf(asked), new_runs: [...newRunsOf(asked)] } })).body;
+  (
+    await request('POST /v1/reruns/plan', {
+      query: { fold: true },
+      body: { ...wishOf(asked), new_runs: [...newRunsOf(asked)] },
+    })
+  ).body;
+
+export const countRepeated = ({ steps, further_runs: further = [] }: Plan): number =>
+  further.reduce((sum, { runs }) => sum + runs, steps.length);
 
 async function runNow(names: readonly string[]): Promise<void> {
   const { refusal } = await changeJobs({ action: 'run', names: [...names] }, () => undefined);
@@ -73,7 +81,10 @@ export async function start(asked: Asked, plan: Plan): Promise<number | null> {
   // If nothing can start, the server's error says why.
   const isRerun = plan.steps.length > 0 || jobs.length === 0;
   const rerun = isRerun
-    ? await request('POST /v1/reruns', { query: { steps: 'none' }, body: { ...wishOf(asked), plan: plan.id } })
+    ? await request('POST /v1/reruns', {
+        query: { steps: 'none', fold: true },
+        body: { ...wishOf(asked), plan: plan.id },
+      })
     : null;
   if ('runs' in asked && jobs.length > 0) await (asked.startNew ?? runNow)(jobs);
   return rerun?.body.id ?? null;

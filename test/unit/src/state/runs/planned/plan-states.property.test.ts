@@ -1,12 +1,16 @@
 import { expect, it } from 'vitest';
 import { commandLevel } from '../../../../../../src/state/machine/command-levels.ts';
 import { firstKeys, planOfRun, readOwn } from '../../../../../../src/state/runs/planned/find-plan.ts';
+import { countPlansUntil } from '../../../../../../src/state/runs/planned/plan-counts.ts';
 import {
   countKey,
   entriesOfPlan,
   expiryLists,
+  minutesOf,
+  parseListKey,
   planLists,
   renamedKey,
+  sleepersKey,
 } from '../../../../../../src/state/runs/planned/plan-keys.ts';
 import { isEndedState } from '../../../../../../src/state/runs/planned/plan-state.ts';
 import { isCancelled, type Plan } from '../../../../../../src/state/runs/planned/planned-record.ts';
@@ -47,7 +51,9 @@ function checkState(history: PlanHistory, { state, home, run }: Plan, about: str
 
 function checkIndex({ state: { reader }, jobId }: PlanHistory, plans: readonly Plan[], about: string): void {
   const isDerived = (key: string): boolean =>
-    ![...expiryLists, countKey(jobId), renamedKey(jobId)].some((prefix) => key.startsWith(prefix));
+    ![...expiryLists, countKey(jobId), renamedKey(jobId), minutesOf(jobId), sleepersKey(jobId)].some((prefix) =>
+      key.startsWith(prefix),
+    );
   const stored = firstKeys(reader, 'planIndex', '', Number.POSITIVE_INFINITY).filter(isDerived);
   expect(stored.toSorted(), about).toEqual(
     plans
@@ -57,6 +63,14 @@ function checkIndex({ state: { reader }, jobId }: PlanHistory, plans: readonly P
   );
   const upcoming = stored.filter((key) => key.startsWith(planLists.dueOf(jobId)));
   expect(Number(reader.get('planIndex', countKey(jobId)) ?? 0), about).toBe(upcoming.length);
+  const times = upcoming.map((key) => parseListKey(key).atMs);
+  for (const untilMs of times.slice(-1).flatMap((atMs) => [atMs - 1, 2 * atMs]))
+    expect(countPlansUntil(reader, jobId, untilMs).next().value, about).toBe(
+      times.filter((atMs) => atMs <= untilMs).length,
+    );
+  const asleep = stored.filter((key) => key.startsWith(planLists.asleepOf(jobId)));
+  expect(Number(reader.get('planIndex', sleepersKey(jobId)) ?? 0), about).toBe(asleep.length);
+  expect(reader.get('undoneTotals', jobId)?.runs ?? 0, about).toBe(reader.list('undonePlans').length);
 }
 
 it.each(seeds)('each accepted key has one state, and is not done exactly if it is listed (seed %i)', (seed) => {
