@@ -143,9 +143,12 @@ export class RunsWithoutNodes {
     const isDueSoon =
       wallMsOfInstant(job.next) > scheduledAtMs && wallMsOfInstant(job.next) - scheduledAtMs <= dispatcherLimits.bootMs;
     const { pending = 0, succeeded = 0, failed = 0 } = this.#stored.get('runs', keyOfRun(name, runStamp)) ?? {};
-    // Giving up the retry on the only node of a run would start no child.
-    const isOnlyRetry = !isFirstAttempt(reason) && pending + succeeded + failed <= 1;
-    if (job.dependentJobs !== null && !isOnlyRetry) return isDueSoon ? 0 : dispatcherLimits.bootMs;
+    // Without the only node of a run, its children have no result to start with.
+    const delaysChildren = pending + succeeded + failed > 1;
+    // Held deliveries start one after the other, and the next one may be for another node.
+    const delaysDeliveries = job.heldDeliveries > 0 && isFirstAttempt(reason);
+    if (job.dependentJobs !== null && (delaysChildren || delaysDeliveries))
+      return isDueSoon ? 0 : dispatcherLimits.bootMs;
     // Nobody hears of a failure on the other nodes before the run has ended.
     return failed > 0 ? dispatcherLimits.bootMs : Number.POSITIVE_INFINITY;
   }

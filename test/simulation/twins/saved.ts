@@ -15,6 +15,32 @@ const after = (...jobs: readonly string[]) => ({ ...onA1, after: { jobs } });
 
 export const savedHistories: readonly SavedHistory[] = [
   {
+    title: 'a run on one node waits as long as the due time that it continues',
+    pair: 'child',
+    history: {
+      jobs: { w: { tags: { kind: 'agent' }, rollout: { stop_after: 1 }, schedule: '1 0 * * *' } },
+      steps: [
+        [0, 'behaviour', 'w', 'is slow'],
+        [2, 'carillon', 'run $w --node a1 --detach --yes'],
+        [3, 'crash', 'a1'],
+      ],
+      rounds: 9,
+    },
+  },
+  {
+    title: 'a first attempt waits for the only node of its run',
+    pair: 'child',
+    history: {
+      jobs: { w: scheduled, c: { after: { jobs: ['$w'] }, placement: 'parent', catchup: { window: '20m' } } },
+      steps: [
+        [0, 'behaviour', 'w', 'is slow'],
+        [2, 'carillon', 'cordon a1'],
+        [26, 'carillon', 'uncordon a1'],
+      ],
+      rounds: 28,
+    },
+  },
+  {
     title: 'the retry of a manual run waits for its cordoned node',
     pair: 'child',
     history: {
