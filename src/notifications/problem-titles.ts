@@ -22,6 +22,16 @@ function textOfReason(cause: ProblemCause, describe: (reason: Reason) => string)
   return reason === undefined ? cause.key : describe(reason);
 }
 
+/** Continues a sentence about the job. */
+export function describePlans({ notDone = '0', flow }: CauseValues<'planned_runs'>): string {
+  const count = Number(notDone).toLocaleString('en');
+  const rest = notDone === '0' ? '' : `, and ${count} ${notDone === '1' ? 'is' : 'are'} not done`;
+  if (flow === 'failing') return `fails for all its planned runs${rest}`;
+  if (flow === 'overdue') return `has planned runs that are overdue${rest}`;
+  if (notDone === '0') return 'had trouble with planned runs';
+  return notDone === '1' ? 'has 1 planned run that is not done' : `has ${count} planned runs that are not done`;
+}
+
 const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause: ProblemCause) => string } = {
   error: ({ line = '' }) => line,
   http_status: ({ status = '' }) => `HTTP ${status} ${STATUS_CODES[status] ?? ''}`.trim(),
@@ -89,6 +99,7 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
   undelivered: (values) => `${UNDELIVERED_SUBJECT} ${describeChannel(values)} are not delivered: ${values.error}`,
   refusing_host: ({ host, job }) =>
     `${host} refuses calls (Retry-After), so runs have been waiting for long, such as one of ${job}`,
+  planned_runs: (values) => `${values.job} ${describePlans(values)}`,
   end_date: ({ thing = '', date, advice }) => `${capital(thing)} only lasts until ${date}. ${advice}`,
 };
 

@@ -24,8 +24,6 @@ import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
 import { workingSinceMs } from '../../../src/state/runs/attempts/outside-progress.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { runLimits } from '../../../src/state/runs/limits.ts';
-import { longestWaiting } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
@@ -81,7 +79,6 @@ export function findConditions(
             const search = new ConditionSearch(sources);
             yield* search.addUnstarted(unstarted);
             yield* search.addCrontabLines(index);
-            search.addOverduePlans();
             search.addKeptSlots(executions);
             search.addBlocked();
             search.addSlow(executions, new Set(failing));
@@ -132,18 +129,6 @@ class ConditionSearch {
         explanation: reason,
         ...(awaitsNode && { awaitsNode }),
       });
-    }
-  }
-
-  /** Adds jobs whose planned runs wait for a place among their unfinished runs, however many these are. */
-  addOverduePlans(): void {
-    const { state, nowMs } = this.#services;
-    for (const { job: name, sinceMs } of longestWaiting(state)) {
-      const job = nowMs() - sinceMs > changeLimits.lateNotificationThresholdMs ? state.job(name) : undefined;
-      if (job === undefined) continue;
-      const explanation = `its planned runs are overdue, because ${runLimits.queuedExecutionsPerJob} earlier runs haven't ended`;
-      const condition = { state: 'late', sinceMs, explanation } as const;
-      this.#add(job, causeOf('not_started', { explanation }, jobOfInstance(name)), condition);
     }
   }
 

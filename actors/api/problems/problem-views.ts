@@ -1,12 +1,18 @@
 import { type JobName, nodeOf, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
-import { errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { describePlans, errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findBlockedJobs } from '../../../src/state/problems/blocked-jobs.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { openSince, seenWith } from '../../../src/state/problems/problem-reads.ts';
-import type { Acknowledgement, AffectedJob, JobAlarm, RunEvidence } from '../../../src/state/problems/records.ts';
+import type {
+  Acknowledgement,
+  AffectedJob,
+  JobAlarm,
+  PlanTrouble,
+  RunEvidence,
+} from '../../../src/state/problems/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
@@ -35,7 +41,8 @@ export function isRunning({ job, condition }: AffectedJob, { activity }: Situati
 }
 
 /** Returns what says most about the trouble of a job: its condition, its latest run, or an alarm. */
-function leadOf({ condition, latest, awaits, end, alarms }: AffectedJob) {
+function leadOf({ condition, latest, awaits, end, alarms, plans }: AffectedJob) {
+  if (plans !== undefined) return latest === null || plans.flow === 'overdue' ? { plans } : { latest };
   // That a job can't run is less specific than the runs that it has lost or missed for the same reason.
   const hasRuns = latest !== null && (awaits !== null || (end !== null && condition === null));
   if (condition !== null && !(hasRuns && (condition.state === 'never_runs' || latest.run.state === 'lost')))
@@ -45,8 +52,11 @@ function leadOf({ condition, latest, awaits, end, alarms }: AffectedJob) {
   return alarm === undefined ? {} : { alarm };
 }
 
+const statesByFlow = { moving: 'missed', overdue: 'late', failing: 'failed' } as const;
+
 export function stateOf(affected: AffectedJob): ProblemState {
-  const { condition, latest, alarm } = leadOf(affected);
+  const { condition, latest, alarm, plans } = leadOf(affected);
+  if (plans !== undefined) return statesByFlow[plans.flow];
   return (
     condition?.state ??
     latest?.run.state ??
@@ -66,10 +76,11 @@ export const describeAlarm = ({ event, limit, explanation }: JobAlarm): string =
 
 export function jobProblemJson(affected: AffectedJob, { state, nowMs }: Situation): ShownProblem {
   const { job, sinceMs, alarms } = affected;
-  const { condition, latest, alarm } = leadOf(affected);
+  const { condition, latest, alarm, plans } = leadOf(affected);
   const raised = alarms.findLast((one) => !one.isOver && one.alarm.event !== 'slow')?.alarm;
   const shown = { job, state: stateOf(affected), since: timeOf(sinceMs), alarm: raised && describeAlarm(raised) };
   if (latest !== undefined) return { ...shown, ...runDetails(affected, latest, state) };
+  if (plans !== undefined) return { ...shown, ...planDetails(affected, plans, nowMs) };
   const execution = condition?.execution || alarm?.execution || undefined;
   const error = condition?.explanation || (alarm && describeAlarm(alarm));
   if (execution !== undefined)
@@ -103,6 +114,13 @@ export function jobProblemJson(affected: AffectedJob, { state, nowMs }: Situatio
     count,
     next: nextOf(state, job),
   };
+}
+
+function planDetails({ sinceMs }: AffectedJob, plans: PlanTrouble, nowMs: WallMs): Omit<ShownProblem, 'job' | 'state'> {
+  const error = `it ${describePlans({ notDone: String(plans.notDone), flow: plans.flow })}`;
+  if (plans.flow === 'overdue')
+    return { error, scheduled_at: timeOf(plans.sinceMs), late_ms: Math.max(0, nowMs - plans.sinceMs) };
+  return { error, at: timeOf(sinceMs), count: plans.notDone || undefined };
 }
 
 function runDetails(

@@ -22,7 +22,7 @@ import type {
   ProblemCause,
   ReportFinding,
 } from '../../../src/state/problems/records.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { endedRefusals } from '../inbound/refused-deliveries.ts';
@@ -37,6 +37,7 @@ import { DiskWatch } from './disk-watch.ts';
 import { EndDates } from './end-dates.ts';
 import { ETCD_KEY, findEtcdCause } from './etcd-watch.ts';
 import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
+import { PlanWatch } from './plan-watch.ts';
 import { findRefusingHosts } from './refusing-hosts.ts';
 import { isStopping } from './stopping-servers.ts';
 
@@ -89,6 +90,7 @@ export class ProblemWatch {
   readonly #disk: DiskWatch;
   readonly #endDates: EndDates;
   readonly #refusing: RefusingNodes;
+  readonly #plans = new PlanWatch();
   #isSearching = false;
   #secondsAsLeader = 0;
   #secondsInBurst = 0;
@@ -173,7 +175,19 @@ export class ProblemWatch {
   #checkHosts(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
     const { state, activeWork, nowMs } = this.#sources;
     const open = stored.map(({ problem }) => problem);
-    activeWork.waiting(null, (waiting) => done(findRefusingHosts(state, open, waiting, nowMs())));
+    activeWork.waiting(null, (waiting) =>
+      this.#checkPlans(stored, waiting, () => done(findRefusingHosts(state, open, waiting, nowMs()))),
+    );
+  }
+
+  #checkPlans(stored: readonly ProblemWithJobs[], waiting: readonly UnplacedWork[], done: () => void): void {
+    const { state, writes, after } = this.#sources;
+    const nowMs = wallMs(Math.trunc(this.#sources.nowMs()));
+    runInSlices(this.#plans.findChanges(state, stored, waiting, nowMs), after, (found) => {
+      const findings = found.slice(0, limits.findingsPerEntry);
+      if (findings.length > 0) writes.propose({ type: 'recordPlanFindings', nowMs, findings }, () => undefined);
+      done();
+    });
   }
 
   /** All servers store the same data, so the leader only looks at its own disk. */

@@ -24,7 +24,7 @@ import { everyJob, selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findProblem, partKey } from '../../../src/state/problems/problem-reads.ts';
-import { unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
+import { includesPlans, unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
 import { actionsOfListed, runActions } from '../../../src/state/runs/actions/actions.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -168,9 +168,10 @@ const namesToRead = (state: Reads, names: readonly JobName[]): ReadonlySet<JobNa
 /** Returns the selected runs, in the parts of `unrepeatedParts`. They are only read while the result is iterated. */
 export function selectUnrepeated(
   state: Reads,
-  { prefixes, selector, problem: id, isLatestOnly, earlier, sample }: Selection,
+  { prefixes, selector, problem: id, isLatestOnly, earlier, sample: given }: Selection,
 ): Iterable<readonly UnrepeatedRun[]> {
   const problem = id === undefined ? undefined : (findProblem(state, id) ?? refuse('problem_not_found'));
+  const sample = problem === undefined || includesPlans(problem) ? given : () => [];
   const select = (all: readonly UnrepeatedRun[]): readonly UnrepeatedRun[] => {
     const name = all[0]?.job;
     if (name === undefined || !prefixes.some((prefix) => name.startsWith(prefix))) return [];

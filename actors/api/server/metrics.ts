@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import type { WallMs } from '../../../src/common/units.ts';
+import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { jsonString } from '../../../src/encoding/json-writer.ts';
 import { familyHead, METRICS_TYPE, type MetricsSource, metricsText } from '../../../src/runtime/counters.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -8,9 +8,11 @@ import { problemKinds } from '../../../src/state/problems/cause-rows.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
 import type { Measurements } from '../../../src/state/runs/attempts/execution-result.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
+import { hasOpenPlans, type PlanBacklog, readPlanBacklogs } from '../../../src/state/runs/planned/plan-backlogs.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
+import { readWaiting } from '../../../src/state/runs/storage/active-runs.ts';
 import type { EndCounts, EndedJob } from '../jobs/job-index/job-index.ts';
 import type { NodeCount } from '../jobs/nodes/node-counts.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
@@ -67,6 +69,7 @@ interface JobFacts {
   /** Empty if another server reports them. */
   readonly members: readonly ClusterMember[];
   readonly nodeCounts: readonly NodeCount[];
+  readonly backlogs: readonly (PlanBacklog & { readonly job: JobName; readonly ageMs: number })[];
   readonly counts: readonly EndCounts[];
   readonly succeeded: readonly EndedJob[];
   /** Jobs that have failed, with the most recent failure first. */
@@ -82,6 +85,7 @@ const noJobFacts: JobFacts = {
   problems: null,
   members: [],
   nodeCounts: [],
+  backlogs: [],
   counts: [],
   succeeded: [],
   failed: [],
@@ -91,7 +95,19 @@ const noJobFacts: JobFacts = {
 /** The metrics of the node and its jobs. Some are repeated under the names that Dkron uses, for existing dashboards. */
 function metricsPage(
   source: MetricsSource,
-  { heldRuns, problems, members, nodeCounts, counts: jobs, succeeded, failed, usage, totals, isIncomplete }: JobFacts,
+  {
+    heldRuns,
+    problems,
+    members,
+    nodeCounts,
+    backlogs,
+    counts: jobs,
+    succeeded,
+    failed,
+    usage,
+    totals,
+    isIncomplete,
+  }: JobFacts,
   facts: ProcessFacts,
 ): string {
   const byJob = (count: (job: EndCounts) => number): Family['samples'] =>
@@ -104,6 +120,8 @@ function metricsPage(
     });
   const timesOf = (ended: readonly EndedJob[]): Family['samples'] =>
     ended.map(({ name, at }) => [`{job_name="${name}"}`, at]);
+  const ofBacklogs = (read: (backlog: JobFacts['backlogs'][number]) => number): Family['samples'] =>
+    backlogs.map((backlog) => [`{job_name="${backlog.job}"}`, read(backlog)]);
   const failures = byJob((job) => job.failures);
   const successes = byJob((job) => job.successes);
   const events = [...source.readCounters()].flatMap(([name, value]) => {
@@ -156,6 +174,21 @@ function metricsPage(
       'carillon_job_nodes',
       'Nodes of a job, by the state of their latest due work.',
       nodeCounts.map(({ job, state, nodes }) => [`{job_name="${job}",state="${state}"}`, nodes]),
+    ),
+    gauge(
+      'carillon_planned_runs_waiting',
+      'Planned runs of a job that are due, or wait for a retry.',
+      ofBacklogs(({ waiting }) => waiting),
+    ),
+    gauge(
+      'carillon_planned_runs_delay_seconds',
+      'For how long the oldest of them has been due, unless a pause holds it.',
+      ofBacklogs(({ ageMs }) => Math.floor(ageMs / 1_000)),
+    ),
+    gauge(
+      'carillon_planned_runs_not_done',
+      'Planned runs of a job that are not done.',
+      ofBacklogs(({ notDone }) => notDone),
     ),
     ...events,
     counter('process_cpu_seconds_total', 'CPU time of this process.', [['', facts.cpuSeconds]]),
@@ -261,8 +294,13 @@ function* readJobFacts(
   counts: readonly EndCounts[],
   failed: readonly EndedJob[],
   nowMs: WallMs,
-): TimeSliced<Pick<JobFacts, 'usage' | 'failed'>> {
-  return { usage: yield* latestUsage(state, counts), failed: yield* lastFailures(state, failed, nowMs) };
+): TimeSliced<Pick<JobFacts, 'usage' | 'failed' | 'backlogs'>> {
+  const work = hasOpenPlans(state) ? yield* readWaiting(state) : [];
+  const all = yield* readPlanBacklogs(state, work, nowMs);
+  const backlogs = [...all]
+    .slice(0, limits.jobsInMetrics)
+    .map(([job, backlog]) => ({ ...backlog, job, ageMs: nowMs - (backlog.dueSinceMs ?? nowMs) }));
+  return { backlogs, usage: yield* latestUsage(state, counts), failed: yield* lastFailures(state, failed, nowMs) };
 }
 
 /** Returns the number of jobs that are currently skipped although they should run. */

@@ -6,17 +6,21 @@ import { hashOf } from '../../../src/state/notifications/channels.ts';
 import type { Recipient } from '../../../src/state/notifications/recipients.ts';
 import { jobsOf, partKey, seenWith } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ToldRecipient } from '../../../src/state/problems/records.ts';
+import { includesPlans } from '../../../src/state/problems/unrepeated-work.ts';
 import { DueProblems, pauseAfterEndMs } from './due-problems.ts';
 import { type AddressedLetter, FRESH_MS } from './effects.ts';
 import type { Listener } from './listeners.ts';
 import { beginsThread, threadOf } from './mail-threads.ts';
 import { PendingMessages } from './pending-messages.ts';
+import { decideAboutPlans, writePlanNews } from './plan-news.ts';
 import { type Decision, decide, messagesInRow } from './problem-news.ts';
 import { ProblemScans, SCANNED_JOBS, type Subscriptions, subscriptionsOf } from './problem-scans.ts';
 import { writeAllClear, writeNews } from './problem-texts.ts';
 import type { NewsSources } from './untold-events.ts';
 
 type News = Exclude<Decision, { readonly type: 'wait' }>;
+
+const ruleFor = (problem: Problem): typeof decide => (includesPlans(problem) ? decideAboutPlans : decide);
 
 const clearedKeysOf = (news: News): readonly string[] =>
   news.type === 'allClear' ? news.items.map(({ jobId, listener }) => `${jobId} ${listener.hash}`) : [];
@@ -94,7 +98,7 @@ export class ProblemMessages {
       const retryMs = this.pending.retryMs(id, hash);
       const decision: Decision =
         retryMs === undefined
-          ? decide(problem, subscriptions, sources.recipients.last(id, hash), nowMs, isFlush)
+          ? ruleFor(problem)(problem, subscriptions, sources.recipients.last(id, hash), nowMs, isFlush)
           : { type: 'wait', waitUntilMs: retryMs };
       if (decision.type === 'wait') this.due.examineAt(id, decision.waitUntilMs);
       else if (clearedKeysOf(decision).some((key) => this.#clearing.has(key))) this.due.examineAt(id, nowMs + 1);
@@ -147,7 +151,7 @@ export class ProblemMessages {
       ({ job }) => state.get('affectedJobs', partKey(problem.id, currentName(state, job))) ?? [],
     );
     const subscriptions = subscriptionsOf(this.#sources, problem.id, parts, nowMs).get(hash) ?? [];
-    const again = decide(problem, subscriptions, last, nowMs, true);
+    const again = ruleFor(problem)(problem, subscriptions, last, nowMs, true);
     // Only the examination of all jobs shows whether news has turned into an all-clear.
     if (again.type === 'allClear' && news.type === 'allClear') return { ...news, items: again.items };
     return again.type === news.type ? again : null;
@@ -168,6 +172,7 @@ export class ProblemMessages {
   }
 
   #textOf(problem: Problem, news: News): Notification {
+    if (includesPlans(problem)) return writePlanNews(this.#sources, problem, news);
     const jobs = news.items.map(({ affected }) => affected);
     const seen = seenWith(problem, jobs);
     return news.type === 'news'

@@ -52,6 +52,17 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No server leads: no jobs start"
+      - alert: CarillonPlannedRunsOverdue
+        expr: carillon_planned_runs_delay_seconds > 600
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Planned runs of {{ $labels.job_name }} are more than ten minutes late"
+      - alert: CarillonPlannedRunsNotDone
+        expr: carillon_planned_runs_not_done > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} planned runs of {{ $labels.job_name }} are not done"
       - alert: CarillonPartsDie
         expr: increase(carillon_runtime_actor_failures_total[10m]) > 0
         labels: { severity: warning }

@@ -27,6 +27,13 @@ import type { Recovery } from './job-events.ts';
 import { recoveryIn, runEventOf } from './job-events.ts';
 import { needsProblem, withAbsentNodes } from './missed-nodes.ts';
 import { recordPastTroubles } from './past-troubles.ts';
+import {
+  collectsPlans,
+  movePlanFailures,
+  noteFailedAttempt,
+  recordPlanTrouble,
+  reviewPlanProblem,
+} from './plan-problems.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
 import type { JobInProblem } from './problem-reads.ts';
 import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
@@ -59,19 +66,32 @@ export function updateProblems(ledger: Ledger, out: Change[], first: number, com
       const problem = recordEnd(ledger, change, nowMs);
       if (problem !== undefined) markSuccess(out, first, at, problem);
       if (change.result === 'succeeded') showRemainingFailure(ledger, jobOfInstance(change.job), nowMs);
-    } else if (change?.type === 'launchNoted') recordAbsence(ledger, change.note, nowMs, change.absentNodes);
-    else if (change?.type === 'executionOpened' && isLateStart(change))
-      recordLateStart(ledger, ledger.runs.get(change.start), nowMs);
-    else if (change?.type === 'jobSet') jobChanged(ledger, change, nowMs);
-    else if (change?.type === 'jobRenamed') problems.rename(change.name, change.to, nowMs);
-    else if (change?.type === 'jobDeleted') relieveAll(ledger, change.name, clearedAt(nowMs, 'deleted'));
+    } else if (change !== undefined) recordChange(ledger, change, nowMs);
     // A recovery is reported before the success that has caused it.
     for (const event of problems.takeEvents()) {
       out.splice(at, 0, { type: 'jobEvent', event });
       at += 1;
     }
   }
+  const { reviewedJobs } = ledger.runs.plans;
+  for (const job of reviewedJobs) reviewPlanProblem(ledger, job, nowMs);
+  if (reviewedJobs.size > 0) reviewedJobs.clear();
   for (const id of problems.takeChanged()) out.push({ type: 'problemChanged', id });
+}
+
+function recordChange(ledger: Ledger, change: Change, nowMs: WallMs): void {
+  if (change.type === 'launchNoted') recordAbsence(ledger, change.note, nowMs, change);
+  else if (change.type === 'executionOpened' && isLateStart(change))
+    recordLateStart(ledger, ledger.runs.get(change.start), nowMs);
+  else if (change.type === 'executionEnded' && change.outcome !== 'success') noteFailedAttempt(ledger, change, nowMs);
+  else if (change.type === 'jobSet') jobChanged(ledger, change, nowMs);
+  else if (change.type === 'jobRenamed') {
+    ledger.problems.rename(change.name, change.to, nowMs);
+    movePlanFailures(ledger, change.name, change.to);
+  } else if (change.type === 'jobDeleted') {
+    relieveAll(ledger, change.name, clearedAt(nowMs, 'deleted'));
+    movePlanFailures(ledger, change.name, null);
+  }
 }
 
 /** Adds the problem to the end of the execution with which the run at position `at` has succeeded. */
@@ -84,7 +104,12 @@ function markSuccess(out: Change[], first: number, at: number, problem: string):
   }
 }
 
-function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs, absentNodes?: readonly NodeName[]): void {
+function recordAbsence(
+  ledger: Ledger,
+  note: RunNote,
+  nowMs: WallMs,
+  { absentNodes, planKey }: Pick<Extract<Change, { type: 'launchNoted' }>, 'absentNodes' | 'planKey'> = {},
+): void {
   const { problems } = ledger;
   const job = ledger.job(note.job);
   if (job === undefined) return;
@@ -101,7 +126,9 @@ function recordAbsence(ledger: Ledger, note: RunNote, nowMs: WallMs, absentNodes
   if (!needsProblem(ledger, job, trouble)) return;
   // The grace time of a heartbeat can end long after the outage.
   const seenMs = note.reason.code === 'unheard' ? wallMs(Math.max(note.toMs, Number(note.reason.values[0]))) : nowMs;
-  if (opensProblem) recordTroubleOf(ledger, job, trouble, seenMs);
+  if (opensProblem && planKey !== undefined && collectsPlans(ledger, job))
+    recordPlanTrouble(ledger, job, trouble, seenMs);
+  else if (opensProblem) recordTroubleOf(ledger, job, trouble, seenMs);
   else if (job.notify !== null || (isMissed && hasDefaultRecipientFor(ledger.overlay, 'not_run'))) {
     const event = runEventOf(
       jobOfInstance(job.name),
@@ -165,9 +192,15 @@ function recordEnd(
   }
   const job = isNewFailure && !isTrialRun(run) ? ledger.job(name) : undefined;
   if (job !== undefined && !isAbandoned(job, run) && !isPausedHeartbeat(ledger, job, run.scheduledAtMs))
-    recordTrouble(problems, job, troubleOnNodes(ledger, name, { ...run, result }), nowMs);
+    recordFailure(ledger, job, { ...run, result }, change.planKey, nowMs);
   if (result === 'replaced') recordReplacement(ledger, run, nowMs);
   return recoveries[0]?.problem;
+}
+
+function recordFailure(ledger: Ledger, job: JobRecord, run: Run, planKey: string | undefined, nowMs: WallMs): void {
+  const trouble = troubleOnNodes(ledger, job.name, run);
+  if (planKey !== undefined && collectsPlans(ledger, job)) recordPlanTrouble(ledger, job, trouble, nowMs);
+  else recordTrouble(ledger.problems, job, trouble, nowMs);
 }
 
 /** Whoever stops or cancels the retries of planned runs knows that they have failed, and needs no alert for them. */
@@ -332,6 +365,7 @@ function relieveAll({ problems }: Ledger, job: JobName, end: JobEnd): void {
     const condition = isAboutDisabled ? affected.condition : null;
     // The runs of a disabled job continue, so an alarm about a slow one would be raised again.
     const alarms = endAlarms(affected, ({ event }) => event !== 'slow' || end.how === 'deleted');
-    problems.relieve(problem.id, { ...affected, awaits: null, condition, alarms }, end);
+    const { plans: _, ...rest } = affected;
+    problems.relieve(problem.id, { ...rest, awaits: null, condition, alarms }, end);
   }
 }

@@ -134,7 +134,7 @@ export function applyAlarm(ledger: Ledger, name: JobName, alarm: JobAlarm): void
 /** If a job is overdue because it has another problem, the alarm belongs to that problem. */
 function addAlarm({ problems }: Ledger, name: JobName, alarm: JobAlarm): void {
   const { event, sinceMs, raisedMs, limit, execution } = alarm;
-  const own = problems.ofJob(name);
+  const own = problems.ofJob(name).filter(({ problem }) => kindOf(problem.cause) !== 'planned');
   // An alarm that is raised again stays in its problem.
   const explaining =
     own.find(({ affected }) => affected.alarms.some((one) => !one.isOver && one.alarm.event !== 'slow')) ??

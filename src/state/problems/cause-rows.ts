@@ -15,6 +15,7 @@ export const problemKinds = [
   'expiry',
   'refusal',
   'keeper',
+  'planned',
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
@@ -82,6 +83,8 @@ export const causeRows = {
   refusing_host: { kind: 'refusal', values: ['host', 'job'] },
   /** `pid` is that of a keeper on `node`, the first of the `nodes` that have one which doesn't respond. */
   silent_keeper: { kind: 'keeper', values: ['pid', 'node', 'nodes'] },
+  /** All trouble of a job's planned runs. `flow`: see `PlanFlow`. */
+  planned_runs: { kind: 'planned', values: ['job', 'notDone', 'flow'] },
 } as const satisfies Record<string, CauseRow>;
 
 export type CauseCode = keyof typeof causeRows;

@@ -1,5 +1,6 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, later, listOf, nullable, record, text } from '../../encoding/shapes.ts';
+import { release012Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { expireUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
@@ -12,11 +13,13 @@ import {
   expireMissedRuns,
 } from './apply-findings.ts';
 import { applyToldJob, applyToldRecipient } from './apply-told.ts';
+import { applyPlanFinding } from './plan-problems.ts';
 import {
   acknowledgement,
   jobAlarm,
   jobFinding,
   nodeFinding,
+  planFinding,
   reportFinding,
   toldJob,
   toldRecipient,
@@ -58,6 +61,17 @@ export const problemCommands = {
       for (const finding of jobs) applyJobFinding(ledger, finding, nowMs);
       for (const id of expired) expireMissedRuns(ledger, id, nowMs);
       for (const job of expiredRuns) expireUnrepeated(ledger, job, nowMs);
+      return DONE;
+    },
+  }),
+  recordPlanFindings: command({
+    code: 216,
+    fields: record({ nowMs: amount<WallMs>(), findings: listOf(planFinding) }),
+    level: release012Level,
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, { nowMs, findings }) {
+      for (const finding of findings) applyPlanFinding(ledger, finding, nowMs);
       return DONE;
     },
   }),

@@ -1,13 +1,17 @@
 import { stamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { isInstanceName } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { release012Level } from '../machine/command-levels.ts';
+import type { Ledger } from '../machine/ledger.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { isBlocked } from '../runs/reasons/reasons.ts';
 import { noteOf, type Run } from '../runs/records.ts';
 import { isFailedResult } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
+import { undoneTotalsOf } from '../runs/unrepeated/undone-plans.ts';
 import { causeOf } from './causes.ts';
 import { problemLimits } from './limits.ts';
+import { causeOfPlans, countOwnUndone } from './plan-problems.ts';
 import { recordPastTrouble } from './record-trouble.ts';
 import { noEvidence, type Trouble, type TroubleLedgers, troubleOfFailure, troubleOfMiss } from './run-troubles.ts';
 
@@ -17,11 +21,12 @@ import { noEvidence, type Trouble, type TroubleLedgers, troubleOfFailure, troubl
  * failure is read, because the job is enabled again, which must be fast.
  */
 export function recordPastTroubles(
-  { problems, runs, nodeRows }: TroubleLedgers,
+  ledger: Ledger,
   job: JobRecord,
   nowMs: WallMs,
   history: readonly OutcomeRange[] | null,
 ): void {
+  const { problems, runs, nodeRows } = ledger;
   if (isInstanceName(job.name)) return;
   const known = problems.ofJob(job.name).filter(({ affected }) => affected.awaits !== null);
   const isCurrent = known.some(({ affected }) => affected.revision > 0 || affected.condition !== null);
@@ -33,17 +38,22 @@ export function recordPastTroubles(
     ({ kind, firstMs, isTrial }) =>
       firstMs > successMs && isTrial !== true && ['failed', 'partially_failed', 'lost'].includes(kind),
   );
+  // The runs that a job owes its application are one problem, whatever their errors are.
+  const isOfPlans =
+    countOwnUndone(undoneTotalsOf(problems.reads, job.name)) > 0 &&
+    job.unrepeated?.planRecords === job.unrepeated?.listed;
+  const sharedCause = isOfPlans && ledger.hasRules(release012Level) ? causeOfPlans(job.name) : undefined;
   for (const trouble of failures) {
     const sinceMs = wallMs(Math.min(trouble.sinceMs, ...earlier.map(({ firstMs }) => firstMs)));
     // All failures in a row belong to the problem of the latest error.
-    recordPastTrouble(problems, job, { ...trouble, sinceMs, cause: (failures.at(-1) ?? trouble).cause });
+    recordPastTrouble(problems, job, { ...trouble, sinceMs, cause: sharedCause ?? (failures.at(-1) ?? trouble).cause });
   }
   if (job.notesKept === 0) return;
   const missed: Run[] = [];
   runs.visitAbsences(job.name, (run) => run.result !== 'missed' || isBlocked(run.reason) || missed.push(run) > 0);
   for (const note of missed.map(noteOf)) {
     if (note.toMs > Math.max(successMs, nowMs - problemLimits.missedRunsMs))
-      recordPastTrouble(problems, job, troubleOfMiss(job, note));
+      recordPastTrouble(problems, job, { ...troubleOfMiss(job, note), ...(sharedCause && { cause: sharedCause }) });
   }
 }
 

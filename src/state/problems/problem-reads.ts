@@ -112,8 +112,11 @@ export function seenWith(problem: Problem, jobs: readonly AffectedJob[]): Proble
 export const seenBy = (problem: Problem, prefix: string): Problem =>
   prefix === '' ? problem : { ...problem, cause: withoutJobNames(problem.cause) };
 
-export const isAffected = ({ awaits, condition, alarms }: AffectedJob): boolean =>
-  awaits !== null || condition !== null || alarms.some(({ isOver }) => !isOver);
+export const hasPlanTrouble = (plans: AffectedJob['plans']): boolean =>
+  plans !== undefined && (plans.notDone > 0 || plans.flow !== 'moving');
+
+export const isAffected = ({ awaits, condition, alarms, plans }: AffectedJob): boolean =>
+  hasPlanTrouble(plans) || awaits !== null || condition !== null || alarms.some(({ isOver }) => !isOver);
 
 /**
  * Returns the latest acknowledgement that includes all these jobs, even if its time is over. Undefined if there is none,
@@ -132,3 +135,6 @@ export function validAcknowledgement(
   const latest = latestAcknowledgement(problem, jobs);
   return latest !== undefined && nowMs < (latest.untilMs ?? Number.POSITIVE_INFINITY) ? latest : undefined;
 }
+
+export const planProblemOf = (reads: Pick<ProblemReads, 'get'>, job: JobName): JobInProblem | undefined =>
+  problemsOfJob(reads, job).find(({ problem }) => kindOf(problem.cause) === 'planned');

@@ -221,6 +221,40 @@ const jobEnd = record({
   order: later(eventOrder),
 });
 
+/** `failing`: all attempts fail, although retries may remain. */
+export const planFlow = oneOf('moving', 'overdue', 'failing');
+export type PlanFlow = Static<typeof planFlow>;
+
+/** What only the leader sees of a job's planned runs. `waiting`: the number of those that are due or wait for a retry. */
+export const planFinding = record({
+  job: text<JobName>(),
+  flow: planFlow,
+  waiting: count(),
+  sinceMs: amount<WallMs>(),
+});
+export type PlanFinding = Static<typeof planFinding>;
+
+/** The trouble of a job's planned runs. `worseRevision`: that of the problem when people last had to hear of it, or 0. */
+const planTrouble = record({
+  notDone: count(),
+  flow: planFlow,
+  waiting: count(),
+  sinceMs: amount<WallMs>(),
+  worseRevision: count(),
+});
+export type PlanTrouble = Static<typeof planTrouble>;
+
+/** The recent failures of a job's planned runs. They outlast its problem. */
+export const planFailures = record({
+  /** The runs that ended without their work, for each hour of the last day. */
+  hours: listOf(record({ hour: count(), runs: count() })),
+  /** Their lowest sum since the problem last got worse. */
+  baseline: count(),
+  /** The attempts that have failed without a success in between. */
+  streak: nullable(record({ sinceMs: amount<WallMs>(), lastMs: amount<WallMs>(), key: text(), hasOtherKeys: flag })),
+});
+export type PlanFailures = Static<typeof planFailures>;
+
 /** The part that one job has in a problem. */
 export const affectedJob = record({
   job: text<JobName>(),
@@ -258,6 +292,8 @@ export const affectedJob = record({
   longRowSinceMs: later(amount<WallMs>()),
   /** The `eventOrder` of the success that has ended this long row. */
   longRowEndOrder: later(count()),
+  /** Only in the problem of a job's planned runs. */
+  plans: later(planTrouble),
 });
 export type AffectedJob = Static<typeof affectedJob>;
 

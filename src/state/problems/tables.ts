@@ -1,6 +1,6 @@
 import { count, listOf, record, text } from '../../encoding/shapes.ts';
 import { derivedData, field, fields, inBackups, notInBackups, single, table, textList } from '../machine/table-row.ts';
-import { acknowledgement, affectedJob, problem, toldBefore, toldJob, toldRecipient } from './records.ts';
+import { acknowledgement, affectedJob, planFailures, problem, toldBefore, toldJob, toldRecipient } from './records.ts';
 
 const foundAgain = notInBackups('a restore opens problems from the restored runs, and keeps their acknowledgements');
 
@@ -13,6 +13,8 @@ export const problemTables = {
   toldRecipients: table(112, fields(toldRecipient), foundAgain),
   /** Keys: the permanent ID of the job, and the recipient. */
   toldJobs: table(117, fields(toldJob), foundAgain),
+  /** Keys: the job. */
+  planFailures: table(210, fields(planFailures), foundAgain),
   /** The IDs of problems. Keys: see `problemKeys`. */
   problemIndex: table(113, field(text()), derivedData),
   /** The IDs of the problems that still affect a job. Keys: the job. */

@@ -4,7 +4,7 @@ import type { Job } from './scenario.ts';
 
 /** What emails and chat messages call each event. The first pattern that matches counts. */
 const words = {
-  recovery: /succeeded again|Resolved after|but has succeeded on/,
+  recovery: /succeeded again|Resolved after|but has succeeded on|has no more planned runs/,
   overdue: /not succeeded (since|for)/,
   deadline: /not done (by|in time)/,
   slow: /has been running|taking too long/,

@@ -29,6 +29,7 @@ export function reviewPlans(ledger: Ledger): void {
   const { plans, reads } = ledger.runs;
   if (plans.unreviewed.size === 0) return;
   for (const { job: name, id, work } of plans.unreviewed.values()) {
+    plans.reviewedJobs.add(name);
     // The list of a deleted job is saved, so its runs keep their states.
     const job = ledger.job(name);
     const plan = job && planOfKey(reads, name, id);

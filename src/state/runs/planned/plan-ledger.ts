@@ -24,6 +24,8 @@ export class PlanLedger {
   readonly relieved = new Map<JobName, WallNs>();
   /** The keys whose runs or entries in the list of work that is not done have changed in the current command. */
   readonly unreviewed = new Map<string, { readonly job: JobName; readonly id: string; readonly work: WorkRef }>();
+  /** The jobs of these keys, whose problems are reviewed afterwards. */
+  readonly reviewedJobs = new Set<JobName>();
   /** Whether the current command does a step of the sweeps. */
   isSweeping = false;
   /** No key expires before this time, so that most commands needn't search for one. It isn't stored. */

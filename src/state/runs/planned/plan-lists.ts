@@ -1,11 +1,10 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
-import { wallMs } from '../../../common/units.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { StoredTables } from '../../machine/stored-tables.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
-import { findPlan, hasJob, readPlan } from './find-plan.ts';
+import { findPlan, firstKeys, hasJob, readPlan } from './find-plan.ts';
 import { countSleepers, firstPlanDueMs } from './plan-counts.ts';
 import { begunOfJob, countKey, parseListKey, planLists, plansOfJob, sleepersKey } from './plan-keys.ts';
 import { isPlanned, type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
@@ -87,14 +86,37 @@ export function* countUpcoming(state: Reads, job: JobName | null): Generator<rea
   }
 }
 
-/** Yields the jobs whose queues are full, with the time since which a run has waited. A hold doesn't count. */
-export function* longestWaiting(state: Reads): Generator<{ readonly job: JobName; readonly sinceMs: WallMs }> {
-  for (const ref of firstOfEachJob(state, planLists.allWaiting)) {
-    const run = readPlan(state, ref);
-    const releasedMs = state.get('planHolds', ref.jobId)?.releasedMs;
-    if (run === undefined || releasedMs === null || !hasJob(state, run)) continue;
-    yield { job: run.job, sinceMs: wallMs(Math.max(run.plan.startsAtMs, releasedMs ?? 0)) };
+/** Number of the runs in a period that are read to find their jobs. With more, it is faster to ask each job. */
+const RUNS_PER_SEARCH = 200;
+
+/** Returns the IDs of the jobs with a run or a retry in this period that isn't open. It may also return those with an earlier one. */
+export function jobsWithDuePlans(state: Reads, fromMs: number, untilMs: number): ReadonlySet<string> {
+  const jobIds = new Set<string>();
+  for (const { jobId } of firstOfEachJob(state, planLists.allWaiting)) jobIds.add(jobId);
+  for (const [byTime, byJob] of [
+    [planLists.due, planLists.allOfJobs],
+    [planLists.retries, planLists.allAsleep],
+  ] as const) {
+    let left = RUNS_PER_SEARCH;
+    const add = (key: string): boolean => {
+      const { jobId, atMs } = parseListKey(key);
+      if (atMs > untilMs) return false;
+      jobIds.add(jobId);
+      left -= 1;
+      return left > 0;
+    };
+    state.scan('planIndex', byTime, add, byTime + timeKey(fromMs));
+    for (const { jobId, atMs } of left > 0 ? [] : firstOfEachJob(state, byJob)) if (atMs <= untilMs) jobIds.add(jobId);
   }
+  return jobIds;
+}
+
+/** Returns one of the runs of a job that aren't open and haven't ended. It leads to the job's name. */
+export function anyPlanOf(state: Reads, jobId: string): PlannedRecord | undefined {
+  const [key] = [planLists.dueOf(jobId), planLists.asleepOf(jobId)].flatMap((list) =>
+    firstKeys(state, 'planIndex', list, 1),
+  );
+  return key === undefined ? undefined : readPlan(state, parseListKey(key));
 }
 
 /** Yields the retries that the table `work` doesn't have, of one job or of all. */
@@ -188,3 +210,6 @@ export function* countOrphans(state: Reads): Generator<readonly [jobId: string, 
     yield [ref.jobId, isOrphan ? Number(state.get('planIndex', sleepersKey(ref.jobId)) ?? 0) : 0];
   }
 }
+
+export const jobsWithSleepers = (state: Reads): readonly string[] =>
+  [...firstOfEachJob(state, planLists.allAsleep)].map(({ jobId }) => jobId);

@@ -3,7 +3,7 @@ import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { readVersion } from '../../../../../src/state/jobs/job-changes.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { commandLevel, oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
-import { longestWaiting } from '../../../../../src/state/runs/planned/plan-lists.ts';
+import { readPlanBacklogs } from '../../../../../src/state/runs/planned/plan-backlogs.ts';
 import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { unstartedRuns } from '../../../../../src/state/runs/waiting/held-runs.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
@@ -94,11 +94,9 @@ describe('a pause that holds planned runs', () => {
     expect([world.put('a', '1m')[0], world.put('b', '2m')[0]]).toEqual([200, 200]);
     world.pass(HOUR_MS);
     const { reader, nowMs } = world.state;
-    expect([world.called, [...longestWaiting(reader)], unstartedRuns([], reader.list('work'), nowMs)]).toEqual([
-      [],
-      [],
-      [],
-    ]);
+    const backlogs = readPlanBacklogs(reader, reader.list('work'), nowMs).next().value;
+    expect(backlogs).toEqual(new Map([['remind', { waiting: 3, notDone: 0, dueSinceMs: null }]]));
+    expect([world.called, unstartedRuns([], reader.list('work'), nowMs)]).toEqual([[], []]);
     world.ask('DELETE', `/v1/schedule-pauses/${id}`);
     world.pass(1);
     expect([world.called, notDone(world)]).toEqual([started, listed]);

@@ -1,0 +1,103 @@
+import { expect, it } from 'vitest';
+import { onlyInFull } from '../support/sample.ts';
+import { Cluster } from './actions/harness/cluster.ts';
+
+const MINUTE_MS = 60_000;
+const slow = { timeout: 300_000 };
+
+async function shop(fields: object = {}) {
+  const cluster = await Cluster.start({ agents: 0 });
+  await cluster.ask('PUT', '/v1/settings', {
+    default_recipients: ['mail:ops@example.com', 'webhook:https://pager.example.com/'],
+  });
+  await cluster.apply({
+    name: 'remind',
+    schedule: '@manually',
+    command: 'true',
+    params: [{ name: 'to', default: '' }],
+    ...fields,
+  });
+  const sentTo = (name: string) => cluster.messages.filter(({ to }) => to.includes(name)).map(({ text }) => text);
+  return {
+    cluster,
+    plan: (to: string, at: string) =>
+      cluster.ask('PUT', `/v1/jobs/remind/planned-runs/${to}?create`, { at, params: { to } }),
+    alerts: () => sentTo('ops@').map((text) => text.split('\n')[0]),
+    events: () => sentTo('pager').map((text) => JSON.parse(text).event),
+    titles: async () =>
+      (await cluster.ask<{ causes: { title: string }[] }>('GET', '/v1/problems')).causes.map(({ title }) => title),
+    metric: async (name: string) =>
+      Number(
+        new RegExp(`^carillon_planned_runs_${name}.* (\\d+)$`, 'm').exec(
+          (await cluster.request('GET', '/metrics')).text,
+        )?.[1],
+      ),
+  };
+}
+
+it('one lasting failure in five minutes is one problem, and programs still get each event', {
+  ...slow,
+  ...onlyInFull,
+}, async () => {
+  const { cluster, plan, alerts, events, titles, metric } = await shop();
+  cluster.script = ({ params }) => ({ fails: params.to?.startsWith('bad') === true });
+  for (let at = 0; at < 24; at += 1) {
+    await plan(`bad-${at}`, `${5 * at + 1}m`);
+    await plan(`good-${at}`, `${5 * at + 2}m`);
+  }
+  await cluster.runFor(120 * MINUTE_MS);
+  expect(alerts().map((line) => /it has (\d+) planned/.exec(line ?? '')?.[1])).toEqual(['1', '4', '8', '16']);
+  expect(events()).toEqual(Array.from({ length: 24 }, () => ['failure', 'recovery']).flat());
+  expect([await titles(), await metric('not_done')]).toEqual([['remind has 24 planned runs that are not done'], 24]);
+  cluster.script = () => ({});
+  await cluster.must('jobs rerun --not-done --run --wait');
+  await cluster.runFor(MINUTE_MS);
+  expect([await titles(), alerts().slice(4)]).toEqual([[], [expect.stringContaining('no more planned runs')]]);
+});
+
+it.each([
+  [1, 0],
+  [2, 1],
+])(
+  'if all attempts for %i keys fail for ten minutes, people get %i alerts before the last retry',
+  slow,
+  async (keys, count) => {
+    const { cluster, plan, alerts, events, titles } = await shop({
+      retries: 12,
+      retry: { interval: '10s', backoff: 2 },
+    });
+    cluster.script = () => ({ fails: true });
+    for (let at = 0; at < keys; at += 1) await plan(`k${at}`, '1s');
+    await cluster.runFor(9 * MINUTE_MS);
+    expect(alerts()).toEqual([]);
+    await cluster.runFor(3 * MINUTE_MS);
+    expect(alerts()).toEqual(Array(count).fill(expect.stringContaining('fails for all its planned runs')));
+    cluster.script = () => ({});
+    await cluster.runFor(15 * MINUTE_MS);
+    expect([await titles(), alerts().length, events()]).toEqual([[], 2 * count, []]);
+  },
+);
+
+it('a backlog behind a pool is told after ten minutes, with its size', { ...slow, ...onlyInFull }, async () => {
+  const { cluster, plan, alerts, events, titles, metric } = await shop({ pool: 'mailer' });
+  await cluster.ask('PUT', '/v1/pools/mailer', { size: 1 });
+  cluster.script = () => ({ runMs: 60 * MINUTE_MS });
+  for (let at = 0; at < 1_500; at += 1) await plan(`k${at}`, '1m');
+  await cluster.runFor(9 * MINUTE_MS);
+  expect(alerts()).toEqual([]);
+  await cluster.runFor(3 * MINUTE_MS);
+  expect([alerts(), events()]).toEqual([[expect.stringContaining('overdue: 1,499 are waiting')], []]);
+  expect([await titles(), await metric('waiting')]).toEqual([['remind has planned runs that are overdue'], 1_499]);
+  expect(await metric('delay_seconds')).toBeGreaterThan(600);
+});
+
+it("held runs aren't overdue, and nobody is told of their own stop", slow, async () => {
+  const { cluster, plan, alerts, titles } = await shop();
+  await cluster.must('pause remind --until 1h --hold-planned');
+  await plan('ann', '1s');
+  await cluster.runFor(12 * MINUTE_MS);
+  expect(await titles()).toEqual([]);
+  await cluster.must('stop remind --all --waiting');
+  await cluster.runFor(MINUTE_MS);
+  expect([await titles(), alerts()]).toEqual([['remind has 1 planned run that is not done'], []]);
+});
