@@ -180,6 +180,7 @@ export interface LogPorts {
 /** `multiplier` is `--raft-multiplier`, which is meant for slow networks and machines. From 1 to 10. */
 const raftConfig = (multiplier: number): RaftConfig => ({
   electionTimeoutMs: 500 * multiplier,
+  maxPatienceMs: 2_000,
   // More frequent heartbeats would keep idle clusters busy, because each heartbeat wakes six threads in a cluster of
   // three servers.
   heartbeatMs: 100 * multiplier,

@@ -5,9 +5,8 @@ import { type RaftState, type Role, type Transition, WakeTolerantTimer } from '.
 import type { AppendRequest, HeartbeatRequest, RaftMessage, SnapshotOffer } from './types.ts';
 
 /** A random deadline, so that voters rarely call elections at the same time (thesis section 3.4). */
-export function electionDeadline(state: RaftState): MonoMs {
-  const { electionTimeoutMs } = state.config;
-  return monoMs(state.now + electionTimeoutMs + state.random.below(electionTimeoutMs));
+export function electionDeadline({ now, patience, random, config }: RaftState): MonoMs {
+  return monoMs(now + patience.timeoutMs(now) + random.below(config.electionTimeoutMs));
 }
 
 /** Like `electionDeadline`, for a voter that has reason to believe that there is no leader. */
@@ -34,7 +33,8 @@ export class Follower implements Role {
   }
 
   get hasLiveLeader(): boolean {
-    return this.#leader !== null && this.#state.now - this.#heardAt < this.#state.config.electionTimeoutMs;
+    const { now, patience } = this.#state;
+    return this.#leader !== null && now - this.#heardAt < patience.timeoutMs(now);
   }
 
   get deadline(): MonoMs | null {
@@ -107,6 +107,7 @@ export class Follower implements Role {
     assert(this.#leader === null || this.#leader === leader, `two leaders in term ${this.#state.term}`);
     this.#leader = leader;
     this.#heardAt = this.#state.now;
+    this.#state.patience.heard(leader, this.#state.term, this.#state.now);
     this.#timer.set(electionDeadline(this.#state));
   }
 

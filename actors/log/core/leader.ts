@@ -283,6 +283,7 @@ export class Leader implements Role {
     const peer = this.#replicator.peer(message.from);
     if (peer === undefined) return null;
     peer.activeAt = this.#state.now;
+    this.#state.patience.heard(message.from, this.#state.term, this.#state.now);
     switch (message.type) {
       case 'appendAccepted':
         this.#replicator.accepted(message);
@@ -306,7 +307,8 @@ export class Leader implements Role {
     if (this.#replicator.isAlone) return null;
     if (this.#transfer !== null && now >= this.#transfer.until) this.#transfer = null;
     if (this.#quorumTimer.isDue(now)) {
-      if (!this.#replicator.isQuorum((peer) => peer.isHeard(now))) return STEP_DOWN;
+      const timeoutMs = this.#state.patience.timeoutMs(now);
+      if (!this.#replicator.isQuorum((peer) => now - peer.activeAt <= timeoutMs)) return STEP_DOWN;
       this.#quorumTimer.set(monoMs(now + config.electionTimeoutMs));
     }
     // A heartbeat that is nearly due is sent now, so that the check of the quorum needs no separate wake-up.

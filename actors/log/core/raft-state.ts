@@ -3,6 +3,7 @@ import type { VoterId } from '../../../src/common/servers.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs, type Term, term } from '../../../src/common/units.ts';
 import type { Voters } from './configuration.ts';
 import type { RaftEffect, SnapshotPosition } from './io.ts';
+import { Patience } from './patience.ts';
 import { RaftLog, type StoredLog } from './raft-log.ts';
 import type { Entry, HardState, RaftConfig, RaftMessage, RaftRandom } from './types.ts';
 
@@ -28,6 +29,7 @@ export class RaftState {
   readonly config: RaftConfig;
   readonly random: RaftRandom;
   readonly log: RaftLog;
+  readonly patience: Patience;
   abstains = false;
   #now: MonoMs;
   #term: Term;
@@ -65,6 +67,7 @@ export class RaftState {
     this.self = options.self;
     this.config = options.config;
     this.random = options.random;
+    this.patience = new Patience(options.config);
     this.log = new RaftLog(options.log, options.voters, options.config);
     this.#now = options.now;
     this.#term = options.hardState?.term ?? term(0);

@@ -31,6 +31,7 @@
  *   them. So the new leader first appends an entry of its own term, the barrier. When the barrier is committed, the
  *   earlier entries are, too.
  * - **A disk is slow.** Heartbeats and their replies don't wait for it, so that a long flush causes no election.
+ * - **The hosts lack CPU time.** Heartbeats are late again and again, so `Patience` lengthens the election time-out.
  * - **A disk is full.** The server undoes the failed append, which it has not acknowledged. A leader steps down if other
  *   servers may have received the lost entries, because it must not use their indexes for other entries.
  * - **A disk is restored from an old copy.** The server lacks entries that it had acknowledged. Heartbeats contain the

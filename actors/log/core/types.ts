@@ -42,6 +42,8 @@ export interface RaftConfig {
    * for one time-out after it has heard from its leader (thesis section 4.2.3).
    */
   readonly electionTimeoutMs: number;
+  /** The most that `Patience` adds to the election time-out. */
+  readonly maxPatienceMs: number;
   readonly heartbeatMs: number;
   /**
    * Maximum number of entries in one message, and maximum total size of their payloads. A larger entry is sent alone.

@@ -9,6 +9,7 @@ import { RaftDisk } from './raft-disk.ts';
 /** Small limits, so that tests reach them. */
 export const testConfig: RaftConfig = {
   electionTimeoutMs: 250,
+  maxPatienceMs: 0,
   heartbeatMs: 50,
   entriesPerMessage: 4,
   bytesPerMessage: 64,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { limits } from '../../../../actors/log/core/patience.ts';
 import { Prng } from '../../../../bench/support/prng.ts';
 import { assert } from '../../../../src/common/assert.ts';
 import { monoMs } from '../../../../src/common/units.ts';
@@ -6,7 +7,7 @@ import { RaftCluster } from '../../../support/cluster/raft-cluster.ts';
 import { type RaftVoter, testConfig, textPayload } from '../../../support/cluster/raft-voter.ts';
 
 /** The timing of a real server. */
-const config = { ...testConfig, electionTimeoutMs: 500, heartbeatMs: 100 };
+const config = { ...testConfig, electionTimeoutMs: 500, heartbeatMs: 100, maxPatienceMs: 2_000 };
 
 /** The longest time that a message, a flush, and the news of a reset connection take. */
 interface Host {
@@ -59,6 +60,13 @@ class TimedCluster {
     this.#send();
     cluster.crash(leader);
     for (const voter of cluster.up) this.resetConnection(leader, voter);
+  }
+
+  /** Lets no message arrive for this time, and then gives the voters a moment to answer. */
+  delayMessages(durationMs: number): void {
+    const { up, now } = this.cluster;
+    for (const from of up) for (const to of up) this.#busyUntilMs.set(`${from.id} ${to.id}`, now + durationMs);
+    this.runFor(durationMs + config.heartbeatMs);
   }
 
   resetConnection(from: RaftVoter, to: RaftVoter): void {
@@ -142,4 +150,39 @@ it('a follower whose connection is reset does not depose a leader that works', (
     timed.runFor(4 * config.electionTimeoutMs);
     expect(cluster.up.map(({ core }) => [core.term, core.leadership.leader])).toEqual(Array(3).fill([term, leader.id]));
   }
+});
+
+describe.each([1, 2, 3])('on hosts that delay messages more and more (seed %i)', (seed) => {
+  function starve(timed: TimedCluster): TimedCluster {
+    for (const delayMs of [300, 500, 900, 1_400, 1_900, 2_200, 2_200]) timed.delayMessages(delayMs);
+    return timed;
+  }
+
+  function silentFailoverMs(timed: TimedCluster): number {
+    timed.cluster.crash(timed.leader);
+    return timed.runUntil(() => timed.cluster.up.some(({ core }) => core.leadership.leader === null));
+  }
+
+  it('the leader stays', () => {
+    const timed = settledCluster(3, busyHost, seed);
+    const { term } = timed.leader.core;
+    expect(starve(timed).leader.core.term).toBe(term);
+  });
+
+  it('a killed leader is still replaced at once', () => {
+    const timed = starve(settledCluster(3, busyHost, seed));
+    timed.killLeader();
+    expect(timed.runUntil(() => timed.cluster.leaders.length > 0)).toBeLessThan(config.electionTimeoutMs);
+  });
+
+  it('a silent leader is still given up', () => {
+    const timed = starve(settledCluster(3, busyHost, seed));
+    expect(silentFailoverMs(timed)).toBeLessThan(2 * config.electionTimeoutMs + config.maxPatienceMs);
+  });
+
+  it('the usual time-out applies again when the hosts are calm', () => {
+    const timed = starve(settledCluster(3, busyHost, seed));
+    timed.runFor(limits.rememberedDelayMs + config.heartbeatMs);
+    expect(silentFailoverMs(timed)).toBeLessThan(2 * config.electionTimeoutMs);
+  });
 });
