@@ -73,8 +73,10 @@ import type {
   HttpServerFactory,
   WebSocketListener,
 } from './server/http.ts';
+import type { Priority } from './server/priorities.ts';
 import type { Services, WebFile } from './server/services.ts';
 import { StateSubscription } from './server/state-subscription.ts';
+import { WriteLanes } from './server/write-lanes.ts';
 import { ActorWrites } from './server/writes.ts';
 
 export const limits = {
@@ -85,6 +87,9 @@ export const limits = {
   requestsPerTurn: 64,
   requestTurnMs: 100,
 } as const;
+
+/** Both limits of a turn are multiplied by these factors, so that requests with a low priority are refused first. */
+const turnFactors: Readonly<Record<Priority, number>> = { low: 1, normal: 2, high: 3 };
 
 type Turns = Pick<Context<never>, 'enter'>;
 
@@ -163,9 +168,11 @@ export class TurnBudget {
    * Returns whether another request may be served in this iteration of the event loop. Returns false if at least
    * `limits.requestsPerTurn` requests were served and this has taken too long.
    */
-  tryAdmit(nowMs: MonoMs): boolean {
+  tryAdmit(nowMs: MonoMs, priority: Priority): boolean {
     this.#begunMs ??= nowMs;
-    if (this.#served >= limits.requestsPerTurn && nowMs - this.#begunMs > limits.requestTurnMs) return false;
+    const factor = turnFactors[priority];
+    const isLong = nowMs - this.#begunMs > factor * limits.requestTurnMs;
+    if (isLong && this.#served >= factor * limits.requestsPerTurn) return false;
     this.#served += 1;
     return true;
   }
@@ -300,6 +307,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #timers: Timers;
   readonly #consistency: Consistency;
   readonly #writes: ActorWrites<ApiCommand>;
+  readonly #lanes = new WriteLanes(() => this.#context.monoNow());
   readonly #requests: ActorRequests<ApiCommand>;
   readonly #inbound = new InboundTraffic();
   readonly #refusedDeliveries: RefusedDeliveries;
@@ -368,7 +376,7 @@ class ApiActor implements Actor<ApiCommand> {
     });
     const leader = new LeaderClient(context, this.#timers, this.#cluster);
     const waits = { launches: this.#waits, executions: this.#executionWaits };
-    this.#writes = new ActorWrites(context, this.#proposer, this.#state, waits);
+    this.#writes = new ActorWrites(context, this.#proposer, this.#state, waits, { lanes: this.#lanes });
     this.#requests = new ActorRequests(context, leader, this.#cluster);
     this.#ownToken = new OwnToken(context, config.nodeName, ports.ownToken, {
       access: this.#access,
@@ -551,7 +559,7 @@ class ApiActor implements Actor<ApiCommand> {
 
   #everySecond(): void {
     this.#standstill.tick(this.#context.monoNow());
-    this.#writes.sweep();
+    this.#lanes.sweep();
     this.#refusedDeliveries.store();
     this.#access.warnIfOpen();
     this.#inboundWatch.check();
@@ -568,7 +576,7 @@ class ApiActor implements Actor<ApiCommand> {
       this.#nodeMatching.check();
       this.#problemWatch.check();
     }
-    this.#context.gauge('api_writes_waiting', this.#writes.waiting);
+    this.#context.gauge('api_writes_waiting', this.#lanes.waiting);
     this.#context.gauge('leader_lost_timestamp_seconds', Math.floor((this.#cluster.leaderlessSince() ?? 0) / 1_000));
     this.#context.arm(GAUGES_TIMER, monoMs(this.#context.monoNow() + GAUGES_MS));
   }
@@ -584,7 +592,7 @@ class ApiActor implements Actor<ApiCommand> {
   }
 
   check(): void {
-    this.#writes.check();
+    this.#lanes.check();
   }
 
   stop(done: () => void): void {
@@ -618,7 +626,10 @@ class ApiActor implements Actor<ApiCommand> {
     this.#cluster.stateChanged();
     if (event.type === 'following') this.#events.following(event.appliedIndex);
     else this.#events.changed(event.after, event.appliedIndex, event.changes);
-    if (event.type === 'stateTold') this.#stateSubscription.changed(event);
+    if (event.type === 'stateTold') {
+      this.#lanes.attemptsStarted(event.startedAttempts);
+      this.#stateSubscription.changed(event);
+    }
     if (missedSome) this.#stateSubscription.changesMissed();
     // Requests that wait for this log index are answered last, because they read from the caches that were just
     // updated.
@@ -756,7 +767,7 @@ class ApiActor implements Actor<ApiCommand> {
         void ports.findStoredOutput(query).then((found) => context.enter(() => done(found))),
       pause: new SubmissionPause(context, ports.metrics),
       running: { backups: 0, searches: 0, downloads: 0 },
-      hasCapacity: () => this.#turnBudget.tryAdmit(context.monoNow()),
+      hasCapacity: (priority) => this.#turnBudget.tryAdmit(context.monoNow(), priority),
       hasStoodStill: () => this.#standstill.wasRecent(context.monoNow()),
       uuid: () => randomUuid(context.random),
       warn,

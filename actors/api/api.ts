@@ -252,7 +252,7 @@ export class Api implements HttpHandler {
       exchange.answer(jsonError('foreign_name'));
     } else if (match.route.pattern !== '/health' && this.#services.state.isConverting()) {
       exchange.answer(jsonError('not_ready', converting));
-    } else if (!match.route.isVital && !isInbound(match.route) && !this.#services.hasCapacity()) {
+    } else if (!match.route.isVital && !isInbound(match.route) && !this.#services.hasCapacity(match.route.priority)) {
       exchange.answer(emptyError('overloaded', 'Too many concurrent requests: try again in a moment.'));
     } else {
       const routed = { exchange, route: match.route, parameters: match.parameters, query: new Query(query) };
@@ -321,7 +321,7 @@ export class Api implements HttpHandler {
       );
       const { dropped } = call.query;
       if (route.isQueryStrict && dropped !== null) call.refuse({ code: 'query_invalid', message: unreadable(dropped) });
-      else route.serve(call, parameters, this.#servicesFor(exchange, caller));
+      else route.serve(call, parameters, this.#servicesFor(exchange, route, caller));
     }
   }
 
@@ -380,11 +380,12 @@ export class Api implements HttpHandler {
    * Returns the services for this request. Changes that the request makes are recorded with the client's name and IP
    * address.
    */
-  #servicesFor({ request, address, onAborted }: Exchange, caller: Caller | null): Services {
+  #servicesFor({ request, address, onAborted }: Exchange, { priority }: Route, caller: Caller | null): Services {
     if (request.method === 'GET' || caller === null) return this.#services;
     const runnable = limitOfRequester(this.#services.state, caller);
     const by = { who: caller.name, from: address(), atMs: this.#services.nowMs(), ...(runnable && { runnable }) };
-    return { ...this.#services, writes: this.#services.writes.onBehalfOf(by, onAborted) };
+    const load = { priority, bytes: request.body.length };
+    return { ...this.#services, writes: this.#services.writes.onBehalfOf(by, onAborted, load) };
   }
 
   /** Returns the error message. If the request names a job that was renamed, the message contains its new name. */

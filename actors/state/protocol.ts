@@ -87,6 +87,8 @@ export interface StateTextsChanged {
   readonly jobs: string;
   /** The IDs of the problems that have changed. */
   readonly problems: readonly string[];
+  /** The number of attempts that these changes have started. */
+  readonly startedAttempts: number;
 }
 
 /**

@@ -109,7 +109,8 @@ export class Subscribers {
     if (watch.of === 'texts') {
       const texts = { changes: encodeChanges(changes, entries), jobs: JSON.stringify(jobs) };
       const problems = [...new Set(changes.flatMap((change) => (change.type === 'problemChanged' ? change.id : [])))];
-      const event: StateTextsChanged = { type: 'stateTold', after, appliedIndex, ...texts, problems };
+      const startedAttempts = changes.filter(({ type }) => type === 'executionOpened').length;
+      const event: StateTextsChanged = { type: 'stateTold', after, appliedIndex, ...texts, problems, startedAttempts };
       // Sent without delay, because a client may immediately read the changed job from this server, even if another
       // server handled the change.
       if (changes.some(isWrite)) this.#context.send(watch.watcher, event);

@@ -166,7 +166,7 @@ function receivePing(call: Call, path: { secret: string; signal?: string }, serv
     (target) => {
       if (!target.ok) return refuse(target.failure);
       // Only right requests use up the capacity of the server, so that a flood doesn't cause their refusal.
-      if (!services.hasCapacity()) return refuse({ code: 'overloaded', message: '' });
+      if (!services.hasCapacity('high')) return refuse({ code: 'overloaded', message: '' });
       const command = commandOf(call, secret, path.signal ?? '', target.value, services);
       if (!command.ok) return refuse(command.failure);
       services.writes.submit(command.value, (result) => {

@@ -25,6 +25,7 @@ import type { Header, HttpRequest } from './http.ts';
 import { requestLimits } from './limits.ts';
 import { answerList, mapLazily } from './long-answers.ts';
 import type { Done, Failure } from './outcomes.ts';
+import { type Priority, priorityOf } from './priorities.ts';
 import { type Query, withPlus } from './query.ts';
 import { Refusal } from './refusals.ts';
 import type { Services } from './services.ts';
@@ -78,6 +79,7 @@ export interface Route extends RouteOptions {
   readonly pattern: string;
   /** Which clients may use the route. */
   readonly access: AccessRule;
+  readonly priority: Priority;
   readonly operation: Operation;
   readonly serve: (call: Call, parameters: readonly string[], services: Services) => void;
 }
@@ -283,6 +285,7 @@ export function route<
     method,
     pattern,
     access,
+    priority: priorityOf(target, access === 'inbound'),
     operation,
     serve,
     target,

@@ -36,6 +36,7 @@ import type { Clock } from './clock.ts';
 import type { EventFilter } from './events/event-texts.ts';
 import type { AnswerStream, WebSocketListener } from './http.ts';
 import type { Failure } from './outcomes.ts';
+import type { Priority } from './priorities.ts';
 import { Refusal, refuse } from './refusals.ts';
 import type { Writes } from './writes.ts';
 
@@ -144,7 +145,7 @@ export interface Services extends Clock {
   /** Number of backups, searches and downloads of whole outputs that are in progress. */
   readonly running: { backups: number; searches: number; downloads: number };
   /** Whether the server can accept another request. If it is overloaded, requests should be refused. */
-  readonly hasCapacity: () => boolean;
+  readonly hasCapacity: (priority: Priority) => boolean;
   /**
    * True if this process was suspended until a moment ago. In that case, the clients of newly arriving requests may
    * have given up long ago, because the server only learns later that their connections are closed.

@@ -18,12 +18,24 @@ export const limits = {
    */
   maxPendingWrites: 1_024,
   pendingWriteTimeoutMs: 10_000,
+  /** While writes that yield to due work take longer than `overloadedWriteMs`, their limit falls as far as this. */
+  minYieldingWrites: 4,
+  overloadedWriteMs: 50,
+  /**
+   * A write only yields for this long, unless more than `floodWrites` are waiting. So a client with an ordinary number of
+   * connections is slowed down, but not refused.
+   */
+  maxYieldMs: 4_000,
+  floodWrites: 256,
+  /** A request counts as a further write for each of these bytes, because it can contain many runs. */
+  bytesPerWrite: 2_048,
 } as const;
 
 interface WaitingWrite {
   readonly begin: (ended: () => void) => void;
   readonly refuse: () => void;
   readonly sinceMs: MonoMs;
+  readonly weight: number;
 }
 
 /**
@@ -33,12 +45,15 @@ interface WaitingWrite {
  */
 export class WritePacer {
   readonly #now: () => MonoMs;
+  readonly #yields: () => boolean;
   readonly #waiting: WaitingWrite[] = [];
   #window: number = limits.minConcurrentWrites;
   #inFlight = 0;
 
-  constructor(now: () => MonoMs) {
+  /** `yields`: whether these writes may only use the capacity that due work leaves, at the moment. */
+  constructor(now: () => MonoMs, yields: () => boolean = () => false) {
     this.#now = now;
+    this.#yields = yields;
   }
 
   get inFlight(): number {
@@ -53,17 +68,19 @@ export class WritePacer {
    * Calls either `begin` or `refuse`, immediately or later. `begin` receives a function that must be called when the
    * write has ended.
    */
-  submit(begin: WaitingWrite['begin'], refuse: WaitingWrite['refuse']): void {
+  submit(begin: WaitingWrite['begin'], refuse: WaitingWrite['refuse'], requestBytes = 0): void {
     if (this.#waiting.length >= limits.maxPendingWrites) {
       refuse();
       return;
     }
-    this.#waiting.push({ begin, refuse, sinceMs: this.#now() });
+    const weight = 1 + Math.floor(requestBytes / limits.bytesPerWrite);
+    this.#waiting.push({ begin, refuse, sinceMs: this.#now(), weight });
     this.#beginSome();
   }
 
   /** Refuses changes that have waited too long. Must be called about once per second. */
   sweep(): void {
+    this.#beginSome();
     const first = this.#waiting.findIndex(({ sinceMs }) => this.#now() - sinceMs <= limits.pendingWriteTimeoutMs);
     const overdue = this.#waiting.splice(0, first === -1 ? this.#waiting.length : first);
     for (const { refuse } of overdue) refuse();
@@ -78,25 +95,35 @@ export class WritePacer {
   }
 
   #beginSome(): void {
-    while (this.#inFlight < Math.floor(this.#window)) {
-      const write = this.#waiting.shift();
-      if (write === undefined) return;
-      this.#inFlight += 1;
+    for (let write = this.#waiting[0]; write !== undefined && this.#hasCapacityFor(write); write = this.#waiting[0]) {
+      this.#waiting.shift();
+      const { weight } = write;
+      this.#inFlight += weight;
       const begunMs = this.#now();
-      write.begin(() => this.#ended(begunMs));
+      write.begin(() => this.#ended(begunMs, weight));
     }
   }
 
-  /**
-   * Called when a write has ended. If it was slow, lowers the limit of concurrent writes by 0.5. If it was fast and the
-   * limit had been reached, raises the limit by 0.25.
-   */
-  #ended(begunMs: MonoMs): void {
-    const isSlow = this.#now() - begunMs > limits.slowWriteThresholdMs;
-    const wasFull = this.#inFlight >= Math.floor(this.#window);
-    this.#inFlight -= 1;
-    if (isSlow) this.#window = Math.max(limits.minConcurrentWrites, this.#window - 0.5);
-    else if (wasFull) this.#window = Math.min(limits.maxConcurrentWrites, this.#window + 0.25);
+  #hasCapacityFor({ sinceMs }: WaitingWrite): boolean {
+    if (this.#inFlight < Math.floor(this.#window)) return true;
+    const hasYieldedEnough = this.#waiting.length <= limits.floodWrites && this.#now() - sinceMs >= limits.maxYieldMs;
+    return hasYieldedEnough && this.#inFlight < limits.minConcurrentWrites;
+  }
+
+  #ended(begunMs: MonoMs, weight: number): void {
+    this.#adaptWindow(this.#now() - begunMs);
+    this.#inFlight -= weight;
     this.#beginSome();
+  }
+
+  /** A slow write lowers the limit of concurrent writes. A fast one raises it, if the limit had been reached. */
+  #adaptWindow(tookMs: number): void {
+    const { minConcurrentWrites, maxConcurrentWrites } = limits;
+    const window = this.#window;
+    const yields = this.#yields();
+    if (yields && tookMs > limits.overloadedWriteMs) this.#window = Math.max(limits.minYieldingWrites, window - 1);
+    else if (window < minConcurrentWrites) this.#window = yields ? window + 0.25 : minConcurrentWrites;
+    else if (tookMs > limits.slowWriteThresholdMs) this.#window = Math.max(minConcurrentWrites, window - 0.5);
+    else if (this.#inFlight >= Math.floor(window)) this.#window = Math.min(maxConcurrentWrites, window + 0.25);
   }
 }

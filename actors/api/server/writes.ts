@@ -15,7 +15,8 @@ import type { ProposalOutcome, Proposer } from '../../log/client.ts';
 import type { ExecutionWaiters, RunWaiters } from '../runs/waiting-requests.ts';
 import { type ApiErrorCode, isApiErrorCode } from './errors.ts';
 import { type Done, failure, type Result } from './outcomes.ts';
-import { WritePacer } from './write-pacer.ts';
+import type { Priority } from './priorities.ts';
+import type { WriteLanes } from './write-lanes.ts';
 
 export const limits = {
   /** Maximum number of requests that wait for a run to end (`?wait`). Each holds a connection. */
@@ -24,6 +25,15 @@ export const limits = {
 
 /** A request to run a job now. */
 export type ManualRunRequest = Pick<ManualRun, 'name' | 'tags' | 'input' | 'key' | 'nodes' | 'series'>;
+
+/** What decides when the changes of a request get their turn. */
+interface RequestLoad {
+  readonly priority: Priority;
+  readonly bytes: number;
+}
+
+/** For changes that no client of the API has requested: those of pings, results and webhooks, and of the server itself. */
+const ownLoad: RequestLoad = { priority: 'high', bytes: 0 };
 
 /**
  * Makes changes of the replicated state. When `done` is called, this server has applied the change, so that `state`
@@ -35,7 +45,7 @@ export interface Writes {
    * registers a listener, which is called when the client has closed the connection. Changes that have not reached the
    * log by then are dropped.
    */
-  onBehalfOf(by: Requester, whenGone: (listener: () => void) => void): Writes;
+  onBehalfOf(by: Requester, whenGone: (listener: () => void) => void, load?: RequestLoad): Writes;
   /**
    * Adds an entry to the audit log for an action that isn't a change of the replicated state, such as draining a node.
    */
@@ -112,7 +122,8 @@ export interface CompletionWaiters {
 }
 
 interface SharedWrites {
-  readonly pacer?: WritePacer;
+  readonly lanes: WriteLanes;
+  readonly load?: RequestLoad;
   readonly by?: Requester;
   /** Registers a listener that is called when the client has closed the connection. */
   readonly whenGone?: (listener: () => void) => void;
@@ -125,7 +136,8 @@ export class ActorWrites<Message> implements Writes {
   readonly #state: StateReads;
   readonly #waits: RunWaiters;
   readonly #executionWaits: ExecutionWaiters;
-  readonly #pacer: WritePacer;
+  readonly #lanes: WriteLanes;
+  readonly #load: RequestLoad;
   /** Who makes the changes. Null for changes by the server itself. */
   readonly #by: Requester | null;
   /**
@@ -141,14 +153,15 @@ export class ActorWrites<Message> implements Writes {
     proposer: Proposer,
     state: StateReads,
     waits: CompletionWaiters,
-    { pacer, by, whenGone }: SharedWrites = {},
+    { lanes, load = ownLoad, by, whenGone }: SharedWrites,
   ) {
     this.#context = context;
     this.#proposer = proposer;
     this.#state = state;
     this.#waits = waits.launches;
     this.#executionWaits = waits.executions;
-    this.#pacer = pacer ?? new WritePacer(() => context.monoNow());
+    this.#lanes = lanes;
+    this.#load = load;
     this.#by = by ?? null;
     this.#giveUps = whenGone === undefined ? null : [];
     whenGone?.(() => {
@@ -157,9 +170,9 @@ export class ActorWrites<Message> implements Writes {
     });
   }
 
-  onBehalfOf(by: Requester, whenGone: (listener: () => void) => void): Writes {
+  onBehalfOf(by: Requester, whenGone: (listener: () => void) => void, load = ownLoad): Writes {
     const waits = { launches: this.#waits, executions: this.#executionWaits };
-    const shared = { pacer: this.#pacer, by, whenGone };
+    const shared = { lanes: this.#lanes, load, by, whenGone };
     return new ActorWrites(this.#context, this.#proposer, this.#state, waits, shared);
   }
 
@@ -167,20 +180,6 @@ export class ActorWrites<Message> implements Writes {
     const signature = this.#signature;
     if (signature.by !== undefined)
       this.#proposer.propose({ type: 'note', action, about, ...signature }, () => undefined);
-  }
-
-  /** Number of changes that wait because too many others are in progress. */
-  get waiting(): number {
-    return this.#pacer.waiting;
-  }
-
-  /** Refuses changes that have waited too long. Must be called every second. */
-  sweep(): void {
-    this.#pacer.sweep();
-  }
-
-  check(): void {
-    this.#pacer.check();
   }
 
   setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, deleted?: JobIdentity): void {
@@ -323,7 +322,8 @@ export class ActorWrites<Message> implements Writes {
         ended();
         done(read(outcome));
       });
-    this.#pacer.submit(attempt, () => done(tooManyWrites));
+    const { priority, bytes } = this.#load;
+    this.#lanes.of(priority).submit(attempt, () => done(tooManyWrites), bytes);
   }
 }
 

@@ -259,6 +259,7 @@ class Api {
   changed(changes: readonly Change[], after = 0, appliedIndex = after, jobs = '[]'): void {
     this.actor.deliver({
       type: 'stateTold',
+      startedAttempts: 0,
       after: logIndex(after),
       appliedIndex: logIndex(appliedIndex),
       changes: encodeChanges(changes, [{ index: logIndex(appliedIndex), end: changes.length }]),
@@ -653,6 +654,17 @@ describe('a change through the API', () => {
     ]);
   });
 
+  it('a skip is proposed at once while new jobs are rejected because too many of them wait', () => {
+    api.state.setJob('a');
+    const { minConcurrentWrites, maxPendingWrites } = writePacerLimits;
+    for (let at = 0; at < minConcurrentWrites + maxPendingWrites; at += 1) api.request('POST', '/v1/jobs', job);
+    expect(api.request('POST', '/v1/jobs', job).answer?.status).toBe(503);
+    api.actor.takeMessages();
+    const client = api.change('POST', '/v1/jobs/a/skip');
+    expect(client.answer).toBeNull();
+    expect(api.actor.takeMessages<{ type: string }>().filter(isProposal)).toHaveLength(1);
+  });
+
   it('requests are rejected with 503 once a single turn of the API takes too long', () => {
     createJob();
     // Each reading of the clock takes a whole `requestTurnMs`. So the turn only serves its minimum number of requests,
@@ -665,7 +677,7 @@ describe('a change through the API', () => {
     });
     const ask = (): number | undefined => api.request('GET', '/v1/jobs/a').answer?.status;
     const turns = vi.spyOn(api.actor.context, 'enter').mockImplementation((turn) => turn());
-    const statuses = Array.from({ length: apiActorLimits.requestsPerTurn + 1 }, ask);
+    const statuses = Array.from({ length: 2 * apiActorLimits.requestsPerTurn + 1 }, ask);
     expect([statuses.at(0), statuses.at(-2), statuses.at(-1)]).toEqual([200, 200, 503]);
     expect(api.request('GET', '/health').answer?.status).toBe(200);
     turns.mockRestore();

@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { limits, TurnBudget } from '../../../../actors/api/actor.ts';
+import type { Priority } from '../../../../actors/api/server/priorities.ts';
 import { monoMs } from '../../../../src/common/units.ts';
 import { ApiHarness, header } from '../../../support/api/api-harness.ts';
 
 describe('requests in one turn of the API', () => {
   const few = limits.requestsPerTurn;
-  const admitted = (budget: TurnBudget, count: number, nowMs: number): number =>
-    Array.from({ length: count }, () => budget.tryAdmit(monoMs(nowMs))).filter(Boolean).length;
+  const admitted = (budget: TurnBudget, count: number, nowMs: number, priority: Priority = 'low'): number =>
+    Array.from({ length: count }, () => budget.tryAdmit(monoMs(nowMs), priority)).filter(Boolean).length;
 
   it('all requests in a turn of the event loop are served while the turn is short', () => {
     const budget = new TurnBudget();
@@ -20,6 +21,13 @@ describe('requests in one turn of the API', () => {
     expect(admitted(budget, 5, 8 + limits.requestTurnMs)).toBe(0);
     budget.turnEnded();
     expect(admitted(budget, 5, 9 + limits.requestTurnMs)).toBe(5);
+  });
+
+  it('requests with a higher priority are still served after those with a lower one were rejected', () => {
+    const budget = new TurnBudget();
+    admitted(budget, few, 7);
+    const priorities = ['low', 'normal', 'high'] as const;
+    expect(priorities.map((priority) => admitted(budget, 1_000, 60_000, priority))).toEqual([0, few, few]);
   });
 
   it('a few requests are always accepted, however long the turn of the event loop takes', () => {
