@@ -17,6 +17,7 @@ const seeds = sampleOf(Array.from({ length: Number(process.env.RATE_SEEDS ?? 2) 
 
 interface Call {
   readonly job: string;
+  readonly key: string | undefined;
   readonly dueMs: number;
   readonly atMs: number;
   readonly isRefused: boolean;
@@ -44,14 +45,15 @@ class Callers extends Fleet {
     const refusing = new RefusingHosts();
     const config = { run_ms: '5' };
     const ended = (): void => undefined;
-    machine.behave = ({ jobName: job, scheduledAtMs: dueMs, mayReturn }) => {
+    machine.behave = ({ jobName: job, scheduledAtMs: dueMs, mayReturn, run }) => {
+      const caller = { job, key: run?.key };
       const atMs = node.wallNow();
-      const result = mayReturn ? refusing.returnOf('app', atMs) : null;
+      const result = mayReturn ? refusing.returnOf('app', caller, atMs) : null;
       this.returned += Number(result !== null);
       if (result !== null) return { config, ended, result };
       const retryDelayMs = this.answer(job, atMs) ?? undefined;
-      this.calls.push({ job, dueMs, atMs, isRefused: retryDelayMs !== undefined });
-      refusing.answered('app', job, retryDelayMs, atMs);
+      this.calls.push({ ...caller, dueMs, atMs, isRefused: retryDelayMs !== undefined });
+      refusing.answered('app', caller, retryDelayMs, atMs);
       if (retryDelayMs === undefined) return { config, ended };
       return { config: { ...config, fail: 'refused' }, ended, result: { retryDelayMs } };
     };
@@ -151,6 +153,32 @@ describe('a host that refuses calls', () => {
     cluster.untilAccepted(others.length, 45_000);
     expect(jobsOf(cluster.accepted)).toEqual(others.toSorted());
     expect(new Set(jobsOf(cluster.calls)).size).toBe(cluster.calls.length);
+  });
+
+  it.each(seeds)("holds a job's planned runs until another key succeeds, but no other job (seed %i)", (seed) => {
+    const cluster = new Callers(seed, 1);
+    cluster.answer = (job) => (job === 'remind-0' ? 120_000 : null);
+    cluster.addJobs('remind', 1, { schedule: '@manually' });
+    cluster.addJobs('other', 1, { schedule: '* * * * * *' });
+    const keys = Array.from({ length: 200 }, (_, at) => `key-${at}`);
+    const at = new Date(cluster.midnightMs).toISOString();
+    for (const key of keys) cluster.ask('PUT', `/v1/jobs/remind-0/planned-runs/${key}?create`, { at });
+    const keysOf = (calls: readonly Call[]) => calls.flatMap(({ key }) => key ?? []).sort();
+    cluster.untilAccepted(Number.POSITIVE_INFINITY, 3_000);
+    const beforeProbes = keysOf(cluster.calls).length;
+    // Each of the two nodes needs ten refusals.
+    expect(beforeProbes).toBeLessThanOrEqual(20);
+    cluster.simulation.runFor(30_000);
+    expect(new Set(keysOf(cluster.calls)).size).toBe(beforeProbes + 3);
+    const others = cluster.accepted.filter(({ dueMs }) => dueMs > cluster.midnightMs);
+    expect(others.length).toBeGreaterThan(30);
+    expect(others.filter(({ atMs, dueMs }) => atMs - dueMs > 500)).toEqual([]);
+
+    cluster.answer = () => null;
+    cluster.simulation.runFor(12_000);
+    expect(keysOf(cluster.calls)).toEqual(keys.toSorted());
+    cluster.simulation.runFor(120_000);
+    expect(keysOf(cluster.accepted)).toEqual(keys.toSorted());
   });
 
   it('lets nothing pile up, and is a problem after ten minutes', () => {

@@ -157,7 +157,7 @@ export class DispatcherCore {
     this.#leases = new Leases(this.#nodes, this.#handovers.holdsLease);
     this.#keptSlots = new KeptSlots(this.#nodes, this.#executions, stored);
     this.#rollback = new RollbackCheck(this.#nodes);
-    this.#holds = new HostHolds(this.#proposals, chooser);
+    this.#holds = new HostHolds(this.#proposals, chooser, stored);
     this.#placement = new Placement(this.#nodes, this.#proposals, stored, this.#holds);
   }
 

@@ -12,9 +12,11 @@ import {
 import type { Chooser } from '../../../src/state/nodes/targets.ts';
 import type { FinishedWork } from '../../../src/state/runs/attempts/node-messages.ts';
 import { type HostHold, RefusalCounter } from '../../../src/state/runs/calls/refusing-hosts.ts';
+import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
 import type { PendingProposals } from './batching.ts';
-import type { Effect, OpenExecution, WaitingWorkInput } from './types.ts';
+import type { Effect, OpenExecution, StoredRuns, WaitingWorkInput } from './types.ts';
 
 export const limits = {
   /** Longest time for which the calls for a host wait at once. */
@@ -32,6 +34,8 @@ const EARLY_PROBE_MS = 1_500;
 interface Hold {
   readonly untilMs: MonoMs;
   probeAtMs: MonoMs;
+  /** The jobs whose planned runs were refused. Null if the host refuses everybody. */
+  onlyJobs: Set<JobName> | null;
   readonly refusedJobs: Set<JobName>;
   readonly probes: Set<Stamp>;
 }
@@ -46,22 +50,24 @@ export interface DueHost {
 export class HostHolds {
   readonly #proposals: PendingProposals;
   readonly #chooser: Chooser;
+  readonly #stored: StoredRuns;
   readonly #refusals = new RefusalCounter();
   readonly #holds = new Map<string, Hold>();
   /** For holds that a probe has ended: when they would have ended otherwise. */
   readonly #disprovedUntilMs = new Map<string, MonoMs>();
 
-  constructor(proposals: PendingProposals, chooser: Chooser) {
+  constructor(proposals: PendingProposals, chooser: Chooser, stored: StoredRuns) {
     this.#proposals = proposals;
     this.#chooser = chooser;
+    this.#stored = stored;
   }
 
-  /** Continues the holds of the previous leader. */
+  /** Continues the holds of the previous leader. Their records name no jobs, so they apply to all until a probe succeeds. */
   begin(now: Now, recorded: readonly HostHold[]): void {
     this.#holds.clear();
     for (const { host, untilMs } of recorded) {
       const restMs = msUntil(untilMs, now.wallNs);
-      if (restMs > 0) this.#hold(now.monoMs, host, restMs);
+      if (restMs > 0) this.#hold(now.monoMs, host, restMs, null);
     }
   }
 
@@ -69,22 +75,41 @@ export class HostHolds {
     return this.#holds.has(host);
   }
 
-  callEnded(now: Now, host: string, { job, stamp }: OpenExecution['start'], end: FinishedWork, out: Effect[]): void {
+  callEnded(
+    now: Now,
+    host: string,
+    { job, stamp, runStamp }: OpenExecution['start'],
+    end: FinishedWork,
+    out: Effect[],
+  ): void {
     const { retryDelayMs, isReturned = false, success } = end;
     const hold = this.#holds.get(host);
     if (retryDelayMs === undefined) {
-      this.#refusals.answered(host);
+      this.#refusals.answered(host, job);
       // Other successes belong to calls that the host had accepted before the hold.
       if (success && hold?.probes.has(stamp) === true) this.#disprove(now, host, hold, out);
       return;
     }
+    const run = this.#stored.get('runs', keyOfRun(job, runStamp));
+    const key = run && planKeyOf(run);
     // A node only returns calls after it has counted enough refusals itself.
-    const refusesAll = isReturned || this.#refusals.refused(host, job);
-    if (hold === undefined && refusesAll) {
-      const holdMs = this.#hold(now.monoMs, host, retryDelayMs);
+    const scopeOfReturn = key === undefined ? 'host' : 'job';
+    const scope = isReturned ? scopeOfReturn : this.#refusals.refused(host, { job, key });
+    if (hold === undefined && scope !== null) {
+      const holdMs = this.#hold(now.monoMs, host, retryDelayMs, new Set());
       this.#record(now, host, holdMs, out);
     }
-    if (!isReturned) this.#holds.get(host)?.refusedJobs.add(job);
+    const current = this.#holds.get(host);
+    if (current === undefined) return;
+    if (scope === 'host') current.onlyJobs = null;
+    if (scope === 'job') current.onlyJobs?.add(job);
+    // Another key of the same job may still be accepted.
+    if (!isReturned && key === undefined) current.refusedJobs.add(job);
+  }
+
+  /** Yields the hosts that only refuse some jobs, with these jobs. The calls of all others pass the hold. */
+  *partialHolds(): Generator<readonly [host: string, heldJobs: ReadonlySet<JobName>]> {
+    for (const [host, { onlyJobs }] of this.#holds) if (onlyJobs !== null) yield [host, onlyJobs];
   }
 
   takeDue(nowMs: MonoMs): readonly DueHost[] {
@@ -99,9 +124,13 @@ export class HostHolds {
     return due;
   }
 
-  /** Chooses at random, because the next jobs in the queue often belong to the customer who was just refused. */
-  chooseProbe(host: string, waiting: readonly WaitingWorkInput[]): WaitingWorkInput | undefined {
+  /** Chooses at random, because the next jobs or keys in the queue often belong to the customer who was just refused. */
+  chooseProbe(host: string, byJob: readonly (readonly WaitingWorkInput[])[]): WaitingWorkInput | undefined {
     const hold = this.#holds.get(host);
+    const onlyJobs = hold?.onlyJobs ?? null;
+    const waiting = byJob.flatMap((ofJob) =>
+      onlyJobs === null ? ofJob.slice(0, 1) : ofJob.filter(({ work }) => onlyJobs.has(work.job)),
+    );
     const untried = waiting.filter(({ work }) => work.reason !== 'retry' && hold?.refusedJobs.has(work.job) === false);
     const probe = untried.length === 0 ? undefined : untried[this.#chooser.below(untried.length)];
     if (probe !== undefined) hold?.probes.add(probe.work.stamp);
@@ -113,11 +142,17 @@ export class HostHolds {
   }
 
   /** Returns the length of the hold. */
-  #hold(nowMs: MonoMs, host: string, wantedMs: number): number {
+  #hold(nowMs: MonoMs, host: string, wantedMs: number, onlyJobs: Hold['onlyJobs']): number {
     const holdMs = Math.min(wantedMs, limits.holdMs);
     const isDoubted = nowMs < (this.#disprovedUntilMs.get(host) ?? 0);
     const probeAtMs = monoMs(nowMs + (isDoubted ? EARLY_PROBE_MS : limits.probeIntervalMs));
-    this.#holds.set(host, { untilMs: monoMs(nowMs + holdMs), probeAtMs, refusedJobs: new Set(), probes: new Set() });
+    this.#holds.set(host, {
+      untilMs: monoMs(nowMs + holdMs),
+      probeAtMs,
+      onlyJobs,
+      refusedJobs: new Set(),
+      probes: new Set(),
+    });
     return holdMs;
   }
 

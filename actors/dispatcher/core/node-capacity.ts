@@ -90,8 +90,8 @@ export class NodeCapacity {
     return Math.max(limits.minCallReserve, Math.min(completed, Math.max(limits.maxCallReserve, connections)));
   }
 
-  isFull(node: NodeName, host: string | undefined): boolean {
-    return this.freeSlots(node, host) <= 0 || (host !== undefined && this.freeCalls(node, host) <= 0);
+  isFull(node: NodeName, host: string | undefined, passesHold = false): boolean {
+    return this.freeSlots(node, host) <= 0 || (host !== undefined && this.freeCalls(node, host, passesHold) <= 0);
   }
 
   /** Reserves a place on each target, or marks the target as waiting. The result must be passed to `proposed`. */

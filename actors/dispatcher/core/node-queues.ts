@@ -1,6 +1,6 @@
 import type { JobName, NodeName } from '../../../src/common/units.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
-import type { NodeCapacity, Queues } from './node-capacity.ts';
+import { type NodeCapacity, probeQueues, type Queues } from './node-capacity.ts';
 import { startKindOf } from './node-load.ts';
 import type { Nodes } from './nodes.ts';
 import type { NodeLimit, NodeLine, QueuedWork } from './queued-work.ts';
@@ -58,6 +58,22 @@ export class NodeQueues {
         const input = ofLimit && this.#queued.takeOfNode(node, ofLimit);
         if (ofLimit === undefined || input === undefined) break;
         assign(input, this.#queuesAfter(node, ofLimit.limit));
+      }
+    }
+  }
+
+  /** Takes the calls to a held host for which their nodes have room, except those of `heldJobs`. See `serve`. */
+  servePastHold(
+    host: string,
+    heldJobs: ReadonlySet<JobName>,
+    assign: (input: WaitingWorkInput, queues: Queues) => void,
+  ): void {
+    for (const node of this.#queued.nodes()) {
+      for (let tried = 0; tried < limits.triedRunsPerNode && !this.#capacity.isFull(node, host, true); tried += 1) {
+        const input = this.#queued.lineOf(node, { type: 'connection', host })?.firstExcept(heldJobs);
+        if (input === undefined) break;
+        this.#queued.removeOfHost(host, input);
+        assign(input, probeQueues);
       }
     }
   }

@@ -524,15 +524,18 @@ export class Placement {
       const probe = isOver ? undefined : this.#takeProbe(host);
       if (probe !== undefined) add(this.#choose(now, probe, probeQueues, limitOf));
     }
-    if (this.#assigning.size < limits.pendingAssignments)
-      this.#nodeQueues.serve((input, queues) => {
-        const waiting = this.#work.takeNow(input);
-        add(
-          mayHaveRun(input.work, this.#unknownUntilMs)
-            ? this.#withoutNode(input)
-            : this.#choose(now, waiting, queues, limitOf),
-        );
-      });
+    const assign = (input: WaitingWorkInput, queues: Queues): void => {
+      const waiting = this.#work.takeNow(input);
+      add(
+        mayHaveRun(input.work, this.#unknownUntilMs)
+          ? this.#withoutNode(input)
+          : this.#choose(now, waiting, queues, limitOf),
+      );
+    };
+    if (this.#assigning.size < limits.pendingAssignments) {
+      this.#nodeQueues.serve(assign);
+      for (const [host, heldJobs] of this.#holds.partialHolds()) this.#nodeQueues.servePastHold(host, heldJobs, assign);
+    }
     this.#assign(now, due, out);
   }
 
@@ -546,11 +549,9 @@ export class Placement {
   }
 
   #takeProbe(host: string): WaitingWorkItem | undefined {
-    const firsts = this.#queued.ofHost(host).flatMap((ofJob) => ofJob.slice(0, 1));
-    const probe = this.#holds.chooseProbe(
-      host,
-      firsts.filter(({ work }) => !mayHaveRun(work, this.#unknownUntilMs)),
-    );
+    const mayStart = ({ work }: WaitingWorkInput): boolean => !mayHaveRun(work, this.#unknownUntilMs);
+    const byJob = this.#queued.ofHost(host).map((ofJob) => ofJob.filter(mayStart));
+    const probe = this.#holds.chooseProbe(host, byJob);
     if (probe === undefined) return undefined;
     this.#queued.removeOfHost(host, probe);
     return this.#work.takeNow(probe);

@@ -42,6 +42,12 @@ export class WorkLine {
     return job === undefined ? undefined : this.#ofJob.get(job)?.[0];
   }
 
+  /** Returns the next work of the job that has been in this line for the longest time, apart from these jobs. */
+  firstExcept(jobs: ReadonlySet<JobName>): WaitingWorkInput | undefined {
+    for (const [job, [first]] of this.#ofJob) if (!jobs.has(job)) return first;
+    return undefined;
+  }
+
   add(input: WaitingWorkInput): void {
     const { job, waits } = input.work;
     this.#size += 1;

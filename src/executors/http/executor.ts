@@ -34,6 +34,7 @@ import { encodeText } from '../../state/outputs/outputs.ts';
 import type { WayOfEnding } from '../../state/runs/attempts/endings.ts';
 import type { Measurements } from '../../state/runs/attempts/execution-result.ts';
 import { noProgress } from '../../state/runs/attempts/outside-progress.ts';
+import type { Caller } from '../../state/runs/calls/refusing-hosts.ts';
 import { STATUS_VALUE } from '../../state/runs/chains/after.ts';
 import { advantageMsOf } from '../../state/runs/launch/launch-rules.ts';
 import { hidden, JobSecrets } from '../../state/secrets/job-secrets.ts';
@@ -177,7 +178,8 @@ class HttpRun {
   readonly #requests: PreparedRequestCache;
   readonly #connections: HostConnections;
   readonly #refusing: RefusingHosts;
-  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs' | 'jobName' | 'mayReturn' | 'run'>;
+  readonly #caller: Caller;
+  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs' | 'mayReturn' | 'run'>;
   #connectionWaitMs = 0;
   #retryDelayMs: number | null = null;
   readonly #interruption = new Interruption();
@@ -205,6 +207,7 @@ class HttpRun {
     this.#requests = requests;
     this.#connections = connections;
     this.#turn = request;
+    this.#caller = { job: request.jobName, key: request.run?.key };
   }
 
   /** Aborts the request. The result says that it was stopped. */
@@ -220,7 +223,7 @@ class HttpRun {
       const { origin } = request.wire;
       if (!this.#connections.tryTake(origin)) await this.#awaitConnection(request, events);
       takenOrigin = origin;
-      const returned = this.#turn.mayReturn ? this.#refusing.returnOf(origin, performance.now()) : null;
+      const returned = this.#turn.mayReturn ? this.#refusing.returnOf(origin, this.#caller, performance.now()) : null;
       if (returned !== null) return returned;
       const files = this.#clients.has(this.#config) ? noFiles : await this.#readFiles(request);
       const { client, release, warnings } = this.#clients.lease(this.#config, files);
@@ -268,7 +271,7 @@ class HttpRun {
       return { ...result, way: this.#wayOf(error), ...(remark === undefined ? {} : { remark }) };
     } finally {
       if (takenOrigin !== null && this.#response !== null)
-        this.#refusing.answered(takenOrigin, this.#turn.jobName, this.#retryDelayMs ?? undefined, performance.now());
+        this.#refusing.answered(takenOrigin, this.#caller, this.#retryDelayMs ?? undefined, performance.now());
       if (takenOrigin !== null) this.#connections.release(takenOrigin);
     }
   }

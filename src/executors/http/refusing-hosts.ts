@@ -1,6 +1,6 @@
 import { keepRecent } from '../../common/caches.ts';
 import type { ExecutionResult } from '../../state/jobs/executors.ts';
-import { limits, RefusalCounter } from '../../state/runs/calls/refusing-hosts.ts';
+import { type Caller, callsOfJob, limits, RefusalCounter } from '../../state/runs/calls/refusing-hosts.ts';
 
 /** By then, the leader knows of the refusals, and only hands over calls that it wants to be sent. */
 const RETURN_MS = 1_000;
@@ -13,15 +13,25 @@ export class RefusingHosts {
   readonly #refusals = new RefusalCounter();
   readonly #latest = new Map<string, { readonly atMs: number; readonly retryDelayMs: number }>();
 
-  answered(host: string, job: string, retryDelayMs: number | undefined, nowMs: number): void {
-    if (retryDelayMs === undefined) this.#refusals.answered(host);
-    else if (this.#refusals.refused(host, job))
-      keepRecent(this.#latest, host, { atMs: nowMs, retryDelayMs }, limits.refusingHosts);
+  answered(host: string, caller: Caller, retryDelayMs: number | undefined, nowMs: number): void {
+    if (retryDelayMs === undefined) {
+      this.#refusals.answered(host, caller.job);
+      return;
+    }
+    const scope = this.#refusals.refused(host, caller);
+    if (scope === null) return;
+    const calls = scope === 'host' ? host : callsOfJob(host, caller.job);
+    keepRecent(this.#latest, calls, { atMs: nowMs, retryDelayMs }, limits.refusingHosts);
   }
 
   /** Returns the result with which a call is returned. Null if it is to be sent. */
-  returnOf(host: string, nowMs: number): ExecutionResult | null {
-    const refusal = this.#latest.get(host);
+  returnOf(host: string, { job, key }: Caller, nowMs: number): ExecutionResult | null {
+    // The leader takes a returned call without a key as a sign that the host refuses everybody.
+    return this.#returnOf(host, nowMs) ?? (key === undefined ? null : this.#returnOf(callsOfJob(host, job), nowMs));
+  }
+
+  #returnOf(calls: string, nowMs: number): ExecutionResult | null {
+    const refusal = this.#latest.get(calls);
     if (refusal === undefined || nowMs - refusal.atMs >= Math.min(RETURN_MS, refusal.retryDelayMs)) return null;
     return {
       success: false,

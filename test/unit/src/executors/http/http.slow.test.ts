@@ -71,30 +71,38 @@ function begin(config: Config, limitBytes = 256_000): { handle: ExecutionHandle;
 
 const run = (config: Config, limitBytes?: number): Promise<ExecutionResult> => begin(config, limitBytes).ended;
 
-it('returns its reserve to the leader if the host refuses everybody', async () => {
-  let received = 0;
-  const url = await serve((_, response) => {
-    received += 1;
-    response.writeHead(429, { 'Retry-After': '60' }).end();
-  });
-  executor = createHttpExecutor({ version: '1.2.3', connectionsPerHost: 1 });
-  const config = { url, method: 'GET', expectCode: '200' };
-  const call = (jobName: string, mayReturn: boolean): Promise<ExecutionResult> =>
-    new Promise((ended) => {
-      const request = {
-        executionId: '1-n0',
-        jobName,
-        scheduledAtMs: 0,
-        attempt: 1,
-        config,
-        outputLimitBytes: 100,
-        mayReturn,
-      };
-      executor.start(request, { output: () => undefined, ended });
+it.each([false, true])(
+  'returns its reserve to the leader if the host refuses everybody (planned runs of one job: %s)',
+  async (hasKeys) => {
+    let received = 0;
+    const url = await serve((_, response) => {
+      received += 1;
+      response.writeHead(429, { 'Retry-After': '60' }).end();
     });
-  const results = await Promise.all(Array.from({ length: 30 }, (_, at) => call(`job${at}`, at < 29)));
-  expect([received, results.filter(({ isReturned }) => isReturned).length]).toEqual([11, 19]);
-});
+    executor = createHttpExecutor({ version: '1.2.3', connectionsPerHost: 1 });
+    const config = { url, method: 'GET', expectCode: '200' };
+    const call = (jobName: string, mayReturn: boolean, key?: string): Promise<ExecutionResult> =>
+      new Promise((ended) => {
+        const request = {
+          executionId: '1-n0',
+          jobName,
+          scheduledAtMs: 0,
+          attempt: 1,
+          config,
+          outputLimitBytes: 100,
+          mayReturn,
+          run: { id: '1', cause: 'manual' as const, ...(key && { key }) },
+        };
+        executor.start(request, { output: () => undefined, ended });
+      });
+    const results = await Promise.all(
+      Array.from({ length: 30 }, (_, at) =>
+        hasKeys ? call(at < 29 ? 'remind' : 'other', true, `key${at}`) : call(`job${at}`, at < 29),
+      ),
+    );
+    expect([received, results.filter(({ isReturned }) => isReturned).length]).toEqual([11, 19]);
+  },
+);
 
 /** Returns what Dkron would store for this execution. */
 async function recorded(config: Config): Promise<{ readonly success: boolean; readonly output: string }> {
