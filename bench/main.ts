@@ -10,6 +10,7 @@ import { machineLines, suiteTable } from './frame/table.ts';
 import { midnightCases } from './midnight/cases.ts';
 import { markdownResults } from './report/markdown.ts';
 import { htmlPage, type Report } from './report/page.ts';
+import { badDayCases, badDayName, badDaySuite } from './suites/bad-day.ts';
 import { fleetCases, fleetName, fleetSuite } from './suites/fleet.ts';
 import { suites } from './suites/index.ts';
 import { midnightName, midnightSuite } from './suites/midnight.ts';
@@ -26,12 +27,13 @@ async function main(): Promise<number> {
   // Each child process has a listener that ends it when this process exits.
   process.setMaxListeners(0);
   const options = readOptions(process.argv.slice(2), {
-    alone: [...namesOf(suites), midnightName, fleetName, remindersName],
+    alone: [...namesOf(suites), midnightName, fleetName, remindersName, badDayName],
     beside: namesOf(besideSuites(lineupWith([]))),
     cases: {
       [midnightName]: midnightCases.map(({ name }) => name),
       [fleetName]: fleetCases,
       [remindersName]: reminderCases,
+      [badDayName]: badDayCases,
     },
   });
   if (options.help) {
@@ -77,9 +79,15 @@ async function runSuites(options: BenchOptions): Promise<readonly SuiteResult[]>
   return results;
 }
 
-function offeredSuites({ beside, quick, comparison }: BenchOptions): readonly Suite[] {
+function offeredSuites({ beside, quick, comparison, sustainedSeconds }: BenchOptions): readonly Suite[] {
   if (beside.length === 0)
-    return [...suites, midnightSuite(comparison), fleetSuite(comparison), remindersSuite(comparison)];
+    return [
+      ...suites,
+      midnightSuite(comparison),
+      fleetSuite(comparison),
+      remindersSuite(comparison),
+      badDaySuite(comparison, sustainedSeconds),
+    ];
   return (quick ? quickSuites : besideSuites)(lineupWith(beside));
 }
 

@@ -150,7 +150,7 @@ function appendWrites(append: AppendEffect): StoreWrite[] {
   return writes;
 }
 
-function compactionWrites(compaction: Compaction | null): StoreWrite[] {
+export function compactionWrites(compaction: Compaction | null): StoreWrite[] {
   if (compaction === null) return [];
   const mark = { key: logKeys.compacted, value: encodeCompacted(compaction.to) };
   return [...deletions(compaction.after, compaction.to.index), mark];

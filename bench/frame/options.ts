@@ -82,7 +82,11 @@ With --only midnight, fleet or reminders:
 
 With --only reminders, --jobs is the number of reminders (default: 20000), and there are also:
   --waiting NUMBER   number of planned runs in the case 'waiting' (default: 50 times --jobs)
-  --bullmq FOLDER    a folder in which 'npm install bullmq ioredis' has run; redis-server must be in PATH`;
+  --bullmq FOLDER    a folder in which 'npm install bullmq ioredis' has run; redis-server must be in PATH
+
+With --only bad-day, there is --case, and also:
+  --waiting NUMBER   number of waiting runs (default: 1000000); a fifth as many are not done
+  --sustain SECONDS  the longest time for which the rerun is watched (default: until its end)`;
 
 export class UsageError extends Error {
   override readonly name = 'UsageError';
@@ -170,8 +174,11 @@ function comparisonOptions(values: ReturnType<typeof parse>, cases: SuiteNames['
 
 function checkReminderOptions({ only, system, waiting, bullmq }: ReturnType<typeof parse>): void {
   const isSelected = only.includes('reminders');
-  if (!isSelected && (waiting !== undefined || bullmq !== undefined || system.includes('bullmq'))) {
-    throw new UsageError('--waiting, --bullmq and --system bullmq require --only reminders');
+  if (!isSelected && !only.includes('bad-day') && waiting !== undefined) {
+    throw new UsageError('--waiting requires --only reminders or bad-day');
+  }
+  if (!isSelected && (bullmq !== undefined || system.includes('bullmq'))) {
+    throw new UsageError('--bullmq and --system bullmq require --only reminders');
   }
   if (isSelected && system.includes('dkron')) throw new UsageError("the suite 'reminders' can't measure Dkron");
   if (waiting !== undefined && !/^[1-9]\d{0,6}$/.test(waiting)) {

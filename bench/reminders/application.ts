@@ -23,10 +23,14 @@ export async function startApplication(scope: Scope) {
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, arrivals };
 }
 
-/** Returns the time of the last arrival. */
-export async function untilAllArrived(arrivals: ReadonlyMap<string, number>, count: number): Promise<number> {
+/** Returns the time of the last arrival. At `untilMs`, it returns even if some are missing. */
+export async function untilAllArrived(
+  arrivals: ReadonlyMap<string, number>,
+  count: number,
+  untilMs = Number.POSITIVE_INFINITY,
+): Promise<number> {
   let [seen, seenAtMs] = [0, Date.now()];
-  while (arrivals.size < count) {
+  while (arrivals.size < count && Date.now() < untilMs) {
     await pause(100);
     if (arrivals.size > seen) [seen, seenAtMs] = [arrivals.size, Date.now()];
     if (Date.now() - seenAtMs > SILENCE_MS) throw new Error(`only ${seen} of ${count} reminders have arrived`);

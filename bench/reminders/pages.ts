@@ -11,7 +11,7 @@ const visits = 3;
 const period = (fromMs: number): string => `from=${timeText(fromMs)}&to=${timeText(fromMs + DAY_MS)}`;
 
 /** The requests that each page sends when it is opened. */
-const pages: Readonly<Record<string, (nowMs: number, node: string) => readonly string[]>> = {
+export const pages: Readonly<Record<string, (nowMs: number, node: string) => readonly string[]>> = {
   'the page Runs': (nowMs) => [
     `runs/summary?${period(nowMs - DAY_MS)}`,
     `runs?${period(nowMs - DAY_MS)}&_end=50`,

@@ -20,7 +20,14 @@ export const storedKey = (index: number): string => `order-${String(index).padSt
  * Fills the states of stopped servers up to `count` planned runs, which are due within 30 days. They are copies of the
  * run with `storedKey(0)`, which the API has planned. A million requests would take a quarter of an hour.
  */
-export async function writePlans(dataDirectories: readonly string[], count: number): Promise<void> {
+export const writePlans = (dataDirectories: readonly string[], count: number): Promise<void> =>
+  changeStates(dataDirectories, (store) => addCopies(store, count));
+
+/** Changes the state of one of these stopped servers, and copies it to the others. */
+export async function changeStates<Result>(
+  dataDirectories: readonly string[],
+  change: (store: Store) => Promise<Result>,
+): Promise<Result> {
   const indexes: number[] = [];
   for (const directory of dataDirectories) {
     indexes.push(await withState(directory, (store) => new StoredTables(store).appliedIndex()));
@@ -28,14 +35,15 @@ export async function writePlans(dataDirectories: readonly string[], count: numb
   // All logs contain the entries of the server that has applied the fewest.
   const source = dataDirectories[indexes.indexOf(Math.min(...indexes))];
   assert(source !== undefined, 'there must be a server');
-  await withState(source, (store) => addCopies(store, count));
+  const result = await withState(source, change);
   for (const directory of dataDirectories.filter((one) => one !== source)) {
     rmSync(join(directory, 'state'), { recursive: true });
     cpSync(join(source, 'state'), join(directory, 'state'), { recursive: true });
   }
+  return result;
 }
 
-async function withState<Result>(dataDirectory: string, use: (store: Store) => Result): Promise<Result> {
+export async function withState<Result>(dataDirectory: string, use: (store: Store) => Result): Promise<Result> {
   const store = lmdbStores(dataDirectory).open('state', 'write');
   try {
     return await use(store);
@@ -65,10 +73,11 @@ async function addCopies(store: Store, count: number): Promise<void> {
     check.written();
     await new Promise(setImmediate);
   }
-  await new Promise<void>((resolve, reject) =>
-    store.makeDurable((error) => (error === null ? resolve() : reject(error))),
-  );
+  await flush(store);
 }
+
+export const flush = (store: Store): Promise<void> =>
+  new Promise((resolve, reject) => store.makeDurable((error) => (error === null ? resolve() : reject(error))));
 
 const copyOf = (model: PlannedRecord, key: string, atMs: number): PlannedRecord => ({
   ...model,

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
 import type { Scope } from '../frame/scope.ts';
+import { call } from './http.ts';
 import { carillon, choosePorts, NodeProcess, type NodeProgram, type Ports } from './node-process.ts';
 
 const within = 120_000;
@@ -13,11 +14,12 @@ const startedAtOnce = 4;
 
 /** A cluster of real nodes on this machine, which end with the scope. */
 export class Cluster {
-  readonly servers: readonly NodeProcess[];
   readonly #scope: Scope;
   readonly #program: NodeProgram;
   readonly #directory: string;
   readonly #joinFlags: readonly string[];
+  readonly #serverFlags: readonly string[];
+  #servers: readonly NodeProcess[];
   #agents: readonly NodeProcess[] = [];
 
   private constructor(scope: Scope, program: NodeProgram, places: readonly Ports[], moreFlags: readonly string[]) {
@@ -28,8 +30,8 @@ export class Cluster {
     this.#joinFlags = [`--retry-join=${addresses.join()}`, '--retry-interval=500ms'];
     // A single server with a join flag would wait for other nodes.
     const joinFlags = places.length > 1 ? this.#joinFlags : [];
-    const flags = ['--server', `--bootstrap-expect=${places.length}`, ...joinFlags, ...moreFlags];
-    this.servers = places.map((ports, at) => this.#node(`s${at + 1}`, ports, flags));
+    this.#serverFlags = ['--server', `--bootstrap-expect=${places.length}`, ...joinFlags, ...moreFlags];
+    this.#servers = places.map((ports, at) => this.#node(`s${at + 1}`, ports, this.#serverFlags));
   }
 
   /** Starts servers that form a cluster. Resolves when all of them are ready. */
@@ -47,6 +49,10 @@ export class Cluster {
     }
     await Promise.all(cluster.servers.map((server) => server.untilServes()));
     return cluster;
+  }
+
+  get servers(): readonly NodeProcess[] {
+    return this.#servers;
   }
 
   get agents(): readonly NodeProcess[] {
@@ -75,6 +81,24 @@ export class Cluster {
       this.#agents = [...this.#agents, ...started];
       await until('all nodes are members', async () => (await this.#aliveMembers()) === this.pids.length);
     }
+  }
+
+  /** Starts a further server. Returns before it is ready. */
+  async addServer(): Promise<NodeProcess> {
+    const [ports] = await choosePorts(1);
+    if (ports === undefined) throw new Error('no ports were chosen');
+    const server = this.#node(`s${this.#servers.length + 1}`, ports, this.#serverFlags);
+    server.spawn();
+    this.#servers = [...this.#servers, server];
+    return server;
+  }
+
+  async removeLastServer(): Promise<void> {
+    const server = this.#servers.at(-1);
+    if (server === undefined) return;
+    this.#servers = this.#servers.slice(0, -1);
+    await call(server, '/v1/leave', {});
+    await until('the server has left', async () => !server.isRunning);
   }
 
   /** Returns the leader as soon as there is one. `notAsked`: a node that is down, and gets no request. */

@@ -10,7 +10,7 @@ import { freePorts } from './free-ports.ts';
 const program = fileURLToPath(new URL('../../bundle/actors/main.js', import.meta.url));
 const startTries = 3;
 const answersWithinMs = 60_000;
-/** Interval between checks whether a program is ready. It limits the precision of measured start times. */
+/** Interval between checks whether a program is ready. It limits the precision of measured start times, and grows with their limit. */
 const answerPollMs = 5;
 const keptOutput = 20_000;
 
@@ -94,6 +94,10 @@ export class NodeProcess {
     return this.#child.pid;
   }
 
+  get isRunning(): boolean {
+    return this.#child?.exitCode === null && this.#child.signalCode === null;
+  }
+
   /** Starts the process with the same ports and data. Returns immediately. */
   spawn(): void {
     const [command = '', ...args] = [...this.#program.command, 'agent', ...this.#flags()];
@@ -114,17 +118,17 @@ export class NodeProcess {
     });
   }
 
-  untilServes(): Promise<void> {
-    return this.untilAnswers(this.#program.readyPath);
+  untilServes(withinMs = answersWithinMs): Promise<void> {
+    return this.untilAnswers(this.#program.readyPath, withinMs);
   }
 
   /** Resolves within milliseconds after `path` returns status 200 for the first time. */
-  async untilAnswers(path: string): Promise<void> {
-    const deadline = performance.now() + answersWithinMs;
+  async untilAnswers(path: string, withinMs = answersWithinMs): Promise<void> {
+    const deadline = performance.now() + withinMs;
     while (!(await isAnswered(`${this.url}${path}`))) {
       if (this.#child?.exitCode !== null) throw new Error(`the node ended before it was ready:\n${this.#output}`);
       if (performance.now() > deadline) throw new Error(`the node was not ready in time:\n${this.#output}`);
-      await pause(answerPollMs);
+      await pause((answerPollMs * withinMs) / answersWithinMs);
     }
   }
 

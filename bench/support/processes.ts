@@ -30,21 +30,26 @@ export const ownProcessorSeconds = (pid: number): number =>
   timesOf(readFileSync(`/proc/${pid}/stat`, 'utf8')).ticks / ticksPerSecond;
 
 /** Returns the processor time that these processes use during `work`, more precisely than `processorSeconds`. */
-export async function processorMsOf(pids: readonly number[], work: () => Promise<unknown>): Promise<number> {
-  const before = threadTimesNs(pids);
+export async function processorMsOf(
+  pids: readonly number[],
+  work: () => Promise<unknown>,
+  onlyThread = '',
+): Promise<number> {
+  const before = threadTimesNs(pids, onlyThread);
   await work();
   let totalNs = 0;
-  for (const [thread, timeNs] of threadTimesNs(pids)) totalNs += timeNs - (before.get(thread) ?? 0);
+  for (const [thread, timeNs] of threadTimesNs(pids, onlyThread)) totalNs += timeNs - (before.get(thread) ?? 0);
   return totalNs / 1e6;
 }
 
 const threadPaths = (pids: readonly number[]): readonly string[] =>
   pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
 
-function threadTimesNs(pids: readonly number[]): ReadonlyMap<string, number> {
+function threadTimesNs(pids: readonly number[], onlyThread: string): ReadonlyMap<string, number> {
   const times = new Map<string, number>();
   for (const path of threadPaths(pids)) {
     try {
+      if (onlyThread !== '' && !readFileSync(`${path}/comm`, 'utf8').endsWith(`${onlyThread}\n`)) continue;
       times.set(path, Number.parseInt(readFileSync(`${path}/schedstat`, 'utf8'), 10));
     } catch {
       // The thread has ended in the meantime.

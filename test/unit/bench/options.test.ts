@@ -60,7 +60,7 @@ describe('the options of the benchmark', () => {
     [['--directory', '/nowhere/at/all'], /no directory/],
     [['--html', '/nowhere/at/all.html'], /--html: .*nowhere.at is no directory/],
     [['--case', 'instant'], /require --only midnight, fleet or reminders/],
-    [['--only', 'bells', '--waiting', '50'], /require --only reminders/],
+    [['--only', 'bells', '--waiting', '50'], /requires --only reminders or bad-day/],
     [['--only', 'bells', '--hosts', '50'], /--hosts requires --only fleet/],
     [['--fast'], /--fast/],
     [['bells'], /bells/],
