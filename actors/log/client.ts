@@ -31,6 +31,7 @@ interface PendingProposal {
   /** Sends the proposal. Returns false if there is no node to send it to. */
   readonly send: (isFirst: boolean) => boolean;
   readonly done: Done;
+  readonly begunAtMs: MonoMs;
   readonly deadlineMs: number;
   sendCount: number;
   sentAtMs: MonoMs;
@@ -71,6 +72,8 @@ interface ProposalOptions {
   readonly requester?: Origin | null;
   /** True if nobody waits for the command on a follower. */
   readonly canWait?: boolean;
+  /** Replaces `PROPOSAL_TIMEOUT_MS`. */
+  readonly timeoutMs?: number;
 }
 
 /** After this time without a reply, the outcome of a command is reported as unknown. */
@@ -140,7 +143,11 @@ export class Proposer {
    *
    * Returns a function that abandons the command. The command may still be executed if a log already has it.
    */
-  propose(command: Command, done: Done, { requester = null, canWait = false }: ProposalOptions = {}): () => void {
+  propose(
+    command: Command,
+    done: Done,
+    { requester = null, canWait = false, timeoutMs }: ProposalOptions = {},
+  ): () => void {
     const { self } = this.#context;
     const origin = this.#nextOrigin();
     const { sequence } = origin;
@@ -159,13 +166,14 @@ export class Proposer {
       if (requester !== null) this.#onBehalf.delete(keyOf(requester));
       done(outcome);
     };
-    this.#begin(sequence, ended, (isFirst) => {
+    const send: PendingProposal['send'] = (isFirst) => {
       const job = isFirst && this.#areAllServersNew && command.type === 'setJob' ? command.job.name : null;
       if (job === null || !this.#joined.hasRoom(job, propose)) this.endOfBatch();
       if (job === null) this.#context.send(localRef<LogCommand>('log'), propose);
       else this.#joined.add(job, propose);
       return true;
-    });
+    };
+    this.#begin(sequence, ended, send, timeoutMs);
     return () => {
       const pending = this.#pending.get(sequence);
       if (pending !== undefined) pending.isAbandoned = true;
@@ -203,13 +211,14 @@ export class Proposer {
     return { node: this.#node, actor: this.#context.self.actor, epoch: this.#epoch, sequence: this.#sequence };
   }
 
-  #begin(sequence: number, done: Done, send: PendingProposal['send']): void {
+  #begin(sequence: number, done: Done, send: PendingProposal['send'], timeoutMs = PROPOSAL_TIMEOUT_MS): void {
     const nowMs = this.#context.monoNow();
     if (this.#pending.size === 0) this.#sweepAfter(SWEEP_INTERVAL_MS);
-    const deadlineMs = nowMs + PROPOSAL_TIMEOUT_MS;
+    const deadlineMs = nowMs + timeoutMs;
     this.#pending.set(sequence, {
       send,
       done,
+      begunAtMs: nowMs,
       deadlineMs,
       sendCount: 0,
       sentAtMs: nowMs,
@@ -275,12 +284,11 @@ export class Proposer {
 
   #refused(pending: PendingProposal, sequence: number, reason: RefusalReason): void {
     pending.refusals += 1;
-    const sentAtMs = pending.deadlineMs - PROPOSAL_TIMEOUT_MS;
     // If this node already knows that all servers have been upgraded, the leader will soon know it too, so the command
     // is sent again.
     const isNewsToLeader = reason === 'servers_too_old' && this.#areAllServersNew;
     const isBrief = reason === 'not_leader' || isNewsToLeader;
-    const waitsForLeader = isBrief && this.#context.monoNow() < sentAtMs + LEADER_WAIT_MS;
+    const waitsForLeader = isBrief && this.#context.monoNow() < pending.begunAtMs + LEADER_WAIT_MS;
     // If only some copies of the command were refused, another copy may have been applied. So the command is sent
     // again, until the `state` actor reports the result.
     if (pending.refusals < pending.sendCount || (this.#mayForward && waitsForLeader)) {

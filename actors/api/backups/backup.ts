@@ -37,6 +37,7 @@ import { plainStates } from '../../../src/state/runs/attempts/attempt-state.ts';
 import { lostInBackup } from '../../../src/state/runs/attempts/ending-rows.ts';
 import { hasPassedSinceBackup, isListedByRestore } from '../../../src/state/runs/planned/restore-plans.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { threatensReserve } from '../../../src/store/disk-reserve.ts';
 import { local } from '../access/authentication.ts';
 import { calendarChange } from '../calendars/calendar-change.ts';
 import { timeOf } from '../server/answers.ts';
@@ -109,9 +110,14 @@ const backup = route('GET /v1/backup', {
       if (piece === null) signed.recordAuditEntry('backup_created', node);
       return piece;
     };
-    return () => sendChunks(call, services, head, { next, finished });
+    const spaceBefore = state.diskSpace();
+    const findObstacle = () => (threatensReserve(spaceBefore, state.diskSpace()) ? nearlyFull : null);
+    return () => sendChunks(call, services, head, { next, findObstacle, finished });
   },
 });
+
+const nearlyFull =
+  'the disk is nearly full, and the state grows while a backup is read: free disk space, or write the backup to a faster place';
 
 const headersOf = (node: string, at: string): readonly (readonly [string, string])[] => [
   ['Content-Type', 'application/octet-stream'],

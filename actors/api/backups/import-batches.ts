@@ -11,14 +11,20 @@ const limits = {
    */
   importsInFlight: 32,
   importedOutputBytesInFlight: 16 << 20,
+  /**
+   * A restore begins with this many, and adds one after each quick command. A slow one halves the number, because the
+   * starts of jobs wait behind these commands.
+   */
+  firstImportsInFlight: 4,
+  slowImportMs: 250,
 } as const;
 
-export type ImportServices = Pick<Services, 'after'> & { readonly writes: Pick<Writes, 'importRecords'> };
+export type ImportServices = Pick<Services, 'after' | 'nowMs'> & { readonly writes: Pick<Writes, 'importRecords'> };
 
 interface ImportListener {
   /**
    * Returns true if the client has disconnected. The import then sends no further batches, but those that it has
-   * already sent are still imported.
+   * already sent may still be imported.
    */
   isStopped(): boolean;
   /** Called for each batch that was imported. */
@@ -33,12 +39,13 @@ interface ImportListener {
  * depend on the default time zone.
  */
 export function importBatches(
-  { writes, after }: ImportServices,
+  { writes, after, nowMs }: ImportServices,
   source: ImportSource,
   batches: Iterator<readonly ImportItem[]>,
   listener: ImportListener,
 ): void {
   let inFlight = 0;
+  let maxInFlight: number = limits.firstImportsInFlight;
   let outputBytesInFlight = 0;
   let isAtEnd = false;
   let hasEnded = false;
@@ -49,8 +56,7 @@ export function importBatches(
   };
   // Batches that contain job output can be large. They must not fill the queue of the log, because launches of jobs
   // also go through this queue.
-  const isFull = (): boolean =>
-    inFlight >= limits.importsInFlight || outputBytesInFlight >= limits.importedOutputBytesInFlight;
+  const isFull = (): boolean => inFlight >= maxInFlight || outputBytesInFlight >= limits.importedOutputBytesInFlight;
   // Sends one batch, and the next one in a later iteration of the event loop, so that other requests are served in
   // between.
   const sendNext = (): void => {
@@ -65,7 +71,10 @@ export function importBatches(
     inFlight += 1;
     outputBytesInFlight += outputBytes;
     awaitsSettings = items.some(({ type }: ImportItem) => type === 'settings');
+    const sentAtMs = nowMs();
     writes.importRecords(source, items, (outcome) => {
+      const isSlow = nowMs() - sentAtMs > limits.slowImportMs;
+      maxInFlight = isSlow ? Math.ceil(maxInFlight / 2) : Math.min(maxInFlight + 1, limits.importsInFlight);
       inFlight -= 1;
       outputBytesInFlight -= outputBytes;
       awaitsSettings = false;

@@ -12,6 +12,8 @@ export const limits = {
    */
   responseStallTimeoutMs: 30_000,
   responseTimeoutMs: 3_600_000,
+  /** How often a response checks whether it may continue. */
+  obstacleCheckMs: 250,
   /** Length of job JSON, in characters, that a list produces without interruption. */
   listingTurnCharacters: 256 << 10,
 } as const;
@@ -20,6 +22,8 @@ export const limits = {
 export interface ChunkSource {
   /** Produces the next piece. Null if the body is complete. */
   next(): Uint8Array | null;
+  /** Returns why the response must be cut off, or null. It is also called while the client reads nothing. */
+  readonly findObstacle?: () => string | null;
   /**
    * Called once, after the last call of `next`. If the server has cut off the response, `cutOff` contains the reason.
    * It is null if the response is complete or the client has disconnected.
@@ -36,13 +40,23 @@ export function sendChunks(call: Call, { after }: Pick<Clock, 'after'>, head: An
     isOver = true;
     cancelLimit();
     cancelStall();
+    cancelCheck();
     pieces.finished(cutOff);
   };
-  const cutAfter = (delayMs: number, reason: string): (() => void) =>
-    after(delayMs, () => {
-      over(reason);
-      stream.cut();
+  const cut = (reason: string): void => {
+    over(reason);
+    stream.cut();
+  };
+  const cutAfter = (delayMs: number, reason: string): (() => void) => after(delayMs, () => cut(reason));
+  let cancelCheck = (): void => undefined;
+  const checkLater = (findObstacle: () => string | null): void => {
+    cancelCheck = after(limits.obstacleCheckMs, () => {
+      const obstacle = findObstacle();
+      if (obstacle === null) checkLater(findObstacle);
+      else cut(obstacle);
     });
+  };
+  if (pieces.findObstacle !== undefined) checkLater(pieces.findObstacle);
   const cancelLimit = cutAfter(
     limits.responseTimeoutMs,
     `the response took longer than ${limits.responseTimeoutMs} ms`,

@@ -21,6 +21,11 @@ import type { WriteLanes } from './write-lanes.ts';
 export const limits = {
   /** Maximum number of requests that wait for a run to end (`?wait`). Each holds a connection. */
   maxRunWaiters: 10_000,
+  /**
+   * How long a restore waits for one of its batches. It can't propose the batch anew instead, because both copies might be
+   * applied, with later batches in between.
+   */
+  importTimeoutMs: 300_000,
 } as const;
 
 /** A request to run a job now. */
@@ -239,9 +244,10 @@ export class ActorWrites<Message> implements Writes {
 
   importRecords(source: ImportSource, items: readonly ImportItem[], done: Done<readonly ImportRefusal[]>): void {
     const command: Command = { type: 'import', nowMs: this.#context.wallNow(), ...source, items };
-    this.#proposer.propose({ ...command, ...this.#signatureWithFormer }, (outcome) =>
-      done(refusalsOf(resultOfProposal(outcome))),
-    );
+    const ended = (outcome: ProposalOutcome): void => done(refusalsOf(resultOfProposal(outcome)));
+    const signed = { ...command, ...this.#signatureWithFormer };
+    const giveUp = this.#proposer.propose(signed, ended, { timeoutMs: limits.importTimeoutMs });
+    this.#giveUps?.push(giveUp);
   }
 
   stop({ job, stamp, node }: ExecutionRecord, awaitEnd: boolean, done: Done<null>): () => void {

@@ -176,6 +176,7 @@ function nameOf({ node, createdAtMs }: BackupHeader): string {
 const READ_BYTES = 1 << 20;
 /** Approximate size of a request, in bytes. The server needs some tens of milliseconds to import this amount. */
 const CHUNK_BYTES = 2 << 20;
+const MEGABYTE = 1_000_000;
 
 /** A file to restore: a backup, or a list of jobs. */
 interface RestoreFile {
@@ -386,7 +387,7 @@ export async function uploadBackup(
 ): Promise<Restored> {
   const file = await inspect(path);
   try {
-    if (file.isBackup) return await sendChunks(client, path, isDisabled, host);
+    if (file.isBackup) return await sendChunks(client, path, { ...file, isDisabled }, host);
   } catch (error) {
     if (error instanceof BackupInvalid) throw new CliError(`${name}: ${error.message}; nothing was restored`);
     throw error;
@@ -414,12 +415,19 @@ export async function findEnabledJobs(path: string, name: string): Promise<reado
   return enabled;
 }
 
-async function sendChunks(client: ApiClient, path: string, isDisabled: boolean, host: CliHost): Promise<Restored> {
+async function sendChunks(
+  client: ApiClient,
+  path: string,
+  { bytes, isDisabled }: { readonly bytes: number; readonly isDisabled: boolean },
+  host: CliHost,
+): Promise<Restored> {
   const header = await readHeader(path);
   if (isDisabled) checkVersion(header);
   const convert = (frame: Frame): Frame =>
     isDisabled && frame.kind === frameKinds.job ? disableFrame(frame, []) : frame;
-  const progress = new Progress(host, 'Restoring', header.jobs);
+  // A single job can have most of the records, so the number of jobs wouldn't show the progress.
+  const progress = new Progress(host, 'Restoring (MB)', Math.ceil(bytes / MEGABYTE));
+  const sent = { jobs: 0, bytes: 0 };
   const unsupported = new UnsupportedJobs();
   const isJob = (frame: Frame): boolean => {
     if (frame.kind !== frameKinds.job) return false;
@@ -429,9 +437,11 @@ async function sendChunks(client: ApiClient, path: string, isDisabled: boolean, 
   let restored: Restored = { jobs: 0, executions: 0, notes: 0, failed: [] };
   try {
     for await (const chunk of chunksOf(path, isJob, convert)) {
-      const answer = await send(client, chunk.bytes, 'application/octet-stream', goOnAdvice(progress));
+      const answer = await send(client, chunk.bytes, 'application/octet-stream', goOnAdvice(sent.jobs, header.jobs));
       restored = sum(restored, objectIn(answer));
-      for (let job = 0; job < chunk.jobs; job += 1) progress.advance();
+      sent.jobs += chunk.jobs;
+      sent.bytes += chunk.bytes.length;
+      while (progress.done < Math.min(sent.bytes / MEGABYTE, progress.total)) progress.advance();
     }
   } finally {
     progress.end();
@@ -442,7 +452,7 @@ async function sendChunks(client: ApiClient, path: string, isDisabled: boolean, 
   return agents === null ? named : { ...named, agents };
 }
 
-const goOnAdvice = ({ done, total }: Progress): string =>
+const goOnAdvice = (done: number, total: number): string =>
   done === 0 ? '' : `; ${done} of ${total} jobs were restored. Repeat the command to restore the rest`;
 
 async function send(client: ApiClient, body: Uint8Array, contentType: string, advice: string): Promise<ApiAnswer> {

@@ -125,6 +125,11 @@ export class StateReader extends StoredTables {
     return this.jobNamesAfter(name, limit).flatMap((each) => this.job(each) ?? []);
   }
 
+  /** Like `space`, without the free pages of the files, which can't be reused while a backup reads them. */
+  diskSpace(): StoreSpace | null {
+    return this.store.space();
+  }
+
   /** The space on the disk, including what is free within the files of the state. Null if there is no limit. */
   space(): StoreSpace | null {
     const space = this.store.space();

@@ -685,6 +685,44 @@ describe('a change through the API', () => {
     expect(ask()).toBe(200);
   });
 
+  it('a restore waits for a batch that takes minutes', () => {
+    const body = `--b\r\nContent-Disposition: form-data; name="file"; filename="f"\r\n\r\n[${job}]\r\n--b--\r\n`;
+    const client = api.request('POST', '/v1/restore', body, { contentType: 'multipart/form-data; boundary=b' });
+    api.catchUp(0);
+    api.actor.advance(10);
+    const proposal = api.proposal();
+    api.actor.advance(120_000);
+    expect(client.answer).toBeNull();
+    api.apply(proposal);
+    api.actor.advance(10);
+    expect(client.answer && textOf(client.answer)).toContain('success create a');
+  });
+
+  it("a backup that is read slowly is ended before the state has grown into the disk's reserve", () => {
+    const { store } = api.state;
+    const leave = (mebibytes: number): void => {
+      store.room = { freeBytes: mebibytes << 20, totalBytes: 10e9 };
+      api.actor.advance(1_000);
+    };
+    const cut = vi.fn();
+    leave(500);
+    api.server.handler.handle({
+      request: { method: 'GET', target: '/v1/backup', headers: noHeaders, body: new Uint8Array() },
+      answer: () => expect.fail('a backup is streamed'),
+      stream: (head) => ({ ...gatheredStream(head, () => undefined), whenReady: () => undefined, cut }),
+      upgrade: null,
+      address: () => '127.0.0.1',
+      onAborted: () => undefined,
+    });
+    api.catchUp(0);
+    leave(200);
+    expect(cut).not.toHaveBeenCalled();
+    store.reusable = 400 << 20;
+    leave(120);
+    leave(100);
+    expect(cut).toHaveBeenCalledOnce();
+  });
+
   it('a change gets status 504 if it is unknown whether it was applied', () => {
     const client = api.request('POST', '/v1/jobs', job);
     api.actor.advance(60_000);

@@ -58,7 +58,7 @@ describe('carillon backup and restore', () => {
       exitCode: 0,
       out: 'Restored 4 jobs, 1 attempts, and 0 records of missed or skipped runs\n',
     });
-    expect(restored.error).toContain('100% 4/4');
+    expect(restored.error).toContain('100% 1/1');
     expect(target.names()).toEqual(['a', 'b', 'c', 'child']);
     expect(target.harness.state.executions('a')).toEqual(source.harness.state.executions('a'));
   });
@@ -249,6 +249,18 @@ describe('carillon backup and restore', () => {
     expect(target.requests.filter((request) => request === 'POST /v1/restore')).toHaveLength(2);
     expect(attemptsIn(target, 'b')).toEqual(attemptsIn(source, 'b'));
     expect(target.harness.state.job('b').executionsKept).toBe(12);
+  });
+
+  it('carillon restore shows its progress within the records of one job', async () => {
+    const { state } = source.harness;
+    for (let at = 0; at < 24; at += 1) {
+      state.run('child');
+      for (const record of state.running('child')) state.finish(record, 'success', 'x'.repeat(200_000));
+    }
+    await backup('-o', 'x.backup');
+    target.intercept = () => target.requests.length === 2;
+    const { error } = await restore('x.backup');
+    expect(error.match(/\d+% \d+\/\d+/g)?.at(-1)).toBe('60% 3/5');
   });
 
   it('an interrupted carillon restore can be repeated, and then restores everything', async () => {
