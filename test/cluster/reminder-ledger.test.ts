@@ -73,11 +73,10 @@ async function rerunAll(application: RemindingApplication): Promise<void> {
 it("delivers each reminder of an application's ledger, despite an outage and a killed leader", {
   timeout: timeoutMs,
 }, async () => {
-  // On a busy host, the default timeouts would cause an election every few seconds.
   const servers = await NodeProcess.startCluster({
     servers: 3,
     servesWithinMs: 180_000,
-    flags: ['--untagged-jobs=one', '--raft-multiplier=5'],
+    flags: ['--untagged-jobs=one'],
   });
   const application = new RemindingApplication(servers);
   const receiver = await listen((request, response) => {
