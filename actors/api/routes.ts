@@ -59,6 +59,7 @@ import { dayRoutes } from './runs/days.ts';
 import { executionRoutes } from './runs/executions.ts';
 import { launchRoutes } from './runs/launches.ts';
 import { nightRoutes } from './runs/nights/routes.ts';
+import { plannedRunListRoutes } from './runs/planned-run-lists.ts';
 import { plannedRunRoutes } from './runs/planned-runs.ts';
 import { runReportRoutes } from './runs/report/routes.ts';
 import { runDetailRoutes } from './runs/run-details.ts';
@@ -135,6 +136,7 @@ export const routes: readonly Route[] = [
   ...backfillRoutes,
   ...busyRoutes,
   ...plannedRunRoutes,
+  ...plannedRunListRoutes,
   ...executionRoutes,
   ...stopRoutes,
   ...comparisonRoutes,

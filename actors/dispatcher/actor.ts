@@ -247,6 +247,10 @@ class DispatcherActor implements Actor<DispatcherCommand> {
       case 'due':
         this.#core.due(now, message.launches, message.missed, out);
         break;
+      case 'plansDue':
+        this.#reader.refresh();
+        this.#core.plansDue(message);
+        break;
       case 'runByHand':
         if (this.#requests.has(keyOf(message.origin))) break;
         this.#requests.add(keyOf(message.origin));

@@ -8,6 +8,7 @@ import type {
   RefusingNode,
 } from '../../src/state/runs/attempts/node-messages.ts';
 import type { MissedItem } from '../../src/state/runs/command-fields.ts';
+import type { JobsWithDuePlans } from '../../src/state/runs/planned/due-plans.ts';
 import type { DueLaunch } from '../../src/state/schedules/schedule-changes.ts';
 import type { ExecutorEvent } from '../executor/protocol.ts';
 import type { LeadershipEvent, LogRefusal } from '../log/protocol.ts';
@@ -21,6 +22,7 @@ import type { TakeOverReport } from './take-over.ts';
 export type DispatcherCommand =
   /** From `scheduler`: launches that are due, and due times that were missed. */
   | { readonly type: 'due'; readonly launches: readonly DueLaunch[]; readonly missed: readonly MissedItem[] }
+  | ({ readonly type: 'plansDue' } & JobsWithDuePlans)
   /**
    * From the server that received the request to run a job. The dispatcher proposes the command with that server's
    * `origin`, so that the server recognises the result in its own copy of the state. Only refusals are sent back as

@@ -22,13 +22,14 @@ import { jobSchedule } from '../../src/state/jobs/apply-job.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
-import { commandLevel } from '../../src/state/machine/command-levels.ts';
+import { commandLevel, release012Level } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import { levelOf } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
 import type { PruneItem } from '../../src/state/runs/command-fields.ts';
-import { PlannedStarts } from '../../src/state/runs/planned/planned-starts.ts';
+import { DuePlanSearch } from '../../src/state/runs/planned/due-plans.ts';
+import { PlannedStarts } from '../../src/state/runs/planned/previous-rules/planned-starts.ts';
 import { SweepSteps } from '../../src/state/runs/planned/sweep-steps.ts';
 import { isSeenAhead, mayBeDueAgain } from '../../src/state/schedules/apply-rewind.ts';
 import { catchupWindowOf } from '../../src/state/schedules/catchup.ts';
@@ -119,7 +120,9 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   readonly #rules: RuleAdoption;
   readonly #pauseEnds: PauseEnds;
   readonly #bulkChanges: BulkChanges;
-  readonly #plannedStarts: PlannedStarts;
+  readonly #duePlans: DuePlanSearch;
+  /** Null once the cluster has adopted the rules of release 0.12. */
+  #plannedStarts: PlannedStarts | null;
   readonly #sweepSteps: SweepSteps;
   readonly #awaited: AwaitedDeadlines;
   readonly #clocks: ClockWatch;
@@ -149,6 +152,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#zone = new DefaultZone(context, this.#reader, ports.localZone, config);
     this.#pauseEnds = new PauseEnds(this.#reader);
     this.#plannedStarts = new PlannedStarts(this.#reader);
+    this.#duePlans = new DuePlanSearch(this.#reader);
     this.#sweepSteps = new SweepSteps(this.#reader);
     this.#awaited = new AwaitedDeadlines(this.#reader);
     const zones = new ZonesWithDefault(ports.zones, () => this.#zone.current);
@@ -227,7 +231,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
         waitMs <= 0 && beforeMs <= reachedMs && this.#planner.isRecorded(beforeMs);
       const changes = this.#bulkChanges.takeDue(nowMs, atMs, (job) => this.#nextRun(job, nowMs));
       for (const command of [...this.#pauseEnds.takeDue(nowMs, atMs, isRecorded), ...changes]) this.#maintain(command);
-      this.#maintain(this.#plannedStarts.takeDue(nowMs, atMs, reachedMs));
+      this.#offerPlans(nowMs, atMs, reachedMs);
       this.#maintain(this.#sweepSteps.takeDue(nowMs, atMs, reachedMs));
       this.#maintain(this.#awaited.takeDue(nowMs, atMs, reachedMs));
     }
@@ -239,7 +243,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     const leaderInMs = Math.min(
       ...leaderDeadlines.map((deadline) => (deadline ?? Number.POSITIVE_INFINITY) - atMs),
       this.#pauseEnds.nextInMs(nowMs, atMs),
-      this.#plannedStarts.nextInMs(atMs),
+      (this.#plannedStarts ?? this.#duePlans).nextInMs(atMs),
       this.#sweepSteps.nextInMs(atMs),
       this.#awaited.nextInMs(atMs),
       this.#rules.nextInMs(),
@@ -368,6 +372,16 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   #maintain(command: MaintenanceCommand | null): void {
     if (command !== null && levelOf(command) <= (this.#leadership?.commandLevel ?? commandLevel))
       this.#proposer.propose(command, () => undefined, { canWait: command.type === 'prune' });
+  }
+
+  #offerPlans(nowMs: WallMs, atMs: MonoMs, reachedMs: WallMs): void {
+    if (this.#plannedStarts !== null && (this.#reader.single('ruleLevel') ?? 0) < release012Level) {
+      this.#maintain(this.#plannedStarts.takeDue(nowMs, atMs, reachedMs));
+      return;
+    }
+    this.#plannedStarts = null;
+    const due = this.#duePlans.takeDue(nowMs, atMs, reachedMs);
+    if (due !== null) this.#context.send(localRef<DispatcherCommand>('dispatcher'), { type: 'plansDue', ...due });
   }
 
   #pruneHistories(nowMs: WallMs): void {

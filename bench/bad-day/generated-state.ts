@@ -93,10 +93,7 @@ class OfflineState {
   #start(runs: readonly PlannedRunRef[], nowMs: WallMs): readonly ExecutionStart[] {
     const nowNs = wallNsOf(nowMs);
     const targets = [{ node, epoch: epoch(1) }];
-    const opened = this.#apply({ type: 'startPlannedRuns', nowNs, runs });
-    const waiting = opened.flatMap((change) => (change.type === 'workOpened' ? change.work : []));
-    const items = waiting.map(({ stamp }) => ({ job, stamp, targets }));
-    const assigned = this.#apply({ type: 'assign', nowNs, items });
+    const assigned = this.#apply({ type: 'startPlannedRuns', nowNs, runs: runs.map((run) => ({ ...run, targets })) });
     return assigned.flatMap((change) => (change.type === 'executionOpened' ? change.start : []));
   }
 

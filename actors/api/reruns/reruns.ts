@@ -19,7 +19,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { findCausedRuns } from '../../../src/state/reruns/caused-runs.ts';
 import { findDatedStep } from '../../../src/state/reruns/dated-steps.ts';
-import { FoldedPlans } from '../../../src/state/reruns/fold-plans.ts';
+import { FoldedPlans, limits as foldLimits } from '../../../src/state/reruns/fold-plans.ts';
 import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import {
@@ -152,7 +152,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   },
   invalid: 'rerun_invalid',
   answers: { 200: ['The plan.', planSchema] },
-  errors: ['query_invalid', 'problem_not_found', 'step_not_found', 'step_conflict'],
+  errors: ['problem_not_found', 'step_not_found', 'step_conflict'],
   handle({ body, query, caller }, services: Planning & Pick<Services, 'jobOwner'>) {
     const request = requestIn(body, services);
     const isVisible = (job: string): boolean => mayAccessJob(caller, job);
@@ -240,7 +240,7 @@ const startRerun = route('POST /v1/reruns', {
           reject('', `the plan contains no runs${why}`);
         }
         const who = caller?.name ?? '';
-        const further = lists && { further: { lists, atOnce: body.at_once ?? rerunLimits.concurrentFurtherRuns } };
+        const further = lists && { further: { lists, atOnce: body.at_once ?? foldLimits.concurrentFurtherRuns } };
         const commands = commandsToStart({ nowNs: wallNsOf(nowMs()), plan, who, request, atOnce, steps, ...further });
         return proposeInOrder(writes, commands, () => {
           // Two active reruns never have the same plan, because they can't have jobs in common. So the rerun with this

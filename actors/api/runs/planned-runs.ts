@@ -18,6 +18,7 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import type { PlanSetting } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/launch/run-keys.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -50,8 +51,9 @@ import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
+import type { Failure } from '../server/outcomes.ts';
 import { page } from '../server/query.ts';
-import { refuse, reject } from '../server/refusals.ts';
+import { Refusal, refuse, reject } from '../server/refusals.ts';
 import type { QueryValues, Reply } from '../server/route.ts';
 import { propose, route } from '../server/route.ts';
 import { findJobOrInstance, findJobToStart, type Services } from '../server/services.ts';
@@ -69,7 +71,7 @@ const limits = {
 type Reads = Pick<Services, 'state' | 'rules'>;
 type Listing = Reads & Pick<Services, 'after'>;
 
-const plannedRun = objectOf({
+export const plannedRun = objectOf({
   id: { ...text, description: 'The `Idempotency-Key` of the request or, if it had none, a random text.' },
   job: text,
   at: time,
@@ -94,7 +96,7 @@ const plannedRun = objectOf({
   },
 });
 
-const wish = objectOf({
+export const wishMembers = {
   at: {
     ...text,
     description:
@@ -102,7 +104,8 @@ const wish = objectOf({
     example: '"22:00"',
   },
   params: optional(givenParams),
-});
+};
+const wish = objectOf(wishMembers);
 
 function startTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at: string): WallMs {
   const nowMs = services.nowMs();
@@ -201,32 +204,52 @@ const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
     'servers_too_old',
     ...writeCodes,
   ],
-  handle({ path, query, body: { at, params }, caller }, services: Reads & Pick<Services, 'nowMs' | 'writes'>) {
+  handle({ path, query, body, caller }, services: Reads & Pick<Services, 'nowMs' | 'writes'>) {
     const job = findJobToStart(services, caller, path.job);
-    const creates = query.create === true;
-    if (creates && !isRunKey(path.run))
-      refuse('run_invalid', 'the id of a planned run must consist of 1 to 255 printable ASCII characters');
-    if (creates) checkKey(path.run, 'the id');
-    else planIn(services, path);
-    const { stored, known, reuse } = holderOf(services, job, path.run);
-    const input = params === undefined ? storedInput(creates ? known : stored) : (inputOf(params) ?? null);
-    const isRepeated = (holder: PlannedRecord | undefined): boolean =>
-      creates && holder !== undefined && repeatsStarted(services, job, holder, at, input);
-    if (isRepeated(known)) return plannedRunJson(services, planIn(services, path));
-    const atMs = startTime(services, job, at);
-    const run: PlannedRun = { id: path.run, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
-    return ({ reply, refuse: refuseWith }) =>
-      services.writes.propose({ type: 'setPlannedRun', run, timeText: at, ...reuse }, (outcome) =>
-        reply(() => {
-          // The run may have started since the check above.
-          const hasStarted = !outcome.ok && outcome.failure.code === 'planned_run_started';
-          if (outcome.ok || (hasStarted && isRepeated(planIn(services, path))))
-            return plannedRunJson(services, planIn(services, path));
-          return () => refuseWith(outcome.failure);
-        }),
+    const sender = { by: caller?.name ?? '', creates: query.create === true };
+    const { setting, conclude } = prepareSetting(services, job, { ...body, key: path.run }, sender);
+    if (setting === null) return conclude(null);
+    return ({ reply }) =>
+      services.writes.propose({ type: 'setPlannedRun', ...setting }, (outcome) =>
+        reply(() => conclude(outcome.ok ? null : outcome.failure)),
       );
   },
 });
+
+export interface PreparedSetting {
+  /** What to propose. Null if the request only repeats one whose run has started. */
+  readonly setting: PlanSetting | null;
+  /** Returns the run after the proposal, or throws its failure. */
+  conclude(failure: Failure | null): ValueOf<typeof plannedRun>;
+}
+
+/** Checks a request to plan or move a run, and throws if it is refused. */
+export function prepareSetting(
+  services: Reads & Pick<Services, 'nowMs'>,
+  job: JobRecord,
+  { key, at, params }: ValueOf<typeof wish> & { readonly key: string },
+  { by, creates }: { readonly by: string; readonly creates: boolean },
+): PreparedSetting {
+  const path = { job: job.name, run: key };
+  if (creates && !isRunKey(key))
+    refuse('run_invalid', 'the id of a planned run must consist of 1 to 255 printable ASCII characters');
+  if (creates) checkKey(key, 'the id');
+  else planIn(services, path);
+  const { stored, known, reuse } = holderOf(services, job, key);
+  const input = params === undefined ? storedInput(creates ? known : stored) : (inputOf(params) ?? null);
+  const isRepeated = (holder: PlannedRecord | undefined): boolean =>
+    creates && holder !== undefined && repeatsStarted(services, job, holder, at, input);
+  const conclude: PreparedSetting['conclude'] = (failure) => {
+    // The run may have started since it was checked.
+    const isAccepted =
+      failure === null || (failure.code === 'planned_run_started' && isRepeated(planIn(services, path)));
+    if (!isAccepted) throw new Refusal(failure);
+    return plannedRunJson(services, planIn(services, path), job.timezone);
+  };
+  if (isRepeated(known)) return { setting: null, conclude };
+  const run: PlannedRun = { id: key, job: job.name, atMs: startTime(services, job, at), input, by, failure: '' };
+  return { setting: { run, timeText: at, ...reuse }, conclude };
+}
 
 /** Whether a request only repeats the one whose run has started. Refuses it if it is meant to set a timer again. */
 function repeatsStarted(
@@ -484,12 +507,16 @@ const cancelPlannedRun = route('DELETE /v1/jobs/:job/planned-runs/:run', {
   },
 });
 
-function plannedRunJson(services: Reads, given: PlannedRecord): ValueOf<typeof plannedRun> {
+function plannedRunJson(
+  services: Reads,
+  given: PlannedRecord,
+  timezone = services.state.get('jobs', given.job)?.timezone ?? '',
+): ValueOf<typeof plannedRun> {
   const { state, rules } = services;
   const run = withLatestTry(services, given);
   const { plan, job, result, scheduledAtMs, input, startedBy, runStamp, endedAtMs } = run;
   const zoned = (atMs: WallMs): string =>
-    formatInstant(instantOfMs(atMs), rules.offsetSeconds(state.get('jobs', job)?.timezone ?? '', instantOfMs(atMs)));
+    formatInstant(instantOfMs(atMs), rules.offsetSeconds(timezone, instantOfMs(atMs)));
   // Carillon itself deletes ephemeral jobs, so users must be able to see that their runs won't start.
   const isOrphan = result === null && runStamp === 0n && !hasJob(state, run);
   const reason = isOrphan ? because('job_deleted') : run.reason;

@@ -15,6 +15,7 @@ export const addingRoutes: ReadonlySet<string> = new Set([
   'POST /v1/jobs/:job/run-failed',
   'POST /v1/jobs/:job/backfill',
   'POST /v1/jobs/:job/planned-runs',
+  'PUT /v1/jobs/:job/planned-runs',
   'PUT /v1/jobs/:job/planned-runs/:run',
   'POST /v1/reruns',
 ]);

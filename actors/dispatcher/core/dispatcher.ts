@@ -39,6 +39,7 @@ import { calledHost } from '../../../src/state/runs/calls/called-hosts.ts';
 import { hostOf } from '../../../src/state/runs/calls/hosts.ts';
 import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../../src/state/runs/command-fields.ts';
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
+import type { JobsWithDuePlans } from '../../../src/state/runs/planned/due-plans.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { ProposalOutcome } from '../../log/client.ts';
@@ -253,6 +254,10 @@ export class DispatcherCore {
     if (this.#term !== null) this.#placement.due(now, launches, missed, out);
   }
 
+  plansDue(due: JobsWithDuePlans): void {
+    if (this.#term !== null) this.#placement.plans.offer(due);
+  }
+
   /** Starts a manual run. The request ends with the effect `requestEnded`. */
   run(now: Now, run: RunRequest, out: Effect[]): void {
     if (this.#term !== null) this.#placement.run(now, run);
@@ -265,6 +270,7 @@ export class DispatcherCore {
    */
   changed(now: Now, changes: readonly Change[], out: Effect[]): void {
     if (this.#term === null) return;
+    this.#placement.plans.stateChanged(changes);
     const ended = new Map<NodeName, ExecutionId[]>();
     if (changes.some(({ type }) => type === 'jobSet' || type === 'executionStopping')) this.hurryResults(now);
     for (const change of changes) {
@@ -593,6 +599,7 @@ export class DispatcherCore {
   proposalEnded(now: Now, proposal: number, outcome: ProposalOutcome, out: Effect[]): void {
     const pending = this.#proposals.answered(proposal);
     this.#placement.proposalEnded(proposal);
+    this.#placement.plans.proposalEnded(now.monoMs, proposal, outcome.type === 'applied');
     if (pending === undefined) return;
     const { command, origin } = pending;
     const refusal = outcome.type === 'refused' ? outcome.reason : null;

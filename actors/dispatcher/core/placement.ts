@@ -46,10 +46,11 @@ import { NodeCapacity, probeQueues, type Queues } from './node-capacity.ts';
 import { NodeQueues } from './node-queues.ts';
 import type { Nodes } from './nodes.ts';
 import { PlacementRules } from './placement-rules.ts';
+import { PlanLaunches } from './plan-launches.ts';
 import { PoolPace } from './pool-pace.ts';
 import { QueuedWork } from './queued-work.ts';
 import { RegistrationWindow, limits as registrationLimits } from './registration-window.ts';
-import type { Effect, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
+import type { Effect, NodeRequest, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
 import { byDueTime, WaitingWork, type WaitingWorkItem } from './waiting-work.ts';
 
 export const limits = {
@@ -80,8 +81,6 @@ interface RunNodes {
 }
 
 const noNodes: RunNodes = { targets: [], absentNodes: [] };
-
-type NodeRequest = Pick<RunRequest, 'name' | 'tags' | 'placement'> & { readonly host?: string | undefined };
 
 /**
  * Chooses nodes for due launches, for manual runs, and for work that the state has opened without a node (retries, for
@@ -115,6 +114,7 @@ export class Placement {
   /** Waiting work has the tags that its job had when it began to wait. Those of these jobs must be read again. */
   readonly #editedJobs = new Set<JobName>();
   readonly #heldUp: RunsWithoutNodes;
+  readonly plans: PlanLaunches;
   #beganAtMs = monoMs(0);
   /** Launches that were due until then may have run, because the servers were restored from an older copy. */
   #unknownUntilMs = wallMs(0);
@@ -130,6 +130,22 @@ export class Placement {
     this.#pace = new BurstPace(nodes, this.#capacity, this.#queued, stored);
     this.#poolPace = new PoolPace(stored);
     this.#rules = new PlacementRules(nodes, stored);
+    const chooseNodes = (request: NodeRequest) => {
+      const chosen = this.#withAbsent(request.name, request.tags, this.#pick(request, true));
+      return { ...chosen, ...this.#deadNodes(request.tags, chosen.absentNodes) };
+    };
+    const countRetries = (job: JobName): number =>
+      this.#work.ofJob(job).filter(({ work }) => !isFirstAttempt(work.reason) && work.waits === null).length;
+    this.plans = new PlanLaunches({
+      stored,
+      nodes,
+      holds,
+      proposals,
+      capacity: this.#capacity,
+      queued: this.#queued,
+      chooseNodes,
+      countRetries,
+    });
   }
 
   begin(now: Now, work: readonly WaitingWorkInput[], unknownUntilMs: WallMs): void {
@@ -333,7 +349,9 @@ export class Placement {
     if (!isPaused) this.#launch(now, due, out);
     this.#releaseEarlyRuns(now.monoMs);
     for (const request of this.#runs.take(now.monoMs)) this.#run(now, request, out);
-    if (!isPaused) this.#assignDue(now, out);
+    if (isPaused) return;
+    this.#assignDue(now, out);
+    this.plans.launch(now, out);
   }
 
   nextDeadline(): MonoMs | null {
@@ -341,7 +359,12 @@ export class Placement {
     const isPaused = this.isPaused || this.#nodes.areAllStopping;
     const ofWork = isPaused
       ? []
-      : [this.#work.nextDeadline(), this.#poolPace.nextDeadline(), this.#holds.nextDeadline()];
+      : [
+          this.#work.nextDeadline(),
+          this.#poolPace.nextDeadline(),
+          this.#holds.nextDeadline(),
+          this.plans.nextDeadline(),
+        ];
     return earliestOf([
       ...ofWork,
       this.#launches.nextDeadline(),
@@ -356,6 +379,7 @@ export class Placement {
 
   #forget(): void {
     this.#assigning.clear();
+    this.plans.clear();
     this.#work.clear();
     this.#heldUp.clear();
     this.#editedJobs.clear();

@@ -145,3 +145,5 @@ export type WaitingWorkInput = Omit<Extract<Change, { type: 'workOpened' }>, 'ty
 export interface RunRequest extends ManualRun, PlacementWish {
   readonly origin: Origin;
 }
+
+export type NodeRequest = Pick<RunRequest, 'name' | 'tags' | 'placement'> & { readonly host?: string | undefined };

@@ -33,6 +33,10 @@ export class WorkLine {
     return this.#size - this.#ofJob.size;
   }
 
+  countOf(job: JobName): number {
+    return this.#ofJob.get(job)?.length ?? 0;
+  }
+
   has(job: JobName): boolean {
     return this.#ofJob.has(job);
   }

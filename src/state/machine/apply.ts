@@ -78,14 +78,14 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   // The history of changes, which was just written, decides whether a deletion can still be undone.
   forgetFinalDeletions(ledger);
   // By now, the list of work that is not done has all its changes.
-  reviewPlans(ledger);
+  const reviewedJobs = reviewPlans(ledger);
   for (const name of ledger.takeQuarantined()) {
     const job = ledger.job(name);
     if (job === undefined) continue;
     out.push({ type: 'jobSet', schedule: jobSchedule(job), how: 'disabled', quarantine: job.quarantine });
   }
   // Problems come last, because they follow from all these changes, and decide no run.
-  updateProblems(ledger, out, first, commandMs ?? command.by?.atMs);
+  updateProblems(ledger, out, first, commandMs ?? command.by?.atMs, reviewedJobs);
   for (const freed of ledger.pools.takeFreed()) out.push({ type: 'poolFreed', ...freed });
   return result;
 }

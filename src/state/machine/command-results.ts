@@ -18,6 +18,11 @@ export type CommandResult =
   | { readonly type: 'launched'; readonly runStamp: Stamp }
   | Delivered
   | { readonly type: 'imported'; readonly refusals: readonly ImportRefusal[] }
+  /** The command had a list of requests. All were applied, apart from those at these positions. */
+  | {
+      readonly type: 'partlyDone';
+      readonly refusals: readonly { readonly at: number; readonly code: RefusalCode; readonly message: string }[];
+    }
   | { readonly type: 'refused'; readonly code: RefusalCode; readonly message: string };
 
 /** The fate of a webhook delivery, and a text for its sender. `runStamp` is 0 if it has no run. */

@@ -22,6 +22,7 @@ const commandResult: Shape<CommandResult> = tagged({
   launched: ['launched', launchedInAnyRelease],
   delivered: ['delivered', record({ outcome: oneOf(...deliveryOutcomes), message: text(), runStamp: long<Stamp>() })],
   imported: ['imported', record({ refusals: listOf(record({ job: text<JobName>(), ...refusal })) })],
+  partlyDone: ['partlyDone', record({ refusals: listOf(record({ at: amount(), ...refusal })) })],
   refused: ['refused', record(refusal)],
 });
 

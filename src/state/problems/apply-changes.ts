@@ -56,7 +56,13 @@ export const limits = {
  * Updates the problems with the changes that a command has caused, from position `first`, and adds the events for
  * recipients. A run that succeeds on time causes no write, unless its job has a problem.
  */
-export function updateProblems(ledger: Ledger, out: Change[], first: number, commandMs: WallMs | undefined): void {
+export function updateProblems(
+  ledger: Ledger,
+  out: Change[],
+  first: number,
+  commandMs: WallMs | undefined,
+  jobsWithChangedPlans: readonly JobName[],
+): void {
   const { problems } = ledger;
   const nowMs = commandMs ?? wallMsOf(ledger.lastStampNs);
   reviewChangedRows(ledger, nowMs);
@@ -73,9 +79,7 @@ export function updateProblems(ledger: Ledger, out: Change[], first: number, com
       at += 1;
     }
   }
-  const { reviewedJobs } = ledger.runs.plans;
-  for (const job of reviewedJobs) reviewPlanProblem(ledger, job, nowMs);
-  if (reviewedJobs.size > 0) reviewedJobs.clear();
+  for (const job of jobsWithChangedPlans) reviewPlanProblem(ledger, job, nowMs);
   for (const id of problems.takeChanged()) out.push({ type: 'problemChanged', id });
 }
 

@@ -8,6 +8,13 @@ import { rerunLimits } from './limits.ts';
 import type { PlanSources, RerunPlan } from './plan.ts';
 import type { FurtherRuns } from './records.ts';
 
+export const limits = {
+  /** Number of steps that stand for the many planned runs of a job. The others are further runs. */
+  sampledSteps: 100,
+  /** Default number of further runs that are open at a time. The job's pool or connections then set the pace. */
+  concurrentFurtherRuns: 200,
+} as const;
+
 /** What a plan has not looked at: the planned runs of a job that follow its sample. */
 type Rest = Omit<FurtherRuns, 'step'>;
 
@@ -31,7 +38,7 @@ export class FoldedPlans {
     if (state.job(job)?.latestOnly === true) return undefined;
     const open = state.openRuns(job).flatMap(({ purpose }) => purpose ?? []);
     const running = open.filter((work) => findUndonePlan(state, job, work) !== undefined);
-    const first = firstUndonePlans(state, job, rerunLimits.sampledSteps + running.length);
+    const first = firstUndonePlans(state, job, limits.sampledSteps + running.length);
     const { forMs, id } = first.at(-1)?.purpose ?? beforeTime(0);
     const later = running.filter((work) => isEarlierWork({ forMs, id }, work)).map((work) => work.id);
     const left = runs - first.length - later.length;

@@ -5,10 +5,6 @@ export const rerunLimits = {
   stepsPerCommand: 1_000,
   /** Default number of concurrent steps of a rerun. */
   concurrentRerunSteps: 5,
-  /** Number of steps that stand for the many planned runs of a job. The others are further runs. */
-  sampledSteps: 100,
-  /** Default number of further runs that are open at a time. The job's pool or connections then set the pace. */
-  concurrentFurtherRuns: 200,
   /** Maximum number of steps in a response with `steps=notable`. No more further runs are stored after their end. */
   notableSteps: 100,
 } as const;

@@ -16,7 +16,7 @@ import {
 import { job, next, wallMs, wallNs } from '../machine/command-fields.ts';
 import { resultDetails } from './attempts/execution-result.ts';
 import { outsideProgress } from './attempts/outside-progress.ts';
-import { runInput, runSeries, target, workRef } from './records.ts';
+import { plannedRun, runInput, runSeries, target, workRef } from './records.ts';
 
 /** If there are no targets: a suitable node that is online, but cordoned. */
 const cordonedNode = later(text<NodeName>());
@@ -180,3 +180,17 @@ const dismissItem = record({ job, works: listOf(workRef), includesCounted: flag 
 export type DismissItem = Static<typeof dismissItem>;
 export const dismissFields = record({ nowMs: wallMs, items: listOf(dismissItem) });
 export type Dismiss = Static<typeof dismissFields>;
+
+/** A planned run that is due. Without `targets`, it gets its nodes later. */
+export const planLaunch = record({
+  atMs: wallMs,
+  job,
+  id: text(),
+  targets: later(listOf(target)),
+  absentNodes: later(listOf(text<NodeName>())),
+  deadNodes,
+});
+export type PlanLaunch = Static<typeof planLaunch>;
+
+export const planSetting = record({ run: plannedRun, timeText: text(), nowMs: later(wallMs) });
+export type PlanSetting = Static<typeof planSetting>;

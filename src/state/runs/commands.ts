@@ -21,6 +21,8 @@ import {
   launchFields,
   missedFields,
   noteRunningFields,
+  planLaunch,
+  planSetting,
   progressFields,
   pruneFields,
   reassignFields,
@@ -31,11 +33,12 @@ import {
 import { applyPrune } from './history/retention.ts';
 import { applyLaunch, applyMissed } from './launch/apply-launch.ts';
 import { applyRun } from './launch/apply-run.ts';
-import { applyPlanRun, applySetPlannedRun } from './planned/apply-planned-run.ts';
+import { applyPlanRun, applySetPlannedRun, applySetPlannedRuns } from './planned/apply-planned-run.ts';
 import { applyCancelPlannedRun, applyCancelPlannedRuns } from './planned/cancel-plan.ts';
+import { startOrListPlans } from './planned/previous-rules/waiting-list.ts';
 import { applyStartPlannedRuns } from './planned/start-plans.ts';
 import { applySweepPlans } from './planned/sweep-plans.ts';
-import { plannedRun, plannedRunRef, rollback } from './records.ts';
+import { plannedRun, rollback } from './records.ts';
 import { applyDismiss } from './unrepeated/apply-dismiss.ts';
 import { applyAssign, applyReassign } from './waiting/apply-assign.ts';
 
@@ -186,11 +189,21 @@ export const runCommands = {
   /** Plans a run, or changes the time and the parameters of the one with this key. */
   setPlannedRun: command({
     code: 93,
-    fields: record({ run: plannedRun, timeText: text(), nowMs: later(amount<WallMs>()) }),
+    fields: planSetting,
     purpose: 'change',
     audit: ({ run }) => ({ action: 'job_run_planned', about: run.job }),
     isRoutine: () => true,
     apply: applySetPlannedRun,
+  }),
+  /** Like `setPlannedRun`, for several runs of one job. */
+  setPlannedRuns: command({
+    code: 217,
+    fields: record({ items: listOf(planSetting) }),
+    level: release012Level,
+    purpose: 'change',
+    audit: ({ items }) => ({ action: 'job_run_planned', about: items[0]?.run.job ?? '' }),
+    isRoutine: () => true,
+    apply: applySetPlannedRuns,
   }),
   cancelPlannedRun: command({
     code: 40,
@@ -219,10 +232,12 @@ export const runCommands = {
   /** Starts planned runs that are due. Runs that are no longer planned are ignored. */
   startPlannedRuns: command({
     code: 41,
-    fields: record({ nowNs: long<WallNs>(), runs: listOf(plannedRunRef) }),
+    fields: record({ nowNs: long<WallNs>(), runs: listOf(planLaunch) }),
+    level: ({ runs }) => (runs.some(({ targets }) => targets !== undefined) ? release012Level : oldestLevel),
     purpose: 'launch',
     isRequested: false,
-    apply: applyStartPlannedRuns,
+    apply: (ledger, due, out) =>
+      (ledger.hasRules(release012Level) ? applyStartPlannedRuns : startOrListPlans)(ledger, due, out),
   }),
   sweepPlans: command({
     code: 214,

@@ -1,8 +1,8 @@
 import { epoch, monoMs, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
-import { PlannedStarts } from '../../../src/state/runs/planned/planned-starts.ts';
 import { SweepSteps } from '../../../src/state/runs/planned/sweep-steps.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { startDuePlans } from '../state/due-plans.ts';
 import { finishItem } from '../state/state-harness.ts';
 import { ApiHarness, textOf } from './api-harness.ts';
 
@@ -38,8 +38,7 @@ export class ReminderWorld {
     const { state } = this;
     state.nowMs = wallMs(state.nowMs + ms);
     const times = [state.nowMs, monoMs(0), state.nowMs] as const;
-    const takeDue = () =>
-      new PlannedStarts(state.reader).takeDue(...times) ?? new SweepSteps(state.reader).takeDue(...times);
+    const takeDue = () => startDuePlans(state.reader, state.nowMs) ?? new SweepSteps(state.reader).takeDue(...times);
     for (let command = takeDue(); command !== null; command = takeDue()) state.apply(command);
     const targets = [{ node: nodeName('n0'), epoch: epoch(1) }];
     const due = state.reader.list('work').filter(({ dueAtMs }) => dueAtMs <= state.nowMs);

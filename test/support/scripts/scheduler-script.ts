@@ -14,6 +14,7 @@ import type { Command as JobCommand } from '../../../src/state/machine/commands.
 import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { ActorHarness } from '../fakes/fake-context.ts';
+import { startDuePlans } from '../state/due-plans.ts';
 import { testZones } from '../state/schedules.ts';
 import { type StateHarness, submitted } from '../state/state-harness.ts';
 import { fieldOf, JobScript, pauseOf, wordsOf } from './job-script.ts';
@@ -232,6 +233,7 @@ export class SchedulerScript {
       this.say(`${level}: ${message.split('. ')[0]}${'job' in fields ? ` (${fields.job})` : ''}`);
     this.#logged = this.#actor.lines.length;
     const sent = this.#actor.takeMessages<DispatcherCommand | LogCommand>().flatMap<Sent>((message) => {
+      if (message.type === 'plansDue') return startDuePlans(this.state.reader, message.untilMs) ?? [];
       if (message.type !== 'propose') return message.type === 'due' ? [message] : [];
       const { origin, command } = decodeEntry(message.entry);
       // Only ends the proposal. The scheduler learns from the state whether its command had an effect.

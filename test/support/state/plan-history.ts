@@ -8,11 +8,11 @@ import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { repairing } from '../../../src/state/runs/launch/purposes.ts';
 import { readPlan } from '../../../src/state/runs/planned/find-plan.ts';
-import { PlannedStarts } from '../../../src/state/runs/planned/planned-starts.ts';
 import { SweepSteps } from '../../../src/state/runs/planned/sweep-steps.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { backupBytes, restoreBytes } from './backups.ts';
+import { startDuePlans } from './due-plans.ts';
 import { withEnding } from './endings.ts';
 import { finishItem, NODE, StateHarness, submitted, T0 } from './state-harness.ts';
 
@@ -137,7 +137,7 @@ export class PlanHistory {
 
   #startDue(): void {
     const { reader, nowMs } = this.state;
-    const command = new PlannedStarts(reader).takeDue(nowMs, monoMs(0), nowMs);
+    const command = startDuePlans(reader, nowMs);
     if (command !== null) this.#apply(command);
   }
 

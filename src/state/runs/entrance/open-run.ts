@@ -48,6 +48,7 @@ export function openRun(
     openElsewhere(ledger, job, { origin, run }, runStamp, out);
   else openOnNodes(ledger, job, run, runStamp, { targets, absent, isCatchUp: origin.type === 'absent_parts' }, out);
   if (origin.type === 'schedule') noteDeadNodes(ledger, { job: job.name, runStamp }, origin.launch);
+  else if (origin.type === 'plan') noteDeadNodes(ledger, { job: job.name, runStamp }, origin.launch ?? {});
   else if (origin.type === 'manual') noteDeadNodes(ledger, { job: job.name, runStamp }, origin.command);
   return { type: 'starts', runStamp };
 }
@@ -94,6 +95,8 @@ function nodesOf({ origin, run: { purpose } }: StartRequest): Nodes {
   switch (origin.type) {
     case 'schedule':
       return { targets: origin.launch.targets, absent: origin.launch.absentNodes ?? [] };
+    case 'plan':
+      return { targets: origin.launch?.targets ?? [], absent: origin.launch?.absentNodes ?? [] };
     case 'manual':
       return { targets: origin.command.targets, absent: [] };
     case 'rerun':

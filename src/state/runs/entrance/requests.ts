@@ -1,6 +1,6 @@
 import type { JobName, NodeName, Stamp, WallMs, WallNs } from '../../../common/units.ts';
 import type { Rerun } from '../../reruns/records.ts';
-import type { LaunchItem, RunRequest } from '../command-fields.ts';
+import type { LaunchItem, PlanLaunch, RunRequest } from '../command-fields.ts';
 import type { DueTimes } from '../history/outcome-ranges.ts';
 import type { PlannedRecord } from '../planned/planned-record.ts';
 import type { RunPlan } from '../planned/records.ts';
@@ -66,7 +66,7 @@ export type RunOrigin =
   | { readonly type: 'held_delivery' }
   | { readonly type: 'manual'; readonly command: RunRequest }
   | { readonly type: 'bulk_change' }
-  | { readonly type: 'plan'; readonly planned: PlannedRecord }
+  | { readonly type: 'plan'; readonly planned: PlannedRecord; readonly launch?: PlanLaunch | undefined }
   | { readonly type: 'rerun'; readonly kind: Rerun['kind'] }
   /** The parts of absent nodes go on waiting after the end of their run. */
   | { readonly type: 'absent_parts' }

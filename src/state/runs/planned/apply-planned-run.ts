@@ -83,6 +83,18 @@ export function applySetPlannedRun(ledger: Ledger, request: PlanRequest, out: Ch
   return storePlan(ledger, planOfKey(reads, job, id), { ...request, run });
 }
 
+export function applySetPlannedRuns(
+  ledger: Ledger,
+  { items }: { readonly items: readonly PlanRequest[] },
+  out: Change[],
+): CommandResult {
+  const refusals = items.flatMap((item, at) => {
+    const result = applySetPlannedRun(ledger, item, out);
+    return result.type === 'refused' ? { at, code: result.code, message: result.message } : [];
+  });
+  return refusals.length === 0 ? DONE : { type: 'partlyDone', refusals };
+}
+
 /** A client that didn't get its answer repeats the request, maybe after the run has failed. */
 const isSameTime = ({ scheduledAtMs, plan }: PlannedRecord, { run, timeText }: PlanRequest): boolean =>
   scheduledAtMs === run.atMs || plan.timeText === timeText;

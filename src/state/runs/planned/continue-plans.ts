@@ -1,4 +1,4 @@
-import { wallNsOf } from '../../../common/units.ts';
+import { type JobName, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release012Level } from '../../machine/command-levels.ts';
@@ -10,7 +10,7 @@ import { planOfKey } from './find-plan.ts';
 import { reviewPlanHold } from './plan-holds.ts';
 import { isEndedState } from './plan-state.ts';
 import { isCancelled, type Plan, workOfPlan } from './planned-record.ts';
-import { startWaitingPlans } from './start-plans.ts';
+import { startWaitingPlans } from './previous-rules/waiting-list.ts';
 import { continueSweeps } from './sweep-plans.ts';
 
 /** Called after each command, whose changes begin at position `first`. */
@@ -24,12 +24,14 @@ export function continuePlans(ledger: Ledger, out: Change[], first: number): voi
   startWaitingPlans(ledger, out);
 }
 
-/** Called at the end of each command. Makes sure that a planned run is not done exactly if its work is listed. */
-export function reviewPlans(ledger: Ledger): void {
+/**
+ * Called at the end of each command. Makes sure that a planned run is not done exactly if its work is listed. Returns the
+ * jobs of the runs that it has looked at.
+ */
+export function reviewPlans(ledger: Ledger): readonly JobName[] {
   const { plans, reads } = ledger.runs;
-  if (plans.unreviewed.size === 0) return;
+  if (plans.unreviewed.size === 0) return [];
   for (const { job: name, id, work } of plans.unreviewed.values()) {
-    plans.reviewedJobs.add(name);
     // The list of a deleted job is saved, so its runs keep their states.
     const job = ledger.job(name);
     const plan = job && planOfKey(reads, name, id);
@@ -38,7 +40,9 @@ export function reviewPlans(ledger: Ledger): void {
     // The key was planned again during a rerun, and its new run takes the place of this work.
     else if (ledger.hasRules(release012Level)) takeUnrepeated(ledger, name, work);
   }
+  const jobs = new Set([...plans.unreviewed.values()].map(({ job }) => job));
   plans.unreviewed.clear();
+  return [...jobs];
 }
 
 function review(ledger: Ledger, job: JobRecord, plan: Plan): void {

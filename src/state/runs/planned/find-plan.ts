@@ -3,6 +3,7 @@ import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { keyOfRun, type PlannedRunRef, type Run, type RunRef, type UnplacedWork } from '../records.ts';
 import { begunKey, parseBegun, parseListKey, planKey, planLists, renamedKey, sleeperKey } from './plan-keys.ts';
+import { isEndedState } from './plan-state.ts';
 import {
   isApart,
   isPlanned,
@@ -83,8 +84,8 @@ export function waitingAttemptsOfRun(
 /** Returns the run that the scheduler has to start or to wake at this time. */
 export function findDue(reads: Pick<TableReader, 'get' | 'scan'>, { atMs, id, job }: PlannedRunRef): Plan | undefined {
   const own = readOwn(reads, { jobId: reads.get('jobIds', job) ?? '', id });
-  const hasTimer = own?.state === 'planned' || own?.state === 'retrying';
-  if (hasTimer && own.run.job === job && own.run.plan.startsAtMs === atMs) return own;
+  if (own !== undefined && !isEndedState(own.state) && own.run.job === job && own.run.plan.startsAtMs === atMs)
+    return own;
   // The name of a deleted job doesn't lead to its ID.
   let found: Plan | undefined;
   const check = (key: string): boolean => {

@@ -26,7 +26,7 @@ export const planLists = {
   dueOf: (jobId: string): string => `job\0${jobId}\0`,
   allAsleep: 'asleep\0',
   asleepOf: (jobId: string): string => `asleep\0${jobId}\0`,
-  /** Queued runs that aren't open. They cost nothing until their job has room, or is no longer held back. */
+  /** Only the rules of release 0.11 add to this list: due runs that aren't open, because their job had no room. */
   allWaiting: 'waiting\0',
   waiting: (jobId: string): string => `waiting\0${jobId}\0`,
   /** Runs that have ended or were cancelled, and those that could not start, by the time at which they may expire. */

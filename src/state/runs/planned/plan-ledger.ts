@@ -20,12 +20,11 @@ const redatingEvents: ReadonlySet<PlanEvent> = new Set(['plan', 'succeed', 'fail
 
 /** Writes planned runs and their indexes. The time that a change takes doesn't depend on their number. */
 export class PlanLedger {
-  /** The jobs whose queues may have ceased to be full in the current command. */
+  /** The jobs whose queues may have ceased to be full in the current command. Only for the rules of release 0.11. */
   readonly relieved = new Map<JobName, WallNs>();
   /** The keys whose runs or entries in the list of work that is not done have changed in the current command. */
   readonly unreviewed = new Map<string, { readonly job: JobName; readonly id: string; readonly work: WorkRef }>();
-  /** The jobs of these keys, whose problems are reviewed afterwards. */
-  readonly reviewedJobs = new Set<JobName>();
+
   /** Whether the current command does a step of the sweeps. */
   isSweeping = false;
   /** No key expires before this time, so that most commands needn't search for one. It isn't stored. */

@@ -55,12 +55,12 @@ export const isPosition = (text: string): boolean =>
   Buffer.byteLength(text) < 1_000 &&
   [planLists.allWaiting, planLists.due, planLists.allOfJobs].some((list) => text.startsWith(list));
 
-function* keysOf(state: Reads, list: string, first: string): Generator<string> {
+export function* keysOf(state: Reads, list: string, first: string, keysPerRead = KEYS_PER_READ): Generator<string> {
   for (let from: string | null = first; from !== null; ) {
     const keys: string[] = [];
-    state.scan('planIndex', list, (key) => keys.push(key) <= KEYS_PER_READ, from);
-    yield* keys.slice(0, KEYS_PER_READ);
-    from = keys[KEYS_PER_READ] ?? null;
+    state.scan('planIndex', list, (key) => keys.push(key) <= keysPerRead, from);
+    yield* keys.slice(0, keysPerRead);
+    from = keys[keysPerRead] ?? null;
   }
 }
 

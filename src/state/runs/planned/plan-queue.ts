@@ -6,13 +6,12 @@ import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import { maxExecutions } from '../history/retention.ts';
-import { hasTooManyRuns, isFirstAttempt } from '../launch/launch-rules.ts';
+import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { planKeyOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import type { Run, RunRef, UnplacedWork } from '../records.ts';
-import { findSleeper, planOfRun, readOwn } from './find-plan.ts';
-import { parseListKey, planLists } from './plan-keys.ts';
-import { asOwnRecord, hasBegun, type Plan, type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
+import { findSleeper, planOfRun } from './find-plan.ts';
+import { asOwnRecord, type Plan, type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
 
 /*
  * A job only has a limited number of open runs, but any number of planned runs can be due, or sleep before a retry. The
@@ -29,17 +28,20 @@ export const limits = {
 /** Number of waiting attempts that are read to find a run that can leave the open ones. */
 const SEARCHED_ATTEMPTS = 200;
 
-/** Whether planned runs that are due have to wait. Runs that sleep before a retry take no place in the queue. */
-export function isQueueFull(ledger: Ledger, job: JobRecord): boolean {
-  if (job.openRuns < runLimits.queuedExecutionsPerJob) return false;
-  if (hasTooManyRuns(job)) return true;
-  return job.openRuns - ledger.countPendingRetries(job.name) >= runLimits.queuedExecutionsPerJob;
+/** Returns how many more planned runs a job may open. Runs that sleep before a retry take no place in its queue. */
+export function roomForPlans({ openRuns }: JobRecord, wanted: number, countRetries: () => number): number {
+  const free = runLimits.queuedExecutionsPerJob - openRuns;
+  if (free >= wanted) return wanted;
+  return Math.max(0, Math.min(wanted, free + countRetries(), runLimits.openRunsPerJob - openRuns));
 }
+
+export const isQueueFull = (ledger: Ledger, job: JobRecord): boolean =>
+  roomForPlans(job, 1, () => ledger.countPendingRetries(job.name)) === 0;
 
 /** Called when any run of a job has ended, or has begun to sleep. */
 export function runLeftQueue(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallNs): void {
   const almostFull = runLimits.queuedExecutionsPerJob - 1;
-  if (openRuns >= almostFull) ledger.runs.plans.relieved.set(name, nowNs);
+  if (openRuns >= almostFull && !ledger.hasRules(release012Level)) ledger.runs.plans.relieved.set(name, nowNs);
 }
 
 /**
@@ -90,7 +92,7 @@ export function setAside(ledger: Ledger, plan: Plan, work: UnplacedWork, out: Ch
   runs.takeOpen(run);
   ledger.changeProgress(job, { openRuns: job.openRuns - 1, executionsKept: job.executionsKept - attempts.length });
   ledger.deleteWork(work);
-  if (isFirstAttempt(work.reason)) runs.plans.change(plan, 'wait', beforeEntrance(run));
+  if (isFirstAttempt(work.reason)) runs.plans.change(plan, 'plan', beforeEntrance(run));
   else runs.plans.change(plan, 'retry', asSleeper(run, work));
   out.push({ type: 'workSetAside', stamp: work.stamp });
 }
@@ -137,21 +139,4 @@ export function wakeRun(ledger: Ledger, ref: RunRef): Run | undefined {
   const sleeper = findSleeper(ledger.runs.reads, ref.runStamp);
   if (sleeper?.run.job === ref.job && ledger.hasRules(release012Level)) reopenSleeper(ledger, sleeper, []);
   return ledger.runs.open(ref);
-}
-
-/** Visits the queued runs of a job that aren't open, oldest first, until `visit` returns false. */
-export function visitQueued({ runs: { reads } }: Ledger, jobId: string, visit: (plan: Plan) => boolean): void {
-  reads.scan('planIndex', planLists.waiting(jobId), (key) => {
-    const plan = readOwn(reads, parseListKey(key));
-    return plan === undefined || visit(plan);
-  });
-}
-
-export function handBackToScheduler(ledger: Ledger, jobId: string, limit: number): void {
-  let left = limit;
-  visitQueued(ledger, jobId, (plan) => {
-    ledger.runs.plans.change(plan, hasBegun(plan.run) ? 'retry' : 'plan', plan.run);
-    left -= 1;
-    return left > 0;
-  });
 }

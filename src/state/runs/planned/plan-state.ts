@@ -1,6 +1,6 @@
 /**
- * - `planned`: its time hasn't come.
- * - `queued`: it is due, and waits for a node, for room, for the end of a pause, or for the undo of a deletion.
+ * - `planned`: it waits in its own record for its time, and then for room, the end of a pause, or the undo of a deletion.
+ * - `queued`: it is open, and waits for a pool, an absent node, or its turn among the runs of other jobs.
  * - `running`: an attempt is running.
  * - `retrying`: an attempt has failed, and the next one hasn't started.
  * - `not_done`: its work is listed. It keeps this state while a rerun repeats it.

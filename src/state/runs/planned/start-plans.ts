@@ -1,78 +1,46 @@
-import { type JobName, type WallNs, wallMsOf } from '../../../common/units.ts';
+import type { JobName, WallNs } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { followsParentNodes } from '../chains/parent-nodes.ts';
+import type { PlanLaunch } from '../command-fields.ts';
 import { enterRun } from '../entrance/enter-run.ts';
-import { because } from '../reasons/reasons.ts';
-import type { PlannedRunRef } from '../records.ts';
-import { findDue, firstKeys, hasJob } from './find-plan.ts';
+import { findDue, hasJob } from './find-plan.ts';
 import { checkDeletion, holdPlans } from './plan-holds.ts';
-import { planLists } from './plan-keys.ts';
-import { handBackToScheduler, isQueueFull, reopenSleeper, visitQueued } from './plan-queue.ts';
-import { hasBegun, type Plan, withoutStart } from './planned-record.ts';
+import { isQueueFull, reopenSleeper } from './plan-queue.ts';
+import { hasBegun, type Plan } from './planned-record.ts';
 
-const limits = {
-  /** Number of waiting planned runs of a job that one command starts or refuses. */
-  waitingPlansPerCommand: 500,
-} as const;
+export interface DuePlans {
+  readonly nowNs: WallNs;
+  readonly runs: readonly PlanLaunch[];
+}
 
-/** Starts planned runs that are due. Each run starts exactly once, even if a new leader sends the command again. */
-export function applyStartPlannedRuns(
-  ledger: Ledger,
-  { nowNs, runs: due }: { readonly nowNs: WallNs; readonly runs: readonly PlannedRunRef[] },
-  out: Change[],
-): CommandResult {
-  const { plans, reads } = ledger.runs;
-  for (const ref of due) {
-    const plan = findDue(reads, ref);
-    plans.relieved.set(ref.job, nowNs);
+/**
+ * Opens planned runs that are due, and assigns them to their nodes. Each starts exactly once, even if a new leader sends
+ * the command again. One that may not start now stays in its own record, and the dispatcher offers it again.
+ */
+export function applyStartPlannedRuns(ledger: Ledger, { nowNs, runs }: DuePlans, out: Change[]): CommandResult {
+  const { reads } = ledger.runs;
+  for (const launch of runs) {
+    const plan = findDue(reads, launch);
     if (plan === undefined) continue;
-    if (!hasJob(reads, plan.run)) awaitUndo(ledger, plan, nowNs);
-    else if (mayStartPlans(ledger, ref.job)) startPlan(ledger, plan, nowNs, out);
-    else plans.change(plan, 'wait', plan.run);
+    if (!hasJob(reads, plan.run)) checkDeletion(ledger, plan.run);
+    else if (mayStartPlans(ledger, launch.job)) startPlan(ledger, plan, nowNs, out, launch);
   }
   return DONE;
 }
 
+/** Whether the state itself has to choose or to check the nodes of a planned run, so that it can't be opened with them. */
+export const getsNodesLater = (job: JobRecord): boolean => job.latestOnly === true || followsParentNodes(job);
+
 /** Thousands of runs can be planned for the same time. They must not be dropped because the queue of the job is full. */
-function mayStartPlans(ledger: Ledger, name: JobName): boolean {
+export function mayStartPlans(ledger: Ledger, name: JobName): boolean {
   const job = ledger.job(name);
   return job !== undefined && !holdPlans(ledger, job) && !isQueueFull(ledger, job);
 }
 
-function awaitUndo(ledger: Ledger, plan: Plan, nowNs: WallNs): void {
-  const { plans, reads } = ledger.runs;
-  const { run } = plan;
-  if (!ledger.hasRules(release012Level)) {
-    plans.change(plan, 'cancel', withoutStart(run, because('job_deleted'), wallMsOf(nowNs)));
-    return;
-  }
-  if (firstKeys(reads, 'planIndex', planLists.waiting(run.plan.jobId), 1).length === 0) checkDeletion(ledger, run);
-  plans.change(plan, 'wait', run);
-}
-
-/** If the command has ended runs, the planned runs that have waited longest take their places. */
-export function startWaitingPlans(ledger: Ledger, out: Change[]): void {
-  const { relieved } = ledger.runs.plans;
-  if (relieved.size === 0) return;
-  const jobs = [...relieved];
-  relieved.clear();
-  for (const [name, nowNs] of jobs) {
-    if (!mayStartPlans(ledger, name)) continue;
-    const jobId = ledger.idOf(name);
-    let left: number = limits.waitingPlansPerCommand;
-    visitQueued(ledger, jobId, (plan) => {
-      startPlan(ledger, plan, nowNs, out);
-      left -= 1;
-      return left > 0 && mayStartPlans(ledger, name);
-    });
-    // If the runs were refused, no end of a run follows. The scheduler then continues, which relieves the job again.
-    if (mayStartPlans(ledger, name)) handBackToScheduler(ledger, jobId, 1);
-  }
-}
-
-function startPlan(ledger: Ledger, own: Plan, nowNs: WallNs, out: Change[]): void {
+export function startPlan(ledger: Ledger, own: Plan, nowNs: WallNs, out: Change[], given?: PlanLaunch): void {
   const planned = own.run;
   if (hasBegun(planned)) {
     reopenSleeper(ledger, own, out);
@@ -90,5 +58,7 @@ function startPlan(ledger: Ledger, own: Plan, nowNs: WallNs, out: Change[]): voi
     startedBy,
     runnable: planned.runnable,
   } as const;
-  enterRun(ledger, { origin: { type: 'plan', planned }, run }, out);
+  const stored = ledger.job(job);
+  const launch = stored === undefined || getsNodesLater(stored) ? undefined : given;
+  enterRun(ledger, { origin: { type: 'plan', planned, launch }, run }, out);
 }

@@ -139,5 +139,4 @@ function release(ledger: Ledger, { jobId, sweep, nowNs }: Step, out: Change[]): 
   ledger.overlay.table('planHolds').put(jobId, { job: job.name, releasedMs: wallMsOf(nowNs) });
   for (const { isHeld, ...work } of ledger.workOf(job.name))
     if (isHeld) openUnplacedWork(ledger, { ...work, dueAtMs: wallMsOf(nowNs) }, job, out);
-  ledger.runs.plans.relieved.set(job.name, nowNs);
 }

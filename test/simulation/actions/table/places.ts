@@ -53,6 +53,7 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
   'POST /v1/jobs/:job/backfill': 'a backfill',
   'DELETE /v1/jobs/:job/backfill': onlyFor('a backfill'),
   'POST /v1/jobs/:job/planned-runs': sameAs('planned runs'),
+  'PUT /v1/jobs/:job/planned-runs': 'planned runs',
   'PUT /v1/jobs/:job/planned-runs/:run': 'planned runs',
   'DELETE /v1/jobs/:job/planned-runs/:run': onlyFor('planned runs'),
   'DELETE /v1/jobs/:job/planned-runs': onlyFor('planned runs'),

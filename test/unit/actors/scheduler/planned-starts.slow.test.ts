@@ -1,17 +1,19 @@
 import { expect, it } from 'vitest';
 import { jobName, monoMs, wallMs } from '../../../../src/common/units.ts';
+import { oldestLevel } from '../../../../src/state/machine/command-levels.ts';
 import { Ledger } from '../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../src/state/machine/state-writes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { findPlan } from '../../../../src/state/runs/planned/find-plan.ts';
 import { recordOfPlan } from '../../../../src/state/runs/planned/planned-record.ts';
-import { PlannedStarts } from '../../../../src/state/runs/planned/planned-starts.ts';
+import { PlannedStarts } from '../../../../src/state/runs/planned/previous-rules/planned-starts.ts';
 import { StateHarness, T0 } from '../../../support/state/state-harness.ts';
 
-it('5,000 runs that are due at once all start once, although fewer may wait', { timeout: 180_000 }, () => {
+it('with the rules of 0.11, 5,000 runs that are due at once all start once, although fewer may wait', {
+  timeout: 180_000,
+}, () => {
   const [job, count] = [jobName('a'), 5_000];
-  const state = new StateHarness();
-  state.adoptRules();
+  const state = new StateHarness(undefined, oldestLevel);
   state.setJob(job, { schedule: '@manually' });
   const ids = Array.from({ length: count }, (_, at) => `order-${at}`);
   const ledger = new Ledger(state.reader);

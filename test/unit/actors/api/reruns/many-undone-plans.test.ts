@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName } from '../../../../../src/common/units.ts';
+import { limits as foldLimits } from '../../../../../src/state/reruns/fold-plans.ts';
 import { rerunLimits } from '../../../../../src/state/reruns/limits.ts';
 import { countUndoneBefore, limits } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
 import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
@@ -11,9 +12,12 @@ beforeEach(() => {
   const lists = { ...limits };
   const reruns = { ...rerunLimits };
   Object.assign(limits, { undonePlansAtOnce: 10 });
-  Object.assign(rerunLimits, { sampledSteps: 3, concurrentFurtherRuns: 40, notableSteps: 5 });
+  const folds = { ...foldLimits };
+  Object.assign(foldLimits, { sampledSteps: 3, concurrentFurtherRuns: 40 });
+  Object.assign(rerunLimits, { notableSteps: 5 });
   return () => {
     Object.assign(limits, lists);
+    Object.assign(foldLimits, folds);
     Object.assign(rerunLimits, reruns);
   };
 });

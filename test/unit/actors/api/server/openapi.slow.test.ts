@@ -815,6 +815,7 @@ const backfillCases: Case[] = [
   })),
 ];
 
+const oneRun = '{"runs":[{"key":"a","at":"1h"}]}';
 const later = '{"at":"22:00"}';
 const withPlannedRun = (api: ApiHarness): void => {
   api.send('POST', '/v1/jobs/ended/planned-runs', { body: later });
@@ -856,6 +857,12 @@ const plannedCases: Case[] = [
     ['job_disabled', 'job_is_heartbeat', 'planned_run_started', 'servers_too_old', ...writes],
     { body: later },
   ).map(withGiven(withPlannedRun)),
+  { ask: 'PUT /v1/jobs/ended/planned-runs?create', body: oneRun },
+  { ask: 'PUT /v1/jobs/ended/planned-runs', body: oneRun },
+  { ask: 'PUT /v1/jobs/ended/planned-runs', body: '{}', code: 'run_invalid' },
+  { ask: 'PUT /v1/jobs/none/planned-runs', body: oneRun, code: 'job_not_found' },
+  ...failing('PUT /v1/jobs/ended/planned-runs?create', ['servers_too_old', ...writes], { body: oneRun }),
+
   { ask: 'GET /v1/planned-runs?from=x', code: 'query_invalid' },
   { ask: 'GET /v1/jobs/ended/planned-runs?from=x', code: 'query_invalid' },
   { ask: 'GET /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withStartedPlan },

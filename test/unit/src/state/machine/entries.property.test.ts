@@ -367,6 +367,8 @@ describe('log entries', () => {
       planRun: 39,
       cancelPlannedRun: 40,
       startPlannedRuns: 41,
+      recordPlanFindings: 216,
+      setPlannedRuns: 217,
       setLoginGroups: 42,
       changeSession: 43,
       setWebhook: 44,

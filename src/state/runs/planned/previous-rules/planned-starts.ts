@@ -1,9 +1,9 @@
-import { type JobName, type MonoMs, monoMs, type WallMs, wallNsOf } from '../../../common/units.ts';
-import type { MaintenanceCommand } from '../../machine/commands.ts';
-import type { StateReader } from '../../machine/state-reader.ts';
-import type { PlannedRunRef } from '../records.ts';
-import { readPlan } from './find-plan.ts';
-import { parseListKey, planLists } from './plan-keys.ts';
+import { type JobName, type MonoMs, monoMs, type WallMs, wallNsOf } from '../../../../common/units.ts';
+import type { MaintenanceCommand } from '../../../machine/commands.ts';
+import type { StateReader } from '../../../machine/state-reader.ts';
+import type { PlannedRunRef } from '../../records.ts';
+import { readPlan } from '../find-plan.ts';
+import { parseListKey, planLists } from '../plan-keys.ts';
 
 const limits = {
   /** Number of planned runs that one command starts, and of their retries, so that it takes only some milliseconds. */
