@@ -74,6 +74,7 @@ import type {
   WebSocketListener,
 } from './server/http.ts';
 import type { Priority } from './server/priorities.ts';
+import { ReadDeadline } from './server/read-deadline.ts';
 import type { Services, WebFile } from './server/services.ts';
 import { StateSubscription } from './server/state-subscription.ts';
 import { WriteLanes } from './server/write-lanes.ts';
@@ -238,8 +239,8 @@ export interface ApiConfig {
 }
 
 export interface ApiPorts {
-  /** Opens the state for reading. The `state` actor has already opened it for writing. */
-  readonly state: () => StateReads;
+  /** Opens the state, which the `state` actor has already opened for writing. Calls `onRecord` before each read. */
+  readonly state: (onRecord: () => void) => StateReads;
   readonly server: HttpServerFactory;
   /**
    * Returns the certificate if its files have changed since the last call, and null otherwise. For plain HTTP, the
@@ -313,6 +314,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #refusedDeliveries: RefusedDeliveries;
   readonly #turnBudget = new TurnBudget();
   readonly #standstill: Standstill;
+  readonly #deadline: ReadDeadline;
   readonly #executionWaits = new ExecutionWaiters();
   readonly #cluster: KnownCluster;
   readonly #access: TokenRequirement;
@@ -340,7 +342,11 @@ class ApiActor implements Actor<ApiCommand> {
     const { nodeName, version, region, encrypted, ui, inboundUrl = '', isInboundUrlGuessed = false } = config;
     this.#node = { name: nodeName, version, region, encrypted, ui, inboundUrl, isInboundUrlGuessed };
     this.#standstill = new Standstill(context.monoNow());
-    this.#state = ports.state();
+    this.#deadline = new ReadDeadline({
+      monoNow: () => context.monoNow(),
+      warn: (message, fields) => context.log.warn(message, fields),
+    });
+    this.#state = ports.state(() => this.#deadline.check());
     this.#agentSockets = new AgentSockets(context);
     this.#defaultZone = new StoredDefaultZone(this.#state);
     this.#listing = new JobListing(this.#state, (afterMs) => {
@@ -587,6 +593,7 @@ class ApiActor implements Actor<ApiCommand> {
    */
   endOfBatch(): void {
     this.#turnBudget.turnEnded();
+    this.#deadline.paused();
     this.#proposer.endOfBatch();
     if (this.#events.pump()) this.#context.arm(EVENTS_TIMER, this.#context.monoNow());
   }
@@ -720,24 +727,30 @@ class ApiActor implements Actor<ApiCommand> {
     });
     const warn: Services['warn'] = (message, fields) => context.log.warn(message, fields);
     const rules = ports.rules(calendars, () => this.#defaultZone.read());
+    const deadline = this.#deadline;
+    const listing = deadline.shared(this.#listing);
     return {
-      ...clock,
+      nowMs: clock.nowMs,
+      after: (delayMs, turn) => clock.after(delayMs, deadline.bind(turn)),
+      readDeadline: deadline,
       node: this.#node,
       state: this.#state,
-      jobPage: (query, done) => this.#listing.page(query, done),
-      jobIndex: (done) => this.#listing.index(done),
+      jobPage: (query, done) => listing.page(query, done),
+      jobIndex: (done) => listing.index(done),
       jobOwner: (name) => this.#listing.ownerOf(name),
-      runReports: new RunReports({
-        ...clock,
-        state: this.#state,
-        rules,
-        jobs: this.#listing,
-        outcomes: this.#outcomes.cache,
-      }),
-      problems: this.#problems,
-      jobLoads: this.#jobLoads,
-      forecast: new DueForecast({ ...clock, rules, jobs: this.#listing }),
-      activeWork: new ActiveWork({ ...clock, state: this.#state, rules, cluster: this.#cluster }),
+      runReports: deadline.shared(
+        new RunReports({
+          ...clock,
+          state: this.#state,
+          rules,
+          jobs: this.#listing,
+          outcomes: this.#outcomes.cache,
+        }),
+      ),
+      problems: deadline.shared(this.#problems),
+      jobLoads: deadline.shared(this.#jobLoads),
+      forecast: deadline.shared(new DueForecast({ ...clock, rules, jobs: this.#listing })),
+      activeWork: deadline.shared(new ActiveWork({ ...clock, state: this.#state, rules, cluster: this.#cluster })),
       jobJsonCache: this.#jobTexts,
       writes: this.#writes,
       requests: this.#requests,
@@ -747,7 +760,7 @@ class ApiActor implements Actor<ApiCommand> {
       inbound: this.#inbound,
       refusedDeliveries: new RefusedDeliveries({ ...clock, state: this.#state, writes: this.#writes, warn }),
       access: this.#access,
-      nodeCounts: new NodeCounts(),
+      nodeCounts: deadline.shared(new NodeCounts()),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: this.#sessions(ports),
       whenConsistent: (done) => this.#consistency.awaitConsistency(done),
@@ -759,7 +772,9 @@ class ApiActor implements Actor<ApiCommand> {
       provideSecretsKey: (done) => this.#keySharing.provideKey(done),
       events: this.#events,
       outputs: this.#outputs.follows,
-      openOutputs: new OpenOutputs({ ...clock, state: this.#state, snapshots: this.#outputs.snapshots }),
+      openOutputs: deadline.shared(
+        new OpenOutputs({ ...clock, state: this.#state, snapshots: this.#outputs.snapshots }),
+      ),
       webFiles: ports.webFiles,
       readCalendar: (request, done) =>
         ports.calendarReader.read(request, (outcome) => context.enter(() => done(outcome))),

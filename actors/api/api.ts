@@ -319,10 +319,18 @@ export class Api implements HttpHandler {
       const call = new Call(exchange, query, headers, caller, (failure) =>
         this.#describe(failure, parameters[0] ?? '', caller),
       );
+      const serve = (): void => route.serve(call, parameters, this.#servicesFor(exchange, route, caller));
       const { dropped } = call.query;
       if (route.isQueryStrict && dropped !== null) call.refuse({ code: 'query_invalid', message: unreadable(dropped) });
-      else route.serve(call, parameters, this.#servicesFor(exchange, route, caller));
+      else this.#withDeadline(route, call, serve);
     }
+  }
+
+  /** A viewer's POST, such as the plan of a rerun, changes nothing either. Only such requests can be ended halfway. */
+  #withDeadline({ method, pattern, access }: Route, call: Call, serve: () => void): void {
+    const onlyReads = method === 'GET' || (method === 'POST' && accessRules[access].role === 'viewer');
+    if (onlyReads && call.upgrade === null) this.#services.readDeadline.serve(call, `${method} ${pattern}`, serve);
+    else serve();
   }
 
   /**

@@ -27,7 +27,8 @@ import type { ExecutionRecord } from '../../src/state/runs/records.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { type DeclaredSecrets, JobSecrets } from '../../src/state/secrets/job-secrets.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
-import type { Store } from '../../src/store/port.ts';
+import type { ReadOnlyStore } from '../../src/store/port.ts';
+import { watchedStore } from '../../src/store/watched-store.ts';
 import { localRules } from '../local-rules.ts';
 import type { ApiConfig, ApiPorts } from './actor.ts';
 import { createOutputFinder } from './outputs/output-finder.ts';
@@ -220,7 +221,10 @@ function openFilesPerAddress({ inboundAddress = null }: ApiPortsConfig): number 
 
 const portsOf = (config: ApiPortsConfig, world: PortsContext): Omit<ApiPorts, 'loginProvider'> => ({
   certificate: certificateLook(config),
-  state: () => new ApiStateReader(lmdbStores(config.dataDirectory).open('state', 'read'), () => wallMs(Date.now())),
+  state(onRecord) {
+    const store = lmdbStores(config.dataDirectory).open('state', 'read');
+    return new ApiStateReader(watchedStore(store, onRecord), () => wallMs(Date.now()));
+  },
   server: httpServerFactory(
     serverChoice(config),
     (message, reason) => process.emitWarning(message, { detail: reason }),
@@ -268,7 +272,7 @@ type Ends = Pick<JobRecord, 'name' | 'lastSuccess' | 'lastError'>;
 export class ApiStateReader extends StateReader {
   readonly #nowMs: () => WallMs;
 
-  constructor(store: Store, nowMs: () => WallMs) {
+  constructor(store: ReadOnlyStore, nowMs: () => WallMs) {
     super(store);
     this.#nowMs = nowMs;
   }

@@ -69,6 +69,8 @@ export interface Store extends StoreReads {
   close(closed?: () => void): void;
 }
 
+export type ReadOnlyStore = StoreReads & Pick<Store, 'refresh' | 'snapshot' | 'space' | 'reusableBytes'>;
+
 export interface StoreSpace {
   readonly freeBytes: number;
   readonly totalBytes: number;

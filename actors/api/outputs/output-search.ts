@@ -95,11 +95,14 @@ const findInOutputs = route('GET /v1/executions/matches', {
         const isAll = isListed(caller, '') && asked.owner === '' && job === undefined;
         const own = ownJobs(jobs, asked.owner, asked.since, caller).filter((name) => name === (job ?? name));
         function* search() {
-          const outputs = yield* searchOutputs(state, { ...asked, jobs: isAll ? null : own, isOver, isCancelled });
-          return { outputs, incomplete: yield* findIncompleteJobs(state, isAborted ? [] : own, asked) };
+          try {
+            const outputs = yield* searchOutputs(state, { ...asked, jobs: isAll ? null : own, isOver, isCancelled });
+            return { outputs, incomplete: yield* findIncompleteJobs(state, isAborted ? [] : own, asked) };
+          } finally {
+            running.searches -= 1;
+          }
         }
         runInSlices(search(), after, ({ outputs, incomplete }) => {
-          running.searches -= 1;
           if (!isAborted) answer(outputsJson(outputs, incomplete, (name) => jobs.find(name)?.owner ?? ''));
         });
       });

@@ -34,6 +34,7 @@ export class Call {
   readonly #exchange: Exchange;
   readonly #headers: readonly Header[];
   readonly #describe: (failure: Failure) => string;
+  #hasResponded = false;
 
   constructor(
     exchange: Exchange,
@@ -53,7 +54,13 @@ export class Call {
 
   /** Sends the response. The `headers` that were passed to the constructor are added to it. */
   answer(answer: HttpAnswer): void {
+    this.#hasResponded = true;
     this.#exchange.answer({ ...answer, headers: [...answer.headers, ...this.#headers] });
+  }
+
+  /** Whether the response was sent, or has begun. */
+  get hasResponded(): boolean {
+    return this.#hasResponded;
   }
 
   /** The address of the client. Empty after the response was sent. */
@@ -68,6 +75,7 @@ export class Call {
 
   /** Begins a response that is sent in pieces. */
   stream(head: AnswerHead): AnswerStream {
+    this.#hasResponded = true;
     return this.#exchange.stream({ ...head, headers: [...head.headers, ...this.#headers] });
   }
 

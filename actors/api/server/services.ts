@@ -37,6 +37,7 @@ import type { EventFilter } from './events/event-texts.ts';
 import type { AnswerStream, WebSocketListener } from './http.ts';
 import type { Failure } from './outcomes.ts';
 import type { Priority } from './priorities.ts';
+import type { ReadDeadline } from './read-deadline.ts';
 import { Refusal, refuse } from './refusals.ts';
 import type { Writes } from './writes.ts';
 
@@ -91,6 +92,8 @@ export interface WebFile {
 export interface Services extends Clock {
   readonly node: NodeFacts;
   readonly state: StateReads;
+  /** A service that caches what it reads over several steps must be wrapped in `ReadDeadline.shared`. */
+  readonly readDeadline: Pick<ReadDeadline, 'serve'>;
   /** Passes a page of the job list to `done`, immediately or later. */
   readonly jobPage: (query: JobQuery, done: (page: JobPage) => void) => void;
   /** Passes the index of all jobs, which is kept in memory, to `done`, immediately or later. */

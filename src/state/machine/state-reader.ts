@@ -13,7 +13,7 @@ import {
   wallNsOf,
 } from '../../common/units.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
-import type { RangeOptions, Store, StoreSpace } from '../../store/port.ts';
+import type { RangeOptions, ReadOnlyStore, StoreSpace } from '../../store/port.ts';
 import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts';
 import type { AccessToken, TokenRule } from '../access/records.ts';
 import { exportState } from '../backups/backup.ts';
@@ -99,7 +99,7 @@ function cutNewestFirst<Value>(
 /** Reads the committed state. While an actor handles a message (a turn), all its reads use the same snapshot. */
 export class StateReader extends StoredTables {
   readonly access: AccessReads;
-  declare protected readonly store: Store;
+  declare protected readonly store: ReadOnlyStore;
   /** The jobs that can be due in a period, unless jobs are changed in it. */
   #soonDue: { readonly fromMs: number; readonly toMs: number; readonly names: readonly JobName[] } | null = null;
   #isConverted = false;
@@ -108,7 +108,7 @@ export class StateReader extends StoredTables {
   #repeatedJob: { readonly name: string; readonly bytes: Uint8Array; readonly settings: unknown } | null = null;
   readonly #deletedJobs = new DeletedNames(this);
 
-  constructor(store: Store) {
+  constructor(store: ReadOnlyStore) {
     super(store);
     this.access = new AccessReader(this);
   }

@@ -16,6 +16,7 @@ import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { ClusterIdentity } from '../../../src/state/nodes/records.ts';
 import { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
 import type { Store } from '../../../src/store/port.ts';
+import { watchedStore } from '../../../src/store/watched-store.ts';
 import type { SimulatedNode } from '../host/node.ts';
 import type { Simulation } from '../host/simulation.ts';
 import type { SimulatedWorld } from '../host/thread.ts';
@@ -221,7 +222,7 @@ export class OneNode {
         };
       case 'api':
         return {
-          state: () => new StateReader(store.open('state', 'read')),
+          state: (onRecord: () => void) => new StateReader(watchedStore(store.open('state', 'read'), onRecord)),
           server: this.http.factoryFor(world),
           rules: localRules(this.#localZone),
           secrets: new JobSecrets(),

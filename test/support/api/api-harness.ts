@@ -337,6 +337,7 @@ export class ApiHarness {
       nowMs: () => this.state.nowMs,
       after: (delayMs, turn) => this.#after(delayMs, turn),
       hasCapacity: () => this.hasRoom,
+      readDeadline: { serve: (_call, _route, turn) => turn() },
       hasStoodStill: () => this.hasStoodStill,
       uuid: () => this.uuid,
       warn: (message) => this.warnings.push(message),

@@ -33,8 +33,10 @@ import type { Change } from '../../../../src/state/machine/changes.ts';
 import { oldestLevel } from '../../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../../src/state/machine/command-results.ts';
 import { decodeEntry, type Entry } from '../../../../src/state/machine/log-entries.ts';
+import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
 import { JobSecrets } from '../../../../src/state/secrets/job-secrets.ts';
+import { watchedStore } from '../../../../src/store/watched-store.ts';
 import { header, testRules, textOf } from '../../../support/api/api-harness.ts';
 import { FakeSocket } from '../../../support/api/fake-socket.ts';
 import { gatheredStream } from '../../../support/cli/gathered-stream.ts';
@@ -117,6 +119,7 @@ class Api {
     },
   };
   server!: FakeServer;
+  openState: (onRecord: () => void) => StateReader = () => this.state.reader;
   #applied = 0;
   #secrets = 0;
 
@@ -125,7 +128,7 @@ class Api {
       definition,
       { ...config, ...overrides },
       {
-        state: () => this.state.reader,
+        state: this.openState,
         server: (handler) => {
           this.server = new FakeServer(handler);
           this.server.listening = listening;
@@ -1063,6 +1066,81 @@ describe('an exception in the API', () => {
     };
     expect(() => api.request('GET', '/v1/jobs')).toThrow(AssertionFailed);
     expect(api.actor.counters.get('http_answers_total{class="5xx"}')).toBe(1);
+  });
+});
+
+describe('a read that blocks the API', () => {
+  let msPerRecord = 0;
+  const hasEndedRead = ({ message }: { readonly message: string }): boolean => message.startsWith('ended a request');
+  const settled = (client: Client): number | undefined => {
+    api.actor.advance(100);
+    return client.answer?.status;
+  };
+
+  beforeEach(() => {
+    msPerRecord = 0;
+    for (let at = 0; at < 120; at += 1) {
+      api.state.setJob(`job-${at}`);
+      api.state.run(`job-${at}`);
+      for (const record of api.state.running(`job-${at}`)) api.state.finish(record, 'failed', 'error');
+    }
+    api.openState = (onRecord) =>
+      new StateReader(
+        watchedStore(api.state.store, () => {
+          api.actor.standStill(msPerRecord);
+          onRecord();
+        }),
+      );
+    api.start();
+    api.lead();
+    expect(settled(api.request('GET', '/v1/owners'))).toBe(200);
+  });
+
+  it.each([
+    ['GET', '/v1/not-repeated-runs', ''],
+    ['GET', '/v1/jobs', ''],
+    ['POST', '/v1/reruns/plan', '{"not_repeated":true}'],
+  ])('%s %s is ended with 503 after 10 s and logged, and works again later', (method, route, body) => {
+    const send = (): Client => (method === 'GET' ? api.request(method, route) : api.change(method, route, body));
+    msPerRecord = 500;
+    const { answer } = send();
+    msPerRecord = 0;
+    expect(answer && [answer.status, JSON.parse(textOf(answer)).code]).toEqual([503, 'overloaded']);
+    expect(api.actor.lines.filter(hasEndedRead)).toMatchObject([
+      { fields: { route: `${method} ${route}`, blocked_ms: '10000' } },
+    ]);
+    expect(settled(send())).toBe(200);
+  });
+
+  it('is also ended in a later turn', () => {
+    const client = api.request('GET', '/v1/not-repeated-runs');
+    expect(client.answer).toBeNull();
+    msPerRecord = 500;
+    expect(settled(client)).toBe(503);
+  });
+
+  it('frees its place among the concurrent searches', () => {
+    const search = (): Client => api.request('GET', '/v1/executions/matches?text=x&from=2000-01-01T00:00:00Z');
+    msPerRecord = 1_000;
+    for (let count = 0; count < 10; count += 1) search();
+    msPerRecord = 0;
+    expect(api.actor.lines.filter(hasEndedRead)).toHaveLength(10);
+    expect(settled(search())).toBe(200);
+  });
+
+  it('continues after the process was suspended', () => {
+    const read = api.state.store.range.bind(api.state.store);
+    api.state.store.range = (options, visit) => {
+      api.state.store.range = read;
+      api.actor.standStill(60_000);
+      read(options, visit);
+    };
+    expect(settled(api.request('GET', '/v1/not-repeated-runs'))).toBe(200);
+  });
+
+  it('restarts the actor if other requests share the work', () => {
+    msPerRecord = 500;
+    expect(() => api.request('GET', '/v1/runs/summary')).toThrow('the API must pause');
   });
 });
 
