@@ -25,3 +25,17 @@ export function runToCompletion<Result>(work: TimeSliced<Result>): Result {
     if (step.done === true) return step.value;
   }
 }
+
+/** Like `map`, but ends a slice after each `perSlice` items. */
+export function* mapInSlices<From, To>(
+  items: Iterable<From>,
+  perSlice: number,
+  convert: (item: From) => To,
+): TimeSliced<To[]> {
+  const converted: To[] = [];
+  for (const item of items) {
+    converted.push(convert(item));
+    if (converted.length % perSlice === 0) yield;
+  }
+  return converted;
+}

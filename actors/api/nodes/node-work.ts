@@ -17,6 +17,8 @@ import { placeTest, runsOnlyOn } from '../../../src/state/nodes/job-places.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import { firstUndonePlans, lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
+import { UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
 import { nodeStates } from '../jobs/nodes/node-groups.ts';
 import { workOnNode } from '../jobs/nodes/read-nodes.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
@@ -118,12 +120,13 @@ class OwedRuns {
   readonly #byJob = new Map<JobName, { total: number; readonly first: OwedRun[] }>();
   #total = 0;
 
-  add(run: OwedRun): void {
-    this.#total += 1;
+  /** `runs`: for how many runs of its job it stands. */
+  add(run: OwedRun, runs = 1): void {
+    this.#total += runs;
     if (!this.#byJob.has(run.job) && this.#byJob.size >= limits.listedRows) return;
     const ofJob = this.#byJob.get(run.job) ?? { total: 0, first: [] };
     this.#byJob.set(run.job, ofJob);
-    ofJob.total += 1;
+    ofJob.total += runs;
     if (ofJob.first.length < limits.listedRows) ofJob.first.push(run);
   }
 
@@ -160,8 +163,14 @@ function* readOwed({ state, cluster }: AgendaServices, { member, isListed, waiti
     if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
   }
   let jobs = 0;
-  for (const runs of unrepeatedParts(state)) {
-    for (const run of runs) if (isOwed(run.job, run.nodes)) owed.add(run);
+  const unread = new UnreadPlans(({ job }) => {
+    const first = firstUndonePlans(state, job, limits.listedRows);
+    // There are no totals for each node, so the runs of a job on several nodes must all be read.
+    const namesNodes = [...first, ...lastUndonePlans(state, job, 1)].some(({ nodes }) => nodes !== undefined);
+    return namesNodes ? undefined : first;
+  });
+  for (const runs of unrepeatedParts(state, undefined, unread.sample)) {
+    for (const run of runs) if (isOwed(run.job, run.nodes)) owed.add(run, 1 + unread.takeFor([run]).runs);
     jobs += 1;
     if (jobs % JOBS_PER_SLICE === 0) yield;
   }

@@ -21,6 +21,8 @@ import type { Problem, ProblemEvent } from '../../../src/state/problems/records.
 import { partsOfAffected, unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
 import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import { firstUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
+import { UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
@@ -179,15 +181,18 @@ function* readUnrepeated(state: Situation['state'], problem: Problem, jobs: read
   const owing = new Set<OwnedJob>();
   let total = 0;
   let parts = 0;
+  const unread = new UnreadPlans(({ job }) => firstUndonePlans(state, job, limits.entriesOfProblem));
+  const { sample } = unread;
   // For a problem with many jobs, reading the runs of all jobs in one go is faster.
-  for (const part of jobs.length > RECORDS_PER_SLICE ? unrepeatedParts(state) : partsOfAffected(state, jobs)) {
+  const hasManyJobs = jobs.length > RECORDS_PER_SLICE;
+  for (const part of hasManyJobs ? unrepeatedParts(state, undefined, sample) : partsOfAffected(state, jobs, sample)) {
     parts += 1;
     if (parts % RECORDS_PER_SLICE === 0) yield;
     const affected = part[0] && (byName.get(part[0].job) ?? byName.get(jobOfInstance(part[0].job)));
     if (affected === undefined) continue;
     const runs = unrepeatedInProblem(problem, affected, part);
     if (runs.length > 0) owing.add(affected);
-    total += runs.length;
+    total += runs.length + unread.takeFor(runs).runs;
     unrepeated.push(...runs.slice(0, limits.entriesOfProblem - unrepeated.length));
   }
   return { unrepeated, counts: { total, jobs: owing.size } };

@@ -36,6 +36,7 @@ import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.
 import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { DueOutcome } from '../../../src/state/runs/records.ts';
+import { shortLists, unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { fromLocal, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { nextAttempt, shownAttempt } from '../runs/next-attempts.ts';
 import { givenParams, inputOf } from '../runs/run-input.ts';
@@ -201,7 +202,9 @@ function rangeIn(
 function missedTimes({ state, rules }: Reads, job: JobRecord, period: Range): readonly WallMs[] {
   const request = { ...period, causes: ['missed'], selector: everyJob, skipsRecovered: false } as const;
   const sources = { state, rules, openWorkOf: openWorkIn(state), onUnknownTimes: () => undefined };
-  const runs = runToCompletion(findPastRuns(sources, job, request));
+  const all = job.unrepeated === null ? [] : unrepeatedRuns(state, job.name, shortLists(state, job.name));
+  const listed = all.filter(({ atMs }) => period.fromMs <= atMs && atMs <= period.toMs);
+  const runs = runToCompletion(findPastRuns(sources, job, request, listed));
   return runs.map(({ scheduledAtMs }) => scheduledAtMs);
 }
 

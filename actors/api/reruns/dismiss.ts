@@ -18,6 +18,7 @@ import type { DismissItem } from '../../../src/state/runs/command-fields.ts';
 import type { WorkRef } from '../../../src/state/runs/records.ts';
 import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import { findUndonePlan, isPlannedWork } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -28,7 +29,8 @@ import { earlierFlag, selectUnrepeated, unrepeatedJson, unrepeatedSchema } from 
 import { proposeInOrder } from './reruns.ts';
 
 /** Number of runs that one command dismisses, so that it takes only some milliseconds. */
-const RUNS_PER_COMMAND = 500;
+const RUNS_PER_COMMAND = 150;
+const MAX_CHOSEN_RUNS = 500;
 const JOBS_PER_SLICE = 100;
 /** Number of blocked runs that a response describes, which takes a few milliseconds. */
 const LISTED_BLOCKED_RUNS = 100;
@@ -37,7 +39,7 @@ const wish = {
   ...objectOf({
     runs: optional({
       ...listOf(objectOf({ job: optional(text), scheduled_at: optional(moment), id: optional(text) })),
-      maxItems: RUNS_PER_COMMAND,
+      maxItems: MAX_CHOSEN_RUNS,
       description:
         'These runs from `GET /v1/not-repeated-runs`, each with its `id`, or with `job` and `scheduled_at`. Without `id`, all runs with this time.',
     }),
@@ -90,6 +92,7 @@ const dismissRuns = route('POST /v1/not-repeated-runs/dismiss', {
       problem,
       earlier,
       isLatestOnly: false,
+      sample: ({ job }) => body.runs && findChosenPlans(state, job, body.runs),
     });
     function* select() {
       const items = yield* itemsOf(selected, body);
@@ -140,6 +143,23 @@ const isIdentified = ({ job, scheduled_at: atMs, id = '' }: ChosenRun): boolean 
 const matches = (chosen: ChosenRun, { job, atMs, purpose: { id } }: UnrepeatedRun): boolean =>
   (chosen.job ?? job) === job && (chosen.scheduled_at ?? atMs) === atMs && (chosen.id ?? id) === id;
 
+/** Looks up the chosen ones among the planned runs of a job. Undefined if its list has to be searched for one of them. */
+function findChosenPlans(
+  state: Services['state'],
+  job: JobName,
+  chosen: readonly ChosenRun[],
+): readonly UnrepeatedRun[] | undefined {
+  const found = new Map<string, UnrepeatedRun>();
+  for (const { scheduled_at: forMs, id } of chosen.filter((one) => (one.job ?? job) === job)) {
+    if (forMs === undefined || id === undefined) return undefined;
+    if (!isPlannedWork({ id })) continue;
+    const run = findUndonePlan(state, job, { forMs, id });
+    if (run === undefined) return undefined;
+    found.set(`${forMs} ${id}`, run);
+  }
+  return [...found.values()];
+}
+
 /** The jobs of a chain share an ID, and the planned runs of unrelated jobs may do so. */
 function rejectSharedIds(chosen: readonly ChosenRun[], items: readonly DismissItem[]): void {
   for (const { id } of chosen.filter(({ job }) => job === undefined)) {
@@ -179,7 +199,11 @@ function* blockedItemsOf(
   selected: readonly DismissItem[],
 ): TimeSliced<readonly DismissItem[]> {
   const keyOf = (job: string, { forMs, id }: WorkRef): string => `${job} ${forMs} ${id}`;
-  const known = new Set(selected.flatMap(({ job, works }) => works.map((work) => keyOf(job, work))));
+  const known = new Set<string>();
+  for (const [at, { job, works }] of selected.entries()) {
+    for (const work of works) known.add(keyOf(job, work));
+    if ((at + 1) % JOBS_PER_SLICE === 0) yield;
+  }
   const isFurther = ({ job, purpose, blockedBy = [] }: UnrepeatedRun): boolean =>
     !known.has(keyOf(job, purpose)) && blockedBy.some((parent) => known.has(keyOf(parent.job, parent.work)));
   const all = [...selected];
@@ -204,7 +228,10 @@ function* blockedItemsOf(
 
 function blockedJson(services: Pick<Services, 'state' | 'rules'>, items: readonly DismissItem[]) {
   const { state } = services;
-  const first = items.flatMap(({ job, works }) => works.map((work) => ({ job, work }))).slice(0, LISTED_BLOCKED_RUNS);
+  const firstItems = items.slice(0, LISTED_BLOCKED_RUNS);
+  const first = firstItems
+    .flatMap(({ job, works }) => works.map((work) => ({ job, work })))
+    .slice(0, LISTED_BLOCKED_RUNS);
   const runs = first.flatMap(({ job: name, work }) => {
     const job = state.job(name);
     const run = job && findUnrepeated(state, job, work);

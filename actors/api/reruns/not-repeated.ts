@@ -1,4 +1,4 @@
-import { runInSlices } from '../../../src/common/time-slices.ts';
+import { mapInSlices, runInSlices } from '../../../src/common/time-slices.ts';
 import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { jobName } from '../../../src/common/units.ts';
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
@@ -34,8 +34,10 @@ import { latestForEachNode } from '../../../src/state/runs/unrepeated/later-work
 import { isBeforeSuccess, isEarlierRun } from '../../../src/state/runs/unrepeated/latest-only.ts';
 import { type PlanSample, unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import { findManualSuccess } from '../../../src/state/runs/unrepeated/manual-success.ts';
-import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
+import type { UndoneTotals, UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { unrepeatedStates } from '../../../src/state/runs/unrepeated/records.ts';
+import { firstUndonePlans, lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
+import { type UnreadCounts, UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
 import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
@@ -62,6 +64,9 @@ type Reads = Pick<StateReads, 'get' | 'scan' | 'job' | 'listedJob'>;
 
 /** Number of jobs whose runs are counted in one slice, which takes a few milliseconds. */
 const JOBS_PER_SLICE = 100;
+const RUNS_PER_SLICE = 200;
+/** The runs for a longer page aren't read at once, but while the whole list is read in slices. */
+const MAX_SAMPLED_RUNS = 500;
 
 /** Decoding a job takes longer than reading its runs, so only as much of it is read as the selector needs. */
 function isSelected(state: Reads, selector: JobSelector, name: JobName): boolean {
@@ -140,6 +145,14 @@ class JobTally {
     if (own.length > 0) this.#countRepeatable(own);
   }
 
+  addUnread({ runs, blocked }: UnreadCounts): void {
+    if (runs === 0) return;
+    this.listed += runs;
+    this.selected += runs;
+    const job = this.#state.job(this.oldest.job);
+    if (job?.latestOnly !== true && job?.heartbeat === null) this.repeatable += runs - blocked;
+  }
+
   #countRepeatable(own: readonly UnrepeatedRun[]): void {
     const name = this.oldest.job;
     const mayBeRefused =
@@ -155,6 +168,15 @@ class JobTally {
 
 const olderOf = (run: UnrepeatedRun, other: UnrepeatedRun | undefined): UnrepeatedRun =>
   other !== undefined && other.atMs <= run.atMs ? other : run;
+
+/** Returns the oldest and the latest planned runs of a job. Undefined if the response depends on those in between. */
+function endsOfList(state: StateReads, totals: UndoneTotals, latest: number): readonly UnrepeatedRun[] | undefined {
+  const { job, runs, blocked } = totals;
+  if (latest >= runs || latest > MAX_SAMPLED_RUNS) return undefined;
+  const ends = [...firstUndonePlans(state, job, 1), ...lastUndonePlans(state, job, latest)];
+  const isLastSufficient = blocked === 0 && ends.at(-1)?.nodes === undefined;
+  return isLastSufficient || state.job(job)?.latestOnly !== true ? ends : undefined;
+}
 
 export const earlierFlag = {
   ...flag,
@@ -181,7 +203,10 @@ export function selectUnrepeated(
     return affected === undefined ? [] : unrepeatedInProblem(problem, affected, all);
   };
   function* ofNamedJobs(): Generator<readonly UnrepeatedRun[]> {
-    for (const name of namesToRead(state, selector.names)) yield* unrepeatedParts(state, name, sample);
+    for (const name of namesToRead(state, selector.names)) {
+      if (state.get('progress', name)?.unrepeated == null) yield [];
+      else yield* unrepeatedParts(state, name, sample);
+    }
   }
   function* read(): Generator<readonly UnrepeatedRun[]> {
     for (const all of selector.names.length > 0 ? ofNamedJobs() : unrepeatedParts(state, undefined, sample)) {
@@ -301,11 +326,13 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
   ) {
     const { state, after } = services;
     const selector = { ...everyJob, owner, names: job === undefined ? [] : [jobName(job)] };
+    const unread = new UnreadPlans((totals) => endsOfList(state, totals, isByJob ? 1 : Math.max(1, limit)));
     const selected = selectUnrepeated(state, {
       prefixes: prefixesFor(caller ?? local, 'viewer'),
       selector,
       problem,
       isLatestOnly: false,
+      sample: unread.sample,
     });
     function* read() {
       let latest: UnrepeatedRun[] = [];
@@ -346,10 +373,14 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         counts.earlier += byAge.earlier.length;
         if (mayHaveInput(state, byAge.earlier)) counts.earlier_with_input += byAge.earlier.length;
         tally.add(part, runs);
+        tally.addUnread(unread.takeFor(runs));
         if (!isByJob) list(runs);
       }
       if (tally !== undefined) addJob(tally);
-      const runs = cut().map((run) => ({ ...unrepeatedJson(services, run), job_runs: runsOfJob.get(run.job) }));
+      const runs = yield* mapInSlices(cut(), RUNS_PER_SLICE, (run) => ({
+        ...unrepeatedJson(services, run),
+        job_runs: runsOfJob.get(run.job),
+      }));
       return { runs, ...counts, manual_success_at: manualMs === undefined ? undefined : timeOf(manualMs) };
     }
     return ({ answer }) => runInSlices(read(), after, answer);

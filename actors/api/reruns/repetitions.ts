@@ -1,6 +1,7 @@
 import { executionId, type JobName, type Stamp, type WallMs } from '../../../src/common/units.ts';
 import { objectOf, oneOf, text, time } from '../../../src/encoding/json-schema.ts';
 import { describeRepetition, endOrStartOf, findRepetition } from '../../../src/state/runs/explanations/repetition.ts';
+import { keyOfRun, keyOfRunsSince } from '../../../src/state/runs/records.ts';
 import { runId, type StoredRun, starterOf } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type TriggerSources, triggerOf } from '../runs/run-members.ts';
@@ -46,6 +47,15 @@ export function shownRepetition(sources: TriggerSources, repetition: StoredRun |
  * have started after that run.
  */
 export function repetitionsOf(sources: TriggerSources, job: JobName) {
-  const runs = sources.state.runs(job);
-  return (dueMs: WallMs, after: Stamp | null) => shownRepetition(sources, findRepetition(runs, dueMs, after));
+  // A repetition begins after its original, so a page of the latest runs doesn't need the earlier ones.
+  let runs: readonly StoredRun[] = [];
+  let firstKey: string | undefined;
+  return (dueMs: WallMs, after: Stamp | null) => {
+    const key = after === null ? keyOfRunsSince(job, dueMs) : keyOfRun(job, after);
+    if (firstKey === undefined || key < firstKey) {
+      runs = sources.state.runsFrom(job, key, firstKey).concat(runs);
+      firstKey = key;
+    }
+    return shownRepetition(sources, findRepetition(runs, dueMs, after));
+  };
 }

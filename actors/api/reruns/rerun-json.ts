@@ -1,3 +1,4 @@
+import { mapInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { withFields } from '../../../src/common/with-fields.ts';
 import {
@@ -16,6 +17,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { selectorSchema } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { scanInSlices } from '../../../src/state/machine/table-slices.ts';
 import type { CausedRun } from '../../../src/state/reruns/caused-runs.ts';
 import { rerunLimits } from '../../../src/state/reruns/limits.ts';
 import type { LeftOutRuns, RerunPlan } from '../../../src/state/reruns/plan.ts';
@@ -217,23 +219,31 @@ export const stepChoice = {
   description: `Which steps to list. \`notable\`: the first ${rerunLimits.notableSteps} that are running, have failed or were cancelled.`,
 } as const;
 
+/** Reading or formatting this many steps takes a few milliseconds. */
+const STEPS_PER_SLICE = 200;
+
 /** Returns the steps that a client has asked for. `visible`: all that it may see, if some are hidden from it. */
-export function chosenSteps(
-  state: Pick<StateReads, 'list' | 'scan'>,
+export function* chosenSteps(
+  state: Pick<StateReads, 'scan'>,
   rerun: Rerun,
   choice: ValueOf<typeof stepChoice>,
   visible?: readonly RerunStep[],
-): readonly RerunStep[] {
-  if (choice !== 'notable') return choice === 'none' ? [] : (visible ?? stepsOf(state, rerun));
+): TimeSliced<readonly RerunStep[]> {
   // When a rerun is stopped, its waiting steps count as cancelled.
   const isActive = isRerunActive(rerun);
   const isNotable = (one: RerunStep): boolean => one.state !== 'succeeded' && !(isActive && one.state === 'waiting');
   const notable = isActive ? rerun.running + rerun.failed + rerun.cancelled : rerun.total - rerun.succeeded;
-  const wanted = Math.min(rerunLimits.notableSteps, notable);
-  if (visible !== undefined) return visible.filter(isNotable).slice(0, wanted);
+  const wanted = { all: rerun.total, notable: Math.min(rerunLimits.notableSteps, notable), none: 0 }[choice];
+  if (wanted === 0) return [];
+  const isChosen = (one: RerunStep): boolean => choice === 'all' || isNotable(one);
+  if (visible !== undefined) return visible.filter(isChosen).slice(0, wanted);
   const found: RerunStep[] = [];
-  if (wanted > 0) state.scan('rerunSteps', stepsPrefix(rerun), (_, one) => !isNotable(one) || found.push(one) < wanted);
-  return found;
+  for (const slice of scanInSlices(state, 'rerunSteps', stepsPrefix(rerun), STEPS_PER_SLICE)) {
+    found.push(...slice.filter(isChosen));
+    if (found.length >= wanted || slice.length < STEPS_PER_SLICE) break;
+    yield;
+  }
+  return found.slice(0, wanted);
 }
 
 export const firstStepOf = (state: Pick<StateReads, 'get'>, rerun: Rerun): RerunStep | undefined =>
@@ -344,23 +354,23 @@ function nodesOf(reads: Pick<StateReads, 'get'>, { planned, state, runStamp }: R
 }
 
 /** `leftOut`: requested runs that the rerun doesn't repeat. */
-export function rerunJson(
+export function* rerunJson(
   sources: DateSources & Pick<Clock, 'nowMs'>,
   rerun: Rerun,
   steps: readonly RerunStep[],
   leftOut?: readonly LeftOutRuns[],
   first = steps[0],
-): ValueOf<typeof startedRerun> {
+): TimeSliced<ValueOf<typeof startedRerun>> {
   const isActive = isRerunActive(rerun);
   return {
     ...summaryJson(rerun, first, sources.nowMs()),
-    steps: steps.map((step) => {
+    steps: yield* mapInSlices(steps, STEPS_PER_SLICE, (step) => {
       const { planned, state, runStamp, endedAtMs } = step;
       const wasStopped = state === 'waiting' && !isActive;
       const reason = wasStopped ? because('rerun_stopped') : step.reason;
       return {
         ...plannedFields(sources, planned),
-        state: wasStopped ? 'cancelled' : state,
+        state: wasStopped ? ('cancelled' as const) : state,
         nodes: nodesOf(sources.state, step),
         launch: runStamp === null ? null : String(runStamp),
         ended_at: timeOrNull(endedAtMs),

@@ -247,8 +247,7 @@ const startRerun = route('POST /v1/reruns', {
           // plan is the new one.
           const started =
             rerunsOf(state, 'rerun').findLast((rerun) => rerun.plan === plan) ?? refuse('rerun_not_found');
-          return ({ answer }) =>
-            answer(shownRerun(services, { rerun: started }, query.steps, leftOut), { status: 201 });
+          return shownRerun(services, { rerun: started }, query.steps, { leftOut, status: 201 });
         });
       },
     );
@@ -369,18 +368,22 @@ const getRerun = route('GET /v1/reruns/:rerun', {
   query: { steps: stepChoice },
   answers: { 200: ['The rerun.', rerunSchema] },
   errors: ['query_invalid', 'rerun_not_found'],
-  handle: ({ path, query, caller }, services: DateSources & Pick<Services, 'state' | 'nowMs'>) =>
+  handle: ({ path, query, caller }, services: DateSources & Pick<Services, 'state' | 'nowMs' | 'after'>) =>
     shownRerun(services, findRerun(caller, services, path.rerun), query.steps),
 });
 
 function shownRerun(
-  services: DateSources & Pick<Services, 'state' | 'nowMs'>,
+  services: DateSources & Pick<Services, 'state' | 'nowMs' | 'after'>,
   { rerun, steps }: VisibleRerun,
   choice: ValueOf<typeof stepChoice>,
-  leftOut?: RerunPlan['leftOut'],
-): ValueOf<typeof startedRerun> {
+  { leftOut, status }: { readonly leftOut?: RerunPlan['leftOut']; readonly status: number } = { status: 200 },
+): Reply<ValueOf<typeof startedRerun>> {
   const first = steps?.[0] ?? firstStepOf(services.state, rerun);
-  return rerunJson(services, rerun, chosenSteps(services.state, rerun, choice, steps), leftOut, first);
+  function* read(): TimeSliced<ValueOf<typeof startedRerun>> {
+    const chosen = yield* chosenSteps(services.state, rerun, choice, steps);
+    return yield* rerunJson(services, rerun, chosen, leftOut, first);
+  }
+  return ({ answer }) => runInSlices(read(), services.after, (shown) => answer(shown, { status }));
 }
 
 const stopRerun = route('DELETE /v1/reruns/:rerun', {

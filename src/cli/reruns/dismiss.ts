@@ -67,8 +67,10 @@ async function dismissRuns(
   const selection = chosen === null ? { selector, problem, earlier } : selectionOf(chosen);
   const dismiss = (more: { readonly dry_run?: true }) => {
     const body = JSON.stringify({ ...selection, expected: total, with_blocked: withBlocked, ...more });
+    // The server responds when it has dismissed all runs, which takes minutes for a million.
+    const patience = total > manyRuns ? { timeoutMs: 0 } : {};
     return withApi(api, host, (client) =>
-      client.ask({ method: 'POST', path: 'v1/not-repeated-runs/dismiss', about, body }),
+      client.ask({ method: 'POST', path: 'v1/not-repeated-runs/dismiss', about, body, ...patience }),
     );
   };
   const blocked = withBlocked ? objectIn(await dismiss({ dry_run: true })).blocked : undefined;
@@ -91,6 +93,8 @@ async function dismissRuns(
     host.output.error("If other jobs run after a stopped run, they haven't started for it, and aren't listed\n");
   if (job !== undefined) host.output.error(await withApi(api, host, (client) => readFailingText(client, job)));
 }
+
+const manyRuns = 10_000;
 
 /** A dismissal settles the work, but doesn't show that the job works again. Empty if the job isn't failing. */
 async function readFailingText(client: ApiClient, name: string): Promise<string> {

@@ -245,11 +245,12 @@ export class StateReader extends StoredTables {
     }
   }
 
-  /** Returns the last keys that start with `prefix`, in reverse order. */
-  lastKeys(table: Table, prefix: string, limit: number): readonly string[] {
+  /** Returns the last keys that start with `prefix` and precede `before`, in reverse order. */
+  lastKeys(table: Table, prefix: string, limit: number, before?: string): readonly string[] {
     const keys: string[] = [];
+    const end = before === undefined ? {} : { to: tableKey(table, before) };
     this.store.range(
-      { ...prefixRange(table, prefix), reverse: true, keysOnly: true, limit },
+      { ...prefixRange(table, prefix), ...end, reverse: true, keysOnly: true, limit },
       (key) => keys.push(keyText(key)) > 0,
     );
     return keys;
@@ -289,6 +290,18 @@ export class StateReader extends StoredTables {
   /** Returns the runs of a job that have begun, oldest first. With `limit`, only the latest ones. */
   runs(job: JobName, limit = Number.POSITIVE_INFINITY): readonly StoredRun[] {
     return this.#latestRuns(job, limit, () => true).map((run) => this.#withAttempts(run));
+  }
+
+  /** Returns the runs of a job from the one with this key on, oldest first. With `untilKey`, only those before that one. */
+  runsFrom(job: JobName, key: string, untilKey?: string): readonly StoredRun[] {
+    const runs: Run[] = [];
+    const add = (name: string, run: Run): boolean => {
+      const isWanted = untilKey === undefined || name < untilKey;
+      if (isWanted) runs.push(run);
+      return isWanted;
+    };
+    this.scan('runs', startedRuns(job), add, key);
+    return runs.map((run) => this.#withAttempts(run));
   }
 
   /** Returns the unfinished runs of a job, oldest first. */

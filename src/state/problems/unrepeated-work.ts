@@ -1,5 +1,5 @@
 import { instanceNames } from '../jobs/instances/instance-reads.ts';
-import { unrepeatedParts } from '../runs/unrepeated/long-lists.ts';
+import { type PlanSample, unrepeatedParts } from '../runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { isPlannedWork } from '../runs/unrepeated/undone-plans.ts';
 import { kindOf } from './causes.ts';
@@ -32,10 +32,11 @@ export function unrepeatedInProblem(
 export function* partsOfAffected(
   reads: ProblemReads,
   jobs: readonly AffectedJob[],
+  sample?: PlanSample,
 ): Generator<readonly UnrepeatedRun[]> {
   for (const { job, totals, plans } of jobs) {
     if (totals.failed + totals.missed === 0 && plans === undefined) continue;
-    for (const name of [job, ...instanceNames(reads, job)]) yield* unrepeatedParts(reads, name);
+    for (const name of [job, ...instanceNames(reads, job)]) yield* unrepeatedParts(reads, name, sample);
   }
 }
 

@@ -77,6 +77,7 @@ interface Found {
 
 /** Number of records to read or convert in one time slice, which takes a few milliseconds. */
 const RUNS_PER_SLICE = 500;
+const PARTS_PER_SLICE = 50;
 
 type Period = Pick<RerunRequest, 'fromMs' | 'toMs'>;
 
@@ -88,9 +89,11 @@ export function* readListed(
 ): TimeSliced<readonly UnrepeatedRun[]> {
   if (job.unrepeated === null) return [];
   const listed: UnrepeatedRun[] = [];
+  let parts = 0;
   for (const part of unrepeatedParts(state, job.name)) {
+    parts += 1;
     listed.push(...part.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs));
-    if (part.length >= RUNS_PER_SLICE) yield;
+    if (parts % PARTS_PER_SLICE === 0) yield;
   }
   return listed;
 }

@@ -85,7 +85,8 @@ function stepsOfJob(state: StateReads, job: JobRecord): ReadonlyMap<string, Stor
     // Without its purpose, the time of a child's run names no cycle.
     if (purpose !== null && (run.purpose !== undefined || run.cause !== 'parent')) entryOf(purpose).runs.push(run);
   }
-  for (const owed of latestUnrepeated(state, job.name).slice(-limits.runsInNights)) entryOf(owed.purpose).owed = owed;
+  const listed = latestUnrepeated(state, job.name, limits.runsInNights);
+  for (const owed of listed.slice(-limits.runsInNights)) entryOf(owed.purpose).owed = owed;
   return new Map(
     [...found].map(([key, entry]) => {
       const isDone = entry.owed === undefined && entry.runs.at(-1)?.result === 'succeeded';

@@ -85,6 +85,8 @@ function versionsOf(changes: readonly ShownChange[], oldestFromMs: number): read
 
 /** How many other due times and runs are shown before the requested time, and how many after it. */
 const NEIGHBOURS = 2;
+/** Of many planned runs that are not done, only this number is read in advance. The others are found by their time. */
+const LATEST_PLANS = 100;
 
 type Sources = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
 
@@ -119,7 +121,7 @@ export class JobTimes {
     this.#runs = state.runs(name);
     this.#executions = this.#runs.flatMap(({ executions }) => executions).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
     this.#notes = state.notes(name);
-    this.#unrepeated = latestUnrepeated(state, name);
+    this.#unrepeated = latestUnrepeated(state, name, LATEST_PLANS);
     this.#jobZone = zoneOfJob(rules, this.#versions[0]?.job);
     this.zone = zoneOfTexts(rules, timezone, this.#versions[0]?.job);
   }

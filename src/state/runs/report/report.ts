@@ -14,6 +14,7 @@ import { isBlocked } from '../reasons/reasons.ts';
 import { isFailedResult } from '../results/run-results.ts';
 import { limits as listLimits, unrepeatedParts } from '../unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { beforeTime, countUndoneBefore, lastUndonePlans } from '../unrepeated/undone-plans.ts';
 import {
   countIn,
   firstAfter,
@@ -144,7 +145,7 @@ const MOST_STEPS = 48;
 const stepFor = ({ fromMs, toMs }: Period): number =>
   MINUTE_MS * (stepMinutes.find((minutes) => (toMs - fromMs) / (minutes * MINUTE_MS) <= MOST_STEPS) ?? 1_440);
 
-type State = OutcomeReads & Pick<StateReads, 'allNamesAfter' | 'jobsWith' | 'jobCount'>;
+type State = OutcomeReads & Pick<StateReads, 'allNamesAfter' | 'jobsWith' | 'jobCount' | 'lastKeys'>;
 
 interface Sources {
   readonly state: State;
@@ -192,11 +193,19 @@ function owedIn({ fromMs, toMs }: Period, runs: readonly UnrepeatedRun[]): OwedW
 }
 
 const PARTS_PER_SLICE = 100;
+/** Of many planned runs that are not done, a report only reads this number. */
+const LATEST_PLANS = 200;
 
 function* readLongList(state: State, job: JobName, period: Period): TimeSliced<OwedWork> {
   let owed: OwedWork = { total: 0, latest: [] };
   let parts = 0;
-  for (const part of unrepeatedParts(state, job)) {
+  let unread = 0;
+  const sample = (): readonly UnrepeatedRun[] => {
+    const { latest } = owedIn(period, lastUndonePlans(state, job, LATEST_PLANS, beforeTime(period.toMs)));
+    unread = countUndoneBefore(state, job, period.toMs) - countUndoneBefore(state, job, period.fromMs) - latest.length;
+    return latest;
+  };
+  for (const part of unrepeatedParts(state, job, sample)) {
     parts += 1;
     if (parts % PARTS_PER_SLICE === 0) yield;
     const { total, latest } = owedIn(period, part);
@@ -204,7 +213,7 @@ function* readLongList(state: State, job: JobName, period: Period): TimeSliced<O
     const sorted = [...owed.latest, ...latest].sort((a, b) => a.atMs - b.atMs);
     owed = { total: owed.total + total, latest: sorted.slice(-listLimits.unrepeatedInMemory) };
   }
-  return owed;
+  return { ...owed, total: owed.total + unread };
 }
 
 /** Finding the next job with stored runs takes about as long as reading the names of this many jobs. */
@@ -291,7 +300,7 @@ class ReportBuilder {
     const successes = ranges.filter((range) => range.kind === 'succeeded' && range.isTrial !== true);
     const repetitions = ranges.filter(({ kind }) => kind === 'repeated');
     this.#unrepeated.total += total;
-    this.#unrepeated.jobs += Number(unrepeated.length > 0);
+    this.#unrepeated.jobs += Number(total > 0);
     const latestMs = unrepeated.at(-1)?.atMs;
     if (latestMs !== undefined && this.#unrepeated.named.length < NAMED_JOBS)
       this.#unrepeated.named.push({ job: name, runs: total, latestMs });

@@ -2,7 +2,7 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { scanInSlices } from '../../machine/table-slices.ts';
-import type { UndoneTotals, UnrepeatedRun } from './records.ts';
+import type { UndoneTotals, UnrepeatedRun, UnrepeatedSummary } from './records.ts';
 import {
   allUndoneTotals,
   hasManyUndonePlans,
@@ -78,16 +78,17 @@ function* recordsByJob(
   yield* plansBefore(null);
 }
 
-export const isLongList = (summary: { readonly listed: number } | null | undefined): boolean =>
-  (summary?.listed ?? 0) > limits.unrepeatedInMemory;
+export const isLongList = (summary: UnrepeatedSummary | null | undefined): boolean =>
+  (summary?.listed ?? 0) > limits.unrepeatedInMemory || (summary?.planRecords ?? 0) > undoneLimits.undonePlansAtOnce;
 
 /** Like `unrepeatedRuns`, but with only the latest of many planned runs. */
-export function latestUnrepeated(reads: ReadsFromEnd, job: JobName): readonly UnrepeatedRun[] {
+export function latestUnrepeated(
+  reads: ReadsFromEnd,
+  job: JobName,
+  plans: number = undoneLimits.undonePlansAtOnce,
+): readonly UnrepeatedRun[] {
   if (!hasManyUndonePlans(reads, job)) return unrepeatedRuns(reads, job);
-  return oldestFirst([
-    ...unrepeatedRuns(reads, job, 'limited'),
-    ...lastUndonePlans(reads, job, undoneLimits.undonePlansAtOnce),
-  ]);
+  return oldestFirst([...unrepeatedRuns(reads, job, 'limited'), ...lastUndonePlans(reads, job, plans)]);
 }
 
 /** Searches the runs of a job whose work is for this time, up to `limits.unrepeatedInMemory` of them. */

@@ -149,12 +149,19 @@ export function* undonePlanSlices(
 }
 
 export interface ReadsFromEnd extends Reads {
-  lastKeys(table: 'undonePlans', prefix: string, limit: number): readonly string[];
+  lastKeys(table: 'undonePlans', prefix: string, limit: number, before?: string): readonly string[];
 }
 
-/** Returns the latest runs, oldest first. */
-export function lastUndonePlans(reads: ReadsFromEnd, job: JobName, limit: number): readonly UnrepeatedRun[] {
-  const keys = limit === 0 ? [] : reads.lastKeys('undonePlans', undoneListOf(idOf(reads, job)), limit);
+/** Returns the latest runs, or the last ones before some work, oldest first. */
+export function lastUndonePlans(
+  reads: ReadsFromEnd,
+  job: JobName,
+  limit: number,
+  before?: WorkRef,
+): readonly UnrepeatedRun[] {
+  const jobId = idOf(reads, job);
+  const endKey = before && undoneKey(jobId, before);
+  const keys = limit === 0 ? [] : reads.lastKeys('undonePlans', undoneListOf(jobId), limit, endKey);
   const stored = keys.toReversed().flatMap((key) => reads.get('undonePlans', key) ?? []);
   return stored.map((run) => withCurrentNames(reads, job, run));
 }

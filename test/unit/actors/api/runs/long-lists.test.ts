@@ -28,13 +28,24 @@ function lowerLimit(): void {
 
 function responsesOf(world: ReminderWorld) {
   const oldest = world.read('k0');
+  const { job, scheduled_at, id } = world.ask('GET', '/v1/not-repeated-runs')[1].runs[9];
   const problem = world.state.reader.list('problems')[0]?.id;
   return [
-    ...['limit=7', 'by_job=true', 'job=remind&earlier=false', `problem=${problem}`].map((query) =>
-      world.ask('GET', `/v1/not-repeated-runs?${query}`),
-    ),
+    ...[
+      'limit=0',
+      'limit=7',
+      'limit=2&earlier=true',
+      'limit=2&owner=other',
+      `limit=2&problem=${problem}`,
+      'by_job=true',
+      'job=remind&earlier=false',
+      `problem=${problem}`,
+    ].map((query) => world.ask('GET', `/v1/not-repeated-runs?${query}`)),
     world.ask('GET', `/v1/problems/${problem}`),
     world.ask('GET', '/v1/runs/summary'),
+    world.ask('GET', `/v1/runs/summary?from=${world.read('k3').at}&to=${world.read('k9').at}`),
+    world.ask('GET', '/v1/members/n0/work'),
+    world.ask('POST', '/v1/not-repeated-runs/dismiss', { runs: [{ job, scheduled_at, id }], dry_run: true }),
     world.ask('GET', `/v1/jobs/remind/why?at=${encodeURIComponent(oldest.at)}`),
     world.ask('POST', '/v1/reruns/plan', { not_repeated: true }),
     world.ask('POST', '/v1/reruns/plan', { not_repeated: true, latest: true }),
