@@ -1,9 +1,8 @@
-import type { TimeSliced } from '../../../src/common/time-slices.ts';
+import { mapInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { instanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { mayRunOn, placeTest } from '../../../src/state/nodes/job-places.ts';
-import { runLimits } from '../../../src/state/runs/limits.ts';
-import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
+import { countUpcoming } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import { readPausedJobs } from '../pauses/paused-jobs.ts';
@@ -52,7 +51,7 @@ export function* readNextStarts(
   const filter = { prefix, owner: null, hasNode, endedSince: Number.POSITIVE_INFINITY, toMs: period.toMs };
   const { scheduled, triggered } = index.agenda(filter);
   const paused = yield* readPausedJobs(state, state.list('schedulePauses'));
-  const plans = upcomingPlans(state, { job: null, fromMs: period.nowMs, limit: runLimits.listedLaunches });
+  const plans = yield* mapInSlices(countUpcoming(state, null), STEPS_PER_SLICE, ([first]) => first);
   const retries = waiting.filter(({ reason }) => reason === 'retry');
   // The index only has the schedule of a job, and its instances can be due at other times.
   const perNode = new Set<JobName>();

@@ -1,5 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName } from '../../../src/common/units.ts';
+import { readBacklog } from '../../../src/state/runs/planned/unopened-plans.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { Services } from '../server/services.ts';
 
@@ -25,18 +26,20 @@ const JOBS_PER_SLICE = 500;
  * `isCounted` decides which jobs are counted.
  */
 export function readActivity(
-  { activeWork, after }: Pick<Services, 'activeWork' | 'after'>,
+  services: Pick<Services, 'state' | 'activeWork' | 'nowMs' | 'after'>,
   isCounted: (job: JobName) => boolean,
   done: (activity: Activity) => void,
 ): void {
+  const { activeWork, after } = services;
   activeWork.running(({ executions: running }) =>
     activeWork.waiting(null, (waiting) =>
-      activeWork.busyJobs((jobs) => runInSlices(activityOf(jobs, running, waiting, isCounted), after, done)),
+      activeWork.busyJobs((jobs) => runInSlices(activityOf(services, jobs, running, waiting, isCounted), after, done)),
     ),
   );
 }
 
 function* activityOf(
+  { state, nowMs }: Pick<Services, 'state' | 'nowMs'>,
   jobs: ReadonlySet<JobName>,
   running: readonly ExecutionRecord[],
   waiting: readonly UnplacedWork[],
@@ -47,6 +50,10 @@ function* activityOf(
     const kind = 'waits' in work ? awaitedBy(work) : 'running';
     if (kind !== null && isCounted(work.job)) counts[kind] += 1;
     if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+  }
+  for (const { job, like, runs } of yield* readBacklog(state, waiting, nowMs())) {
+    const kind = like === undefined ? 'slot' : awaitedBy(like);
+    if (kind !== null && isCounted(job)) counts[kind] += runs;
   }
   return { jobs, running, executing: new Set(running.map(({ job }) => job)), counts };
 }

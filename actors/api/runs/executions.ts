@@ -1,3 +1,4 @@
+import { runInSlices } from '../../../src/common/time-slices.ts';
 import {
   type ExecutionId,
   type Instant,
@@ -24,6 +25,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
+import { readSleepers } from '../../../src/state/runs/planned/unopened-plans.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { endStates, lastAttempts } from '../../../src/state/runs/results/run-results.ts';
 import { stampOfRunId } from '../../../src/state/runs/runs.ts';
@@ -408,21 +410,30 @@ function answerWaiting(
   services: Reads,
   { job, owner, start, end, prefix }: ExecutionsQuery,
 ): void {
-  const { activeWork, jobIndex } = services;
+  const { state, activeWork, jobIndex, after } = services;
   jobIndex((jobs) => {
     const ownerOf = (name: JobName): string => jobs.find(name)?.owner ?? '';
     const isWanted = (one: { readonly job: JobName }): boolean =>
       one.job.startsWith(prefix) && (owner === undefined || ownerOf(one.job) === owner);
+    const isAsked = (name: JobName): boolean => job === null || job === name || job === jobOfInstance(name);
+    const rowOf = (each: UnplacedWork) => () => waitingJson(services, each, ownerOf(each.job));
     activeWork.held(job, (held) => {
-      activeWork.listedAsWaiting(job, (work) => {
+      activeWork.waiting(job, (work) => {
         const rows = [
           ...held.filter(isWanted).map((each) => () => heldJson(each, heldTimes(services, each), ownerOf(each.job))),
-          ...work.filter(isWanted).map((each) => () => waitingJson(services, each, ownerOf(each.job))),
+          ...work.filter(isWanted).map(rowOf),
         ];
-        answerEach(
-          mapLazily(rows.slice(start, end), (row) => row()),
-          rows.length,
-        );
+        const rest = { start: Math.max(0, start - rows.length), end: end - rows.length };
+        const sleepers = readSleepers(state, (name) => isAsked(name) && isWanted({ job: name }), rest);
+        runInSlices(sleepers, after, ({ total, retries }) => {
+          const page = [...rows.slice(start, end), ...retries.map(rowOf)];
+          // A client that requests pages up to the total would be refused beyond the limit.
+          const listed = Math.min(rows.length + total, Math.max(rows.length, runLimits.listedLaunches));
+          answerEach(
+            mapLazily(page, (row) => row()),
+            listed,
+          );
+        });
       });
     });
   });

@@ -4,23 +4,26 @@ import { resolveParams } from '../../../src/state/jobs/params.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
+import { countUpcoming, upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { PlannedRecord } from '../../../src/state/runs/planned/planned-record.ts';
 
 /* Warnings that a change of a job prevents runs that callers have planned. */
 
 type Reads = Pick<StateReads, 'get' | 'scan' | 'job'>;
 
+const plannedRuns = (count: number): string => `${count.toLocaleString('en')} planned ${count === 1 ? 'run' : 'runs'}`;
+
 function countPlans(state: Reads, job: JobName, isWanted: (run: PlannedRecord) => boolean): string | null {
   const runs = upcomingPlans(state, { job, limit: runLimits.listedLaunches });
   const count = runs.filter(isWanted).length;
   const more = runs.length === runLimits.listedLaunches ? 'at least ' : '';
-  return count === 0 ? null : `${more}${count.toLocaleString('en')} planned ${count === 1 ? 'run' : 'runs'}`;
+  return count === 0 ? null : `${more}${plannedRuns(count)}`;
 }
 
 export function warnOfOrphanedPlans(state: Reads, job: JobName): readonly string[] {
-  const runs = countPlans(state, job, () => true);
-  return runs === null ? [] : [`${runs} won't start. To restore the job with them: carillon jobs undo ${job}`];
+  return [...countUpcoming(state, job)].map(
+    ([, count]) => `${plannedRuns(count)} won't start. To restore the job with them: carillon jobs undo ${job}`,
+  );
 }
 
 export function warnOfInvalidPlans(

@@ -24,6 +24,7 @@ import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/launch/run-k
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { otherTimeMessage } from '../../../src/state/runs/planned/apply-planned-run.ts';
 import { findPlan, hasJob, planOfKey, readPlan } from '../../../src/state/runs/planned/find-plan.ts';
+import { countPlansUntil } from '../../../src/state/runs/planned/plan-counts.ts';
 import { isKeyFree } from '../../../src/state/runs/planned/plan-expiry.ts';
 import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import {
@@ -408,17 +409,17 @@ function listRuns(
   const position = cursor === undefined ? '' : readCursor(cursor);
   const isFirst = from === undefined && cursor === undefined;
   const failed = isFirst ? failedPlans(state).filter((run) => isWanted(run) && !isDealtWith(services, run)) : [];
-  // Only the number of all runs is stored, so those from a time on have to be counted.
-  const countsEach = from !== undefined && cursor === undefined;
+  const countedFromMs = cursor === undefined ? fromMs : 0;
   function* read() {
     const skipped = Math.max(0, start - failed.length);
-    const page = { skipped, end: Math.min(end - failed.length, skipped + limits.listedPlans), countsEach };
-    const { runs, counted } = yield* readPage(state, upcomingRefs(state, job, fromMs, position), page, isWanted);
+    const page = { skipped, end: Math.min(end - failed.length, skipped + limits.listedPlans) };
+    const runs = yield* readPage(state, upcomingRefs(state, job, fromMs, position), page, isWanted);
     const shown = [
       ...failed.slice(start, end).map((run) => plannedRunJson(services, run)),
       ...runs.map(([run, ref]) => ({ ...plannedRunJson(services, run), cursor: cursorOf(ref) })),
     ];
-    return { shown, total: failed.length + (countsEach ? counted : yield* countWanted(state, job, isWanted)) };
+    const upcoming = yield* countWanted(state, job, countedFromMs, isWanted);
+    return { shown, total: failed.length + upcoming };
   }
   return ({ answer }) => runInSlices(read(), after, ({ shown, total }) => answer(shown, { total }));
 }
@@ -427,34 +428,38 @@ function listRuns(
 function* readPage(
   state: Reads['state'],
   refs: Iterable<UpcomingRef>,
-  { skipped, end, countsEach }: { readonly skipped: number; readonly end: number; readonly countsEach: boolean },
+  { skipped, end }: { readonly skipped: number; readonly end: number },
   isWanted: (run: PlannedRecord) => boolean,
 ) {
   const runs: (readonly [PlannedRecord, UpcomingRef])[] = [];
   const wantedJobs = new Map<string, boolean>();
   let [counted, seen] = [0, 0];
   for (const ref of refs) {
-    if (counted >= end && !countsEach) break;
+    if (counted >= end) break;
     seen += 1;
     if (seen % RUNS_PER_SLICE === 0) yield;
-    const isOnPage = counted >= skipped && counted < end && wantedJobs.get(ref.jobId) !== false;
+    const isOnPage = counted >= skipped && wantedJobs.get(ref.jobId) !== false;
     const run = isOnPage || !wantedJobs.has(ref.jobId) ? readPlan(state, ref) : undefined;
     if (run !== undefined) wantedJobs.set(ref.jobId, isWanted(run));
     if (wantedJobs.get(ref.jobId) !== true || (run !== undefined && hasBegun(run))) continue;
     counted += 1;
     if (run !== undefined && isOnPage) runs.push([run, ref]);
   }
-  return { runs, counted };
+  return runs;
 }
 
 function* countWanted(
   state: Reads['state'],
   job: JobName | null,
+  fromMs: number,
   isWanted: (run: PlannedRecord) => boolean,
 ): TimeSliced<number> {
   let [total, jobs] = [0, 0];
   for (const [first, count] of countUpcoming(state, job)) {
-    if (isWanted(first)) total += count;
+    if (isWanted(first)) {
+      const earlier = first.scheduledAtMs < fromMs ? yield* countPlansUntil(state, first.plan.jobId, fromMs - 1) : 0;
+      total += count - earlier;
+    }
     jobs += 1;
     if (jobs % JOBS_PER_SLICE === 0) yield;
   }

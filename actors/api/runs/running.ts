@@ -1,7 +1,6 @@
-import { runInSlices, runToCompletion } from '../../../src/common/time-slices.ts';
+import { runToCompletion } from '../../../src/common/time-slices.ts';
 import { compareInstants, type JobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
-import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
@@ -12,7 +11,6 @@ import {
   readBusyJobs,
   readRunning,
   readWaiting,
-  withSleepingRetries,
 } from '../../../src/state/runs/storage/active-runs.ts';
 import { type HeldRun, readHeldRuns, unstartedRuns } from '../../../src/state/runs/waiting/held-runs.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
@@ -78,13 +76,6 @@ export class ActiveWork {
     if (job === null) this.#waiting.get(done);
     else if (this.#isPerNode(job)) this.#waiting.get((work) => done(ofInstances(work, job)));
     else done(inOrder(this.#sources.state.waitingWork(job)));
-  }
-
-  /** The same for lists, with all retries of planned runs that a list can have. */
-  listedAsWaiting(job: JobName | null, done: (work: readonly UnplacedWork[]) => void): void {
-    const { state, after } = this.#sources;
-    const jobs = job === null ? [null] : withInstances(state, job);
-    this.waiting(job, (work) => runInSlices(withSleepingRetries(state, jobs, work), after, done));
   }
 
   /** Launches that are due but have not begun, and those that wait for a node that is offline. */

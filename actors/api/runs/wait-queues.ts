@@ -18,6 +18,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { paceOf } from '../../../src/state/pools/rates.ts';
 import { hasHostPlaceholder, hostOf } from '../../../src/state/runs/calls/hosts.ts';
 import { type HostHold, isRefusing } from '../../../src/state/runs/calls/refusing-hosts.ts';
+import { readBacklog } from '../../../src/state/runs/planned/unopened-plans.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { isListed } from '../access/authentication.ts';
@@ -130,11 +131,11 @@ function* summarize(
   const nameOf = namesIn(state);
   const queues = new Map<string, Queue & { counted: number }>();
   // Runs that the caller doesn't see or want still take their time.
-  const add = (job: JobName, code: WaitCode, name: string, sinceMs: WallMs): void => {
+  const add = (job: JobName, code: WaitCode, name: string, sinceMs: WallMs, runs = 1): void => {
     const queue = queues.get(`${code} ${name}`) ?? { code, name, runs: 0, counted: 0, sinceMs };
     queues.set(`${code} ${name}`, queue);
-    queue.runs += 1;
-    queue.counted += Number(isCounted(job));
+    queue.runs += runs;
+    if (isCounted(job)) queue.counted += runs;
     if (sinceMs < queue.sinceMs) queue.sinceMs = sinceMs;
   };
   for (const [at, { job, awaitsLeader, dueAtMs }] of held.entries()) {
@@ -144,6 +145,10 @@ function* summarize(
   for (const [at, one] of work.entries()) {
     add(one.job, waitCodeOf(one, atMs), nameOf(one), one.waits?.sinceMs ?? wallMs(Math.min(one.dueAtMs, atMs)));
     if (at % RUNS_PER_SLICE === RUNS_PER_SLICE - 1) yield;
+  }
+  for (const { job, like, firstDueMs, runs } of yield* readBacklog(state, work, atMs)) {
+    if (like === undefined) add(job, 'launch', '', firstDueMs, runs);
+    else add(job, waitCodeOf(like, atMs), nameOf(like), like.waits?.sinceMs ?? atMs, runs);
   }
   const all = [...queues.values()].filter(({ counted }) => counted > 0).sort((a, b) => b.counted - a.counted);
   const rates = new RecentRates(state, atMs);

@@ -24,8 +24,6 @@ import { agendaLimits } from './limits.ts';
 export const limits = {
   /** Longest period of an agenda: 25 hours, the length of a day on which clocks are set back. */
   agendaMs: 25 * 3_600_000,
-  /** Maximum number of jobs that are listed with details in one agenda. */
-  agendaJobs: 1_000,
   /** Default number of jobs that are listed in one entry of an agenda. */
   agendaJobsPerEntry: 20,
   /** Largest number of jobs per entry of an agenda that a client can request. */
@@ -145,7 +143,7 @@ function* entriesJson(
 function withDetails(entries: readonly AgendaEntry[]): ReadonlySet<AgendaEntry> {
   const found = new Set<AgendaEntry>();
   const succeeded = entries.filter(({ state }) => state === 'succeeded');
-  let left: number = limits.agendaJobs;
+  let left: number = agendaLimits.agendaJobs;
   for (const entry of [...entries.filter(({ state }) => state !== 'succeeded'), ...succeeded]) {
     left -= entry.items.length;
     if (left < 0) break;

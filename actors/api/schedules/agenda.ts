@@ -9,7 +9,8 @@ import { minutesOfRange } from '../../../src/state/runs/history/outcome-ranges.t
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { hasJob } from '../../../src/state/runs/planned/find-plan.ts';
-import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
+import { countUpcoming } from '../../../src/state/runs/planned/plan-lists.ts';
+import { firstPlannedTimes, readPlannedMinutes } from '../../../src/state/runs/planned/plan-minutes.ts';
 import type { PlannedRecord } from '../../../src/state/runs/planned/planned-record.ts';
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
@@ -22,6 +23,7 @@ import type { Services } from '../server/services.ts';
 import type { AgendaFilter, AgendaJobs } from './agenda-jobs.ts';
 import { DueMinutes } from './due-minutes.ts';
 import { ExpectedStarts } from './expected-starts.ts';
+import { agendaLimits } from './limits.ts';
 
 /** The period and the filters of a requested agenda. */
 export interface AgendaQuery extends Omit<AgendaFilter, 'endedSince'> {
@@ -86,10 +88,7 @@ class Entries {
 
   /** Adds one run of each job in `added`, which must be sorted by name. */
   add(state: AgendaState, reason: Reason | undefined, added: readonly JobName[], at: Omit<AgendaItem, 'job'>): void {
-    const atMs = startOfMinute(at.atMs);
-    const key = `${atMs} ${state} ${keyOf(reason)}`;
-    const entry = this.#entries.get(key) ?? { atMs, state, reason, count: 0, items: [] };
-    this.#entries.set(key, entry);
+    const entry = this.#entryOf(state, reason, at.atMs);
     entry.count += added.length;
     const { items } = entry;
     for (const job of added) {
@@ -98,6 +97,19 @@ class Entries {
       items.splice(later < 0 ? items.length : later, 0, { ...at, job });
       if (items.length > this.#itemsPerEntry) items.pop();
     }
+  }
+
+  /** Counts upcoming runs that the entry has no room to list. */
+  countUpcoming(atMs: WallMs, runs: number): void {
+    this.#entryOf('upcoming', undefined, atMs).count += runs;
+  }
+
+  #entryOf(state: AgendaState, reason: Reason | undefined, dueMs: WallMs) {
+    const atMs = startOfMinute(dueMs);
+    const key = `${atMs} ${state} ${keyOf(reason)}`;
+    const entry = this.#entries.get(key) ?? { atMs, state, reason, count: 0, items: [] };
+    this.#entries.set(key, entry);
+    return entry;
   }
 
   sorted(): readonly AgendaEntry[] {
@@ -131,7 +143,7 @@ export function* readAgenda(
     yield* addUpcoming(sources, query, jobs, found);
     yield* addTriggered(sources, query, jobs, found);
     yield* addAfterPauses(sources, query, jobs, found);
-    addPlanned(sources, query, found);
+    yield* addPlanned(sources, query, found);
   }
   if (query.fromMs <= nowMs) {
     const noted = yield* notedJobs(sources, query);
@@ -219,14 +231,32 @@ function* addAfterPauses(
 }
 
 /** Adds the runs that users have planned for a certain time. */
-function addPlanned({ state }: Sources, query: AgendaQuery, { entries, nowMs }: Found): void {
-  const isWanted = (run: PlannedRecord): boolean => hasJob(state, run);
-  const plans = upcomingPlans(state, { job: null, fromMs: query.fromMs, limit: runLimits.listedLaunches, isWanted });
-  for (const { job: name, scheduledAtMs: atMs } of plans) {
-    if (atMs < Math.max(query.fromMs, nowMs) || atMs >= query.toMs) continue;
-    const job = state.listedJob(name);
+function* addPlanned({ state }: Sources, query: AgendaQuery, found: Found): TimeSliced<void> {
+  for (const [first] of countUpcoming(state, null)) {
+    const job = hasJob(state, first) ? state.listedJob(first.job) : undefined;
     if (job !== undefined && isSelected(job, query) && query.hasNode(job))
-      entries.add('upcoming', undefined, [name], { atMs, run: null, isPlanned: true });
+      yield* addPlansOf(state, query, first, found);
+    yield;
+  }
+}
+
+function* addPlansOf(
+  state: Sources['state'],
+  query: AgendaQuery,
+  { job, plan: { jobId } }: PlannedRecord,
+  { entries, nowMs }: Found,
+): TimeSliced<void> {
+  const period = { fromMs: wallMs(Math.max(query.fromMs, nowMs)), toMs: query.toMs };
+  const minutes = yield* readPlannedMinutes(state, jobId, period);
+  if (minutes.length > STEPS_PER_SLICE) yield;
+  let listed = 0;
+  for (const minute of minutes) {
+    // A response only has the numbers of later entries.
+    const limit = listed > agendaLimits.agendaJobs ? 0 : Math.min(query.jobsPerEntry, minute.runs);
+    const times = firstPlannedTimes(state, jobId, minute, limit);
+    for (const atMs of times) entries.add('upcoming', undefined, [job], { atMs, run: null, isPlanned: true });
+    entries.countUpcoming(minute.fromMs, minute.runs - times.length);
+    listed += times.length;
   }
 }
 

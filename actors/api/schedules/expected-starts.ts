@@ -10,7 +10,7 @@ import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { nextAttemptOf } from '../../../src/state/runs/explanations/next-attempt.ts';
 import { findPeriodReason } from '../../../src/state/runs/launch/launch-rules.ts';
-import { upcomingRefs } from '../../../src/state/runs/planned/plan-lists.ts';
+import { firstPlannedTimes } from '../../../src/state/runs/planned/plan-minutes.ts';
 import { startOf, usualDurations } from '../runs/execution-texts.ts';
 import { runningOf } from '../runs/why/verdict.ts';
 import type { Services } from '../server/services.ts';
@@ -59,6 +59,9 @@ type Sources = Pick<Services, 'state' | 'rules'>;
 const endOf = (pauses: readonly SchedulePause[]): WallMs =>
   wallMs(Math.max(0, ...pauses.map(({ untilMs }) => untilMs)));
 
+/** Number of a parent's planned runs for which the starts of its children are predicted. It can have a million. */
+const PLANS_OF_PARENT = 1_000;
+
 /**
  * Predicts when jobs really start, which pauses, skips, plans and retries make different from their due times. The starts
  * of children are estimated from the usual durations of their parents.
@@ -77,7 +80,7 @@ export class ExpectedStarts {
     this.#pauses = sources.state.list('schedulePauses');
   }
 
-  /** Returns the expected runs of a job. Of the starts by its own schedule, only the first `dueTimes` are included. */
+  /** Returns the expected runs of a job. Of the starts by its own schedule, and of its planned runs, only the first `dueTimes` are included. */
   of(name: JobName, dueTimes = 1): ExpectedRuns {
     return this.#predict(name, dueTimes);
   }
@@ -101,7 +104,7 @@ export class ExpectedStarts {
       parentsOf(job).length === 0 ? this.#scheduled(job, pauseEndMs, dueTimes) : this.#triggered(job, pauseEndMs);
     const starts = [
       ...this.#open(job),
-      ...this.#planned(job),
+      ...this.#planned(job, dueTimes === 'all' ? PLANS_OF_PARENT : dueTimes),
       ...this.#afterPause(job, pauses, regular),
       ...regular.starts,
     ];
@@ -175,11 +178,11 @@ export class ExpectedStarts {
     }
   }
 
-  *#planned({ name }: JobRecord): Generator<ExpectedStart> {
-    for (const { atMs } of upcomingRefs(this.#sources.state, name, this.#period.nowMs)) {
-      if (atMs >= this.#period.toMs) return;
-      yield { atMs: wallMs(atMs), cause: 'plan', ignoresPauses: true };
-    }
+  #planned({ name }: JobRecord, limit: number): readonly ExpectedStart[] {
+    const { state } = this.#sources;
+    const period = { fromMs: this.#period.nowMs, toMs: this.#period.toMs };
+    const times = firstPlannedTimes(state, state.get('jobIds', name) ?? '', period, limit);
+    return times.map((atMs) => ({ atMs, cause: 'plan', ignoresPauses: true }));
   }
 
   /** Returns the run that makes up for paused times, or the first of the held deliveries. `pauses` select the job. */

@@ -8,6 +8,8 @@ export const agendaLimits = {
    * A job that is due more often than this per hour is left out of the agenda, unless the client requests such jobs.
    */
   agendaRunsPerHour: 4,
+  /** Maximum number of jobs that are listed with details in one agenda. */
+  agendaJobs: 1_000,
 } as const;
 
 export const forecastLimits = {

@@ -56,7 +56,9 @@ export function addProblemsCommand(program: Command, host: CliHost): void {
 
 async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
-    const answer = await client.ask({ method: 'GET', path: 'v1/problems', about: 'the problems' });
+    // The table has a row for each cause, and needs no list of their jobs. With `_end=0`, it wouldn't get the causes.
+    const path = json ? 'v1/problems' : 'v1/problems?_end=1';
+    const answer = await client.ask({ method: 'GET', path, about: 'the problems' });
     const rows = objectsOf(objectIn(answer), 'causes');
     const nodes = objectsOf(objectIn(answer), 'nodes');
     const leaderless = textOf(objectIn(answer), 'no_leader_since');

@@ -73,6 +73,8 @@ export interface Frame {
 /** Maximum number of rows that are requested and shown per section. Further rows are only counted. */
 const maxRows = 500;
 const briefRows = 3;
+/** `status` only requests this many waiting runs. It shows their queues instead. */
+const briefWaitingRows = 20;
 const briefCauses = 6;
 const headLines = 3;
 const keys = 'q quit   s sort   r reverse   ↑ ↓ PgUp PgDn scroll';
@@ -230,7 +232,7 @@ const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
 const tailCharacters = 500;
 
 /** Throws a `CliError` if the server can't be reached or doesn't respond in time. */
-async function readSnapshot(client: ApiClient, timeoutMs?: number): Promise<Snapshot> {
+async function readSnapshot(client: ApiClient, waitingRows: number, timeoutMs?: number): Promise<Snapshot> {
   const request = {
     method: 'GET',
     about: 'state of the server',
@@ -242,8 +244,8 @@ async function readSnapshot(client: ApiClient, timeoutMs?: number): Promise<Snap
     [
       client.send({ ...request, path: 'v1/leader' }),
       readRunning(client, request),
-      client.send({ ...request, path: `v1/launches?state=queued&${page}` }),
-      client.send({ ...request, path: `v1/executions?state=waiting&${page}` }),
+      client.send({ ...request, path: `v1/launches?state=queued&_start=0&_end=${waitingRows}` }),
+      client.send({ ...request, path: `v1/executions?state=waiting&_start=0&_end=${waitingRows}` }),
       client.send({ ...request, path: 'v1/queues' }),
       readProblems(client, request),
       client.ask({ ...request, path: `v1/jobs?status=failed&${failing}` }),
@@ -261,7 +263,7 @@ async function readSnapshot(client: ApiClient, timeoutMs?: number): Promise<Snap
   const { counts } = problems ?? {};
   const allFailing = counts ? counts.failed + counts.partially_failed + counts.lost : failed.total + partly.total;
   const summary = queues.status === 200 ? objectIn(queues) : { total: queued.total + retries.length, queues: [] };
-  const isCut = Math.max(queued.total, later.total) > maxRows;
+  const isCut = Math.max(queued.total, later.total, summary.total) > waitingRows;
   return {
     timezone,
     leader: (leader.status === 200 && textOf(objectIn(leader), 'Name')) || null,
@@ -451,7 +453,7 @@ export function addTopCommand(program: Command, host: CliHost): void {
 
 /** Prints the first part of `carillon status`. Returns the jobs that its problems name. */
 export async function showBriefly(client: ApiClient, host: CliHost): Promise<ReadonlySet<string>> {
-  const snapshot = await readSnapshot(client);
+  const snapshot = await readSnapshot(client, briefWaitingRows);
   printOnce(client, snapshot, host, true);
   const causes = snapshot.problems === null ? [] : objectsOf(snapshot.problems, 'causes').slice(0, briefCauses);
   return new Set(
@@ -467,7 +469,7 @@ function printOnce(client: ApiClient, snapshot: Snapshot, host: CliHost, isBrief
 export async function showTop({ api, json, once }: TopOptions, host: CliHost): Promise<void> {
   const { openScreen } = host.terminal;
   await withApi(api, host, async (client) => {
-    const snapshot = await readSnapshot(client);
+    const snapshot = await readSnapshot(client, maxRows);
     if (json) host.output.out(`${snapshotJson(snapshot)}\n`);
     else if (once || openScreen === null) printOnce(client, snapshot, host, false);
     else await new Top(client, host, snapshot).run(openScreen());
@@ -517,7 +519,7 @@ class Top {
   /** Updates the data. If the server doesn't respond, the old data remains visible, with a notice. */
   async #refresh(): Promise<void> {
     try {
-      this.#snapshot = await readSnapshot(this.#client, answerTimeoutMs);
+      this.#snapshot = await readSnapshot(this.#client, maxRows, answerTimeoutMs);
       this.#problem = null;
     } catch (error) {
       if (!(error instanceof CliError)) throw error;

@@ -65,11 +65,9 @@ export interface DuePlan extends PlanRef {
   readonly atMs: WallMs;
 }
 
-/** Number of keys that are read at once. A node often has room for only a few runs. */
-const KEYS_PER_READ = 32;
 
 function* dueIn(reads: Reads, list: string, untilMs: WallMs): Generator<DuePlan, undefined> {
-  for (const key of keysOf(reads, list, list, KEYS_PER_READ)) {
+  for (const key of keysOf(reads, list, list)) {
     const ref = parseListKey(key);
     if (ref.atMs > untilMs) return;
     yield ref;

@@ -26,7 +26,8 @@ export interface PlanQuery {
   readonly isWanted?: (run: PlannedRecord) => boolean;
 }
 
-/** Number of keys that are read at once. */
+/** Number of keys that are read at once. It grows, because many callers only need the first ones. */
+const FIRST_KEYS = 8;
 const KEYS_PER_READ = 200;
 
 /** `position`: the entry in its list, after which a later page can continue. */
@@ -41,13 +42,19 @@ export function* upcomingRefs(state: Reads, job: JobName | null, fromMs = 0, aft
     lists.findIndex((list) => after.startsWith(list)),
   );
   for (const list of lists.slice(firstList)) {
-    // Waiting runs are sorted by job first.
-    const first = list === planLists.allWaiting ? list : list + timeKey(fromMs);
-    for (const position of keysOf(state, list, after.startsWith(list) && after > first ? `${after}\0` : first)) {
-      const ref = parseListKey(position);
-      if (ref.atMs >= fromMs) yield { ...ref, position };
+    const next = after.startsWith(list) ? `${after}\0` : list;
+    for (const part of list === planLists.allWaiting ? queuesFrom(state, next) : [list]) {
+      const first = part + timeKey(fromMs);
+      const isContinued = next > first;
+      for (const position of keysOf(state, part, isContinued ? next : first))
+        yield { ...parseListKey(position), position };
     }
   }
+}
+
+/** Waiting runs are sorted by job first, so the queue of each job has to be searched for a time. */
+function* queuesFrom(state: Reads, position: string): Generator<string> {
+  for (const { jobId } of firstOfEachJob(state, planLists.allWaiting, position)) yield planLists.waiting(jobId);
 }
 
 /** Whether a client's text can be such a position. */
@@ -55,18 +62,19 @@ export const isPosition = (text: string): boolean =>
   Buffer.byteLength(text) < 1_000 &&
   [planLists.allWaiting, planLists.due, planLists.allOfJobs].some((list) => text.startsWith(list));
 
-export function* keysOf(state: Reads, list: string, first: string, keysPerRead = KEYS_PER_READ): Generator<string> {
-  for (let from: string | null = first; from !== null; ) {
+export function* keysOf(state: Reads, list: string, first: string): Generator<string> {
+  let length = FIRST_KEYS;
+  for (let from: string | null = first; from !== null; length = Math.min(2 * length, KEYS_PER_READ)) {
     const keys: string[] = [];
-    state.scan('planIndex', list, (key) => keys.push(key) <= keysPerRead, from);
-    yield* keys.slice(0, keysPerRead);
-    from = keys[keysPerRead] ?? null;
+    state.scan('planIndex', list, (key) => keys.push(key) <= length, from);
+    yield* keys.slice(0, length);
+    from = keys[length] ?? null;
   }
 }
 
 /** Yields the first entry of each job in a list that is sorted by job first. */
-function* firstOfEachJob(state: Reads, list: string): Generator<ReturnType<typeof parseListKey>> {
-  for (let from = list; ; ) {
+function* firstOfEachJob(state: Reads, list: string, first = list): Generator<ReturnType<typeof parseListKey>> {
+  for (let from = first; ; ) {
     const keys: string[] = [];
     state.scan('planIndex', list, (key) => keys.push(key) === 0, from);
     if (keys[0] === undefined) return;
@@ -119,10 +127,21 @@ export function anyPlanOf(state: Reads, jobId: string): PlannedRecord | undefine
   return key === undefined ? undefined : readPlan(state, parseListKey(key));
 }
 
-/** Yields the retries that the table `work` doesn't have, of one job or of all. */
-export function* sleepingAttempts(state: Reads, job: JobName | null): Generator<UnplacedWork> {
+/** Yields the existing jobs with runs that sleep as their own records. */
+export function* jobsWithSleepers(state: Reads): Generator<JobName> {
+  for (const ref of firstOfEachJob(state, planLists.allAsleep)) {
+    const run = readPlan(state, ref);
+    if (run !== undefined && hasJob(state, run)) yield run.job;
+  }
+}
+
+/** Yields the retries that the table `work` doesn't have, of one job or of all, without the first `skipped`. */
+export function* sleepingAttempts(state: Reads, job: JobName | null, skipped = 0): Generator<UnplacedWork> {
   const list = job === null ? planLists.allAsleep : planLists.asleepOf(state.get('jobIds', job) ?? '');
+  let position = 0;
   for (const key of keysOf(state, list, list)) {
+    position += 1;
+    if (position <= skipped) continue;
     const run = readPlan(state, parseListKey(key));
     const work = run !== undefined && hasJob(state, run) ? sleepingAttemptOf(run) : undefined;
     if (work !== undefined) yield work;
