@@ -26,6 +26,8 @@ export interface SimulationOptions {
   readonly maxEvents: number;
   /** Whether events are added to the trace hash, which takes time. */
   readonly isTraced: boolean;
+  /** The actors whose random numbers are always 0. */
+  readonly predictableActors: readonly string[];
   /**
    * Replaces the codec of the network. Returns null if the message can't be sent. By default, `structuredClone`, which
    * leaves references to actors unchanged.
@@ -40,6 +42,7 @@ const DEFAULTS: SimulationOptions = {
   startWallMs: Date.UTC(2026, 0, 1),
   maxEvents: 10_000_000,
   isTraced: true,
+  predictableActors: [],
   networkCodec: (envelope) => structuredClone(envelope),
 };
 

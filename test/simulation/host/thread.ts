@@ -122,7 +122,8 @@ export class SimulatedThread {
       monoNow,
       wallNowNs,
       wallNow: () => wallMsOf(wallNowNs()),
-      randomFor: (actor) => random.fork(`${name}/${actor}`),
+      randomFor: (actor) =>
+        simulation.options.predictableActors.includes(actor) ? { below: () => 0 } : random.fork(`${name}/${actor}`),
       requestPump: () => this.#requestPump(),
       wakeAt: (at) => this.#wake(at),
       sendToNode: (target, envelope) => simulation.sendToNode(node, target, envelope),

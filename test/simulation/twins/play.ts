@@ -40,7 +40,9 @@ export class Play {
 
   static async run({ jobs, steps, rounds }: History, twins: readonly Twin[]): Promise<Play> {
     // This seed only changes the delays of messages and disks. A difference that depends on it is a race.
-    const cluster = await Cluster.start({ agents: 2, seed: Number(process.env.TWINS_TIMING ?? 1) });
+    const seed = Number(process.env.TWINS_TIMING ?? 1);
+    // The dispatcher shortens each pause before a retry at random. Over several retries, twins would drift into different rounds.
+    const cluster = await Cluster.start({ agents: 2, seed, predictableActors: ['dispatcher'] });
     const owners = twins.map((twin) => new Owner(cluster, twin, jobs));
     const play = new Play(cluster, owners);
     await play.#forEach((owner) => owner.apply());

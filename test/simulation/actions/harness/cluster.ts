@@ -13,6 +13,8 @@ interface ClusterOptions {
   readonly seed?: number;
   /** The agents are a1 to aN, and have the tags `kind: agent` and `node: NAME`. The server is s1. */
   readonly agents: number;
+  /** See `SimulationOptions`. */
+  readonly predictableActors?: readonly string[];
 }
 
 export interface Printed extends CliResult {
@@ -200,8 +202,8 @@ export class Cluster {
   }
 
   #createFleet(atMs: number): Fleet {
-    const { seed = 1, agents } = this.#options;
-    const simulation = { startWallMs: MIDNIGHT_MS + atMs, isTraced: false };
+    const { seed = 1, agents, predictableActors = [] } = this.#options;
+    const simulation = { startWallMs: MIDNIGHT_MS + atMs, isTraced: false, predictableActors };
     // The ID of a cluster depends on its seed.
     const fleet = new Fleet(seed + atMs, {
       servers: 1,
