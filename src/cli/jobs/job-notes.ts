@@ -101,6 +101,8 @@ interface AppliedFiles {
   readonly shortJobs: ReadonlySet<string>;
   /** The jobs on the server, which may be the parents of the new ones. */
   readonly stored: readonly JsonObject[];
+  /** Like `stored`, including the offsets that an upgrade has added. */
+  readonly withOffsets?: readonly JsonObject[];
 }
 
 const maxWarnings = 20;
@@ -115,7 +117,11 @@ export async function warningsOf(
   client: ApiClient,
   jobs: readonly JsonObject[],
   host: CliHost,
-  { planned, shortJobs, stored }: AppliedFiles = { planned: [], shortJobs: new Set(), stored: [] },
+  { planned, shortJobs, stored, withOffsets = stored }: AppliedFiles = {
+    planned: [],
+    shortJobs: new Set(),
+    stored: [],
+  },
 ): Promise<string> {
   const orPlanned = (wanted: Setting['section'], has: Has | undefined): Has | undefined =>
     has && ((name) => has(name) || planned.some((one) => one.section === wanted && one.name === name));
@@ -154,7 +160,8 @@ export async function warningsOf(
   const aboutChains =
     joinWarnings(submitted, stored, context) +
     chainNote(submitted, stored, context) +
-    stepNotes(submitted, stored, context);
+    stepNotes(submitted, stored, context) +
+    offsetNotes(submitted, withOffsets, context);
   const aboutRates = await rateNotes(client, submitted, planned, context);
   return aboutMail + aboutWebhooks + warningLines(read, submitted, context, shortJobs) + aboutChains + aboutRates;
 }
@@ -223,17 +230,35 @@ function stepNotes(jobs: readonly SubmittedJob[], stored: readonly JsonObject[],
       ({ isWarning, text }) => `${isWarning ? 'Warning' : 'Note'}: job ${visible(`${job.name}: ${text}`)}\n`,
     );
   });
+  return firstNotes(lines);
+}
+
+/** Announces which offsets the new schedules make outdated. */
+function offsetNotes(
+  jobs: readonly SubmittedJob[],
+  stored: readonly JsonObject[],
+  { rules, nowMs }: WarningContext,
+): string {
+  const storedJson = new Map(stored.map((job) => [textOf(job, 'name'), job]));
+  const filed = new Map<string, SubmittedJob>(jobs.map((job) => [job.name, job]));
+  const before = { job: (name: string) => readJobs([storedJson.get(name) ?? []].flat())[0]?.job };
+  const afterwards = { job: (name: string) => filed.get(name) ?? before.job(name) };
   const dueMsOf = (root: SubmittedJob): number =>
     Number(rules.dueTimes(root, nowMs, nowMs)[Symbol.iterator]().next().value);
-  for (const { name } of stored.filter(({ after }) => isJsonObject(after) && after.offsets !== undefined)) {
-    const join = storedJob(String(name));
-    if (join === null || filed.get(join.name)?.after?.offsets != null) continue;
-    const before = outdatedOffsets({ job: (one) => storedJob(one) ?? undefined }, join, dueMsOf);
-    for (const parent of outdatedOffsets(chains, join, dueMsOf).filter((one) => !before.includes(one)))
-      lines.push(
-        `Note: job ${visible(`${name}: the offset of ${parent}`)} doesn't fit the new schedules. If an upgrade has added it, it is removed, and the closest due times are paired\n`,
-      );
-  }
+  const joins = readJobs(stored.filter(({ after }) => isJsonObject(after) && after.offsets !== undefined));
+  const lines = joins.flatMap(({ job: join }) => {
+    if (filed.get(join.name)?.after?.offsets != null) return [];
+    const known = outdatedOffsets(before, join, dueMsOf);
+    const parents = outdatedOffsets(afterwards, join, dueMsOf).filter((one) => !known.includes(one));
+    return parents.map(
+      (parent) =>
+        `Note: job ${visible(`${join.name}: the offset of ${parent}`)} doesn't fit the new schedules. If an upgrade has added it, it is removed, and the closest due times are paired\n`,
+    );
+  });
+  return firstNotes(lines);
+}
+
+function firstNotes(lines: readonly string[]): string {
   const more = lines.length > maxWarnings ? `Note: and ${lines.length - maxWarnings} more notes like these\n` : '';
   return lines.slice(0, maxWarnings).join('') + more;
 }

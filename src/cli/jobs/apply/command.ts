@@ -206,6 +206,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
       planned: read.settings,
       shortJobs: read.shortJobs,
       stored,
+      withOffsets: relevant,
     });
     report(read.warnings + settings.notes + unsupported.notes + warnings, options, host);
     if (!dryRun && options.yes !== true) warnOfRunCounts(rehearsals, host);
