@@ -1,4 +1,5 @@
 import type { JobName } from '../../../../src/common/units.ts';
+import { sourceOf } from '../../../../src/state/runs/launch/purposes.ts';
 import type { WorkRef } from '../../../../src/state/runs/records.ts';
 
 /** The work of a job in one cycle, and the work of its parents that it has got or waits for. */
@@ -22,6 +23,8 @@ export interface LinkedJob {
 
 export const keyOfWork = ({ forMs, id }: WorkRef): string => `${forMs} ${id}`;
 
+const mayStandIn = ({ work, isDone }: Step): boolean => isDone && sourceOf(work) === 'request';
+
 /**
  * Puts the steps of a chain into its cycles, oldest first. A child has the work of its parent, so most steps simply share
  * a time. Only a join knows which times of different schedules belong together. `jobs` has each job after its parents.
@@ -42,7 +45,11 @@ export function columnsOf<One extends Step>(
     // A result can serve several cycles, and then appears in each of them.
     for (const { job, work } of step.inputs) {
       const input = stepsOf.get(job)?.get(keyOfWork(work));
-      if (input !== undefined) put(input, column);
+      if (input === undefined) continue;
+      // A manual run that has stood in for a step is no cycle, and must not hide that this step is still not done.
+      const replaced = mayStandIn(input) ? stepsOf.get(job)?.get(keyOfWork(step.work)) : undefined;
+      if (replaced !== undefined) placed.add(input);
+      put(replaced ?? input, column);
     }
   };
   const place = (step: One): void => {

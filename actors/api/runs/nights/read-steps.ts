@@ -112,6 +112,6 @@ function inputsOf(
     const purpose = run && purposeOf(run);
     return purpose ? { job: parent, work: purpose } : [];
   };
-  const follows = [...(owed?.follows ?? []), ...(runs.at(-1)?.startedBy?.parents ?? [])];
+  const follows = [...(owed?.follows ?? []), ...runs.toReversed().flatMap(({ startedBy }) => startedBy?.parents ?? [])];
   return [...(owed?.blockedBy ?? []), ...kept, ...follows.flatMap(workOf)];
 }

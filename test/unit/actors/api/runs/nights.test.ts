@@ -40,6 +40,27 @@ it.each(['orders', 'prices', 'stock', 'mail'])('a night has the times that a joi
   ]);
 });
 
+it.each(['a', 'b', 'd'])(
+  'a manual run that stands in for a failed step neither hides it nor adds a night (%s)',
+  (chosen) => {
+    const world = new NightWorld('2027-03-01T12:00:00Z')
+      .save('a', at('@manually'))
+      .save('b', follows('a'))
+      .save('c', follows('a'))
+      .save('d', follows('b', 'c'));
+    world.behaviour = (job) => ({ fails: job === 'b' });
+    world.ask('POST', '/v1/jobs/a/run');
+    world.pass(10);
+    world.behaviour = () => undefined;
+    world.ask('POST', '/v1/jobs/b/run');
+    world.pass(10);
+    expect(gridOf(nightsOf(world, chosen))).toEqual(['03-01 12:00: a succeeded, b failed, c succeeded, d succeeded']);
+    world.rerun({ not_repeated: true });
+    world.pass(10);
+    expect(gridOf(nightsOf(world, chosen))).toEqual(['03-01 12:00: a succeeded, b repaired, c succeeded, d repaired']);
+  },
+);
+
 it('a rerun stays in its night, and the date of a step names it for both actions', () => {
   const [repeated, marked] = [withFailedPrices(), withFailedPrices()];
   const step = nightsOf(repeated, 'mail').nights[1]?.steps[1];
