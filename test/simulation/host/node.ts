@@ -182,6 +182,11 @@ export class SimulatedNode {
     this.#wallOffsetMs += byMs;
   }
 
+  /** Keeps the monotonic clock from counting time that `Simulation.skip` has just skipped. */
+  holdMonoClock(skippedMs: number): void {
+    this.#monoBaseMs -= skippedMs;
+  }
+
   wallNow(): WallMs {
     return wallMsOf(this.#wallNowNs());
   }

@@ -26,6 +26,8 @@ export interface SimulationOptions {
   readonly maxEvents: number;
   /** Whether events are added to the trace hash, which takes time. */
   readonly isTraced: boolean;
+  /** Whether actors check their invariants after each batch, which takes long with hundreds of nodes. */
+  readonly checksActors: boolean;
   /** The actors whose random numbers are always 0. */
   readonly predictableActors: readonly string[];
   /**
@@ -42,6 +44,7 @@ const DEFAULTS: SimulationOptions = {
   startWallMs: Date.UTC(2026, 0, 1),
   maxEvents: 10_000_000,
   isTraced: true,
+  checksActors: true,
   predictableActors: [],
   networkCodec: (envelope) => structuredClone(envelope),
 };
@@ -69,6 +72,7 @@ export class Simulation {
   readonly #linkFreeAtUs = new Map<string, number>();
   readonly #trace = new TraceHash();
   #nowUs = 0;
+  #lastEventUs = 0;
 
   constructor(seed: number, options: Partial<SimulationOptions> = {}) {
     this.options = { ...DEFAULTS, ...options };
@@ -153,8 +157,9 @@ export class Simulation {
     const at = this.#queue.nextAt();
     if (at === null) return false;
     const action = this.#queue.popDue(at);
-    assert(action !== null && at >= this.#nowUs, 'events must be in the order of their times');
-    this.#nowUs = at;
+    assert(action !== null && at >= this.#lastEventUs, 'events must be in the order of their times');
+    this.#lastEventUs = at;
+    this.#nowUs = Math.max(this.#nowUs, at);
     action();
     this.afterEvent();
     return true;
@@ -165,6 +170,11 @@ export class Simulation {
     const endUs = this.#nowUs + Math.ceil(durationMs * 1000);
     this.#run(() => false, endUs);
     this.#nowUs = endUs;
+  }
+
+  /** Lets time pass as if all machines were suspended. The events of this time then happen at its end, in their order. */
+  skip(durationMs: number): void {
+    this.#nowUs += Math.ceil(durationMs * 1000);
   }
 
   /** Runs until `predicate`, which is called after each event, returns true. Fails after `withinMs` of virtual time. */

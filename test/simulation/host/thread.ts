@@ -117,7 +117,7 @@ export class SimulatedThread {
     const { simulation, node, name, random, metrics, monoNow, wallNowNs, report, log } = this.#options;
     return {
       logLevel: 'debug',
-      checkAlways: true,
+      checkAlways: simulation.options.checksActors,
       metrics,
       monoNow,
       wallNowNs,

@@ -1,7 +1,7 @@
 import { shortfallsOf } from '../../../actors/api/jobs/nodes/due-work.ts';
 import { jobNodeOf, type NodeState } from '../../../actors/api/jobs/nodes/node-groups.ts';
 import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
-import { instanceName, jobOfInstance, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
+import { instanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
@@ -33,11 +33,6 @@ export class AbsentFleet {
     }
     for (const job of this.#jobs) matchNodes(this.state, job, { matched: hosts });
     this.state.nowMs = wallMs(this.state.nowMs + 1);
-  }
-
-  remove(hosts: readonly string[]): void {
-    for (const host of hosts) this.hosts.delete(host);
-    for (const job of this.#jobs) matchNodes(this.state, job, { removed: hosts });
   }
 
   shutDown(hosts: readonly string[]): void {
@@ -75,14 +70,14 @@ export class AbsentFleet {
   }
 
   /** The job is due now. The hosts that are present succeed, and the work of the others waits. */
-  due(job: string, gapMs = HOUR_MS): void {
+  due(job: string): void {
     const { state } = this;
     const itemOf = (name: string, hosts: readonly string[]) => ({
       name: jobName(name),
       scheduleRevision: state.job(name).scheduleRevision,
       scheduledAtMs: state.nowMs,
       targets: hosts.flatMap((host) => this.#targetsOn(host)),
-      next: instantOfMs(wallMs(state.nowMs + gapMs)),
+      next: instantOfMs(wallMs(state.nowMs + HOUR_MS)),
     });
     const hosts = [...this.hosts];
     const items = this.#jobs.includes(job)
@@ -95,12 +90,11 @@ export class AbsentFleet {
   }
 
   /** Runs the waiting work of the hosts that are back, and gives up the rest. */
-  endWaits(isChosen: (job: string, host: string) => boolean = () => true): void {
-    const items = this.state.reader.list('work').flatMap(({ job, stamp, node }) => {
+  endWaits(): void {
+    const items = this.state.reader.list('work').map(({ job, stamp, node }) => {
       const host = node ?? nodeOfInstance(job);
       const isCordoned = this.state.reader.get('cordons', host) !== undefined;
-      const item = { job, stamp, targets: this.#targetsOn(host), ...(isCordoned && { cordonedNode: host }) };
-      return isChosen(jobOfInstance(job), host) ? item : [];
+      return { job, stamp, targets: this.#targetsOn(host), ...(isCordoned && { cordonedNode: host }) };
     });
     this.#run({ type: 'assign', nowNs: wallNsOf(this.state.nowMs), items });
   }
