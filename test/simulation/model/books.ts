@@ -256,8 +256,8 @@ export class Books {
         isOnAllNodes(job) ||
         (job.retries ?? 0) > 0;
       // The part of one node can be dropped while it waits for its turn, or for another attempt.
-      const isAboutPart =
-        run !== undefined && (isOnAllNodes(job) || job.rollout !== undefined) && (run.mayBeLate || hasLimit(job));
+      const needsItsNode = isOnAllNodes(job) || job.rollout !== undefined || job.per_node === true;
+      const isAboutPart = run !== undefined && needsItsNode && (run.mayBeLate || hasLimit(job));
       const untilMs = isAboutPart ? Math.max(given.untilMs, run.untilMs) : given.untilMs;
       return mayAlsoRun && isAbout(note, given) && meant.some((reason) => reason.wasTrue({ ...given, untilMs }));
     };

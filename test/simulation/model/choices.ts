@@ -89,7 +89,7 @@ const hasDueTimes = (job: Job): boolean => dueTimesOf(job.schedule, 0, 90_000).l
 type Choice = readonly [weight: number, choose: (chooser: Chooser, atS: number) => readonly Action[]];
 
 /** For each kind of action: how often it is chosen, and how. */
-export const choices: Readonly<Record<Exclude<UserAction['type'], 'addDefaults'>, Choice>> = {
+export const choices: Readonly<Record<Exclude<UserAction['type'], 'addDefaults' | 'editJoin'>, Choice>> = {
   run: [
     4,
     (chooser, atS) =>
@@ -234,9 +234,14 @@ export const choices: Readonly<Record<Exclude<UserAction['type'], 'addDefaults'>
 };
 
 /** Returns the next actions of a user, chosen among those that make sense in this situation. */
-export function chooseActions(dice: Dice, situation: Situation): readonly Action[] {
+export function chooseActions(
+  dice: Dice,
+  situation: Situation,
+  kinds: readonly string[] = Object.keys(choices),
+): readonly Action[] {
   const chooser = new Chooser(dice, situation);
-  const all = Object.values(choices).map(([weight, choose]) => [weight, choose(chooser, situation.atS)] as const);
+  const allowed = Object.entries(choices).filter(([kind]) => kinds.includes(kind));
+  const all = allowed.map(([, [weight, choose]]) => [weight, choose(chooser, situation.atS)] as const);
   const possible = all.filter(([, actions]) => actions.length > 0);
   return possible.length === 0 ? [] : dice.weighted(possible);
 }

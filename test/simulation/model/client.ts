@@ -4,7 +4,7 @@ import { textOf } from '../../support/api/api-harness.ts';
 import type { Fleet } from '../support/fleet.ts';
 import type { HttpEnd } from '../support/simulated-http.ts';
 import type { JobView, Listed, Note, Step, View } from './history.ts';
-import { msOfTime } from './scenario.ts';
+import { MIDNIGHT_MS, msOfTime } from './scenario.ts';
 
 const RESPONSE_MS = 60_000;
 
@@ -48,6 +48,13 @@ const listedOf = ({ scheduled_at, params, state, nodes }: RunJson): Listed => ({
   ...(nodes && { nodes }),
 });
 
+const shiftTimes = (json: string, byMs: number): string =>
+  byMs === 0
+    ? json
+    : json.replace(/202\d-\d\d-\d\dT[\d:.]+Z/g, (time) =>
+        new Date(Date.parse(time) + byMs).toISOString().replace('.000', ''),
+      );
+
 /** Sends requests to the leader, and translates the responses into the terms of a history. */
 export class Client {
   readonly #fleet: Fleet;
@@ -84,8 +91,11 @@ export class Client {
 
   /** Returns the body of a successful response. Undefined if the request was refused, or if there is no leader. */
   send<Body = object>(method: string, target: string, body?: object, headers?: ReadonlyMap<string, string>) {
-    const bytes = Buffer.from(body === undefined ? '' : JSON.stringify(body));
-    return this.exchange(method, target, bytes, headers) ? (JSON.parse(this.#text || '{}') as Body) : undefined;
+    // The model writes all times as if the simulation had begun at midnight.
+    const earlyMs = MIDNIGHT_MS - this.#fleet.simulation.options.startWallMs;
+    const bytes = Buffer.from(body === undefined ? '' : shiftTimes(JSON.stringify(body), -earlyMs));
+    if (!this.exchange(method, target, bytes, headers)) return undefined;
+    return JSON.parse(shiftTimes(this.#text || '{}', earlyMs)) as Body;
   }
 
   require(method: string, target: string, body: object): void {
@@ -105,7 +115,10 @@ export class Client {
     if (waiting === undefined || running === undefined) return undefined;
     const jobs = new Map<string, JobView>();
     for (const [first, name] of this.names) {
-      const job = shown.find((one) => one.name === name);
+      // The list of jobs leaves out instances.
+      const job = name.includes('@')
+        ? this.send<JobJson>('GET', `/v1/jobs/${name}`)
+        : shown.find((one) => one.name === name);
       if (job === undefined) continue;
       jobs.set(first, {
         isFailing: job.status.endsWith('failed'),
@@ -148,6 +161,6 @@ export class Client {
   stepsOf(rerun: number): readonly Step[] {
     const { steps = [] } = this.send<{ steps: readonly RunJson[] }>('GET', `/v1/reruns/${rerun}`) ?? {};
     // A rename only appends letters.
-    return steps.map((step) => ({ ...listedOf(step), job: step.job.charAt(0) }));
+    return steps.map((step) => ({ ...listedOf(step), job: step.job.replace(/x+$/, '') }));
   }
 }

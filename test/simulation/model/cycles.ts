@@ -159,7 +159,7 @@ function findCycleByTime(books: Books, job: Job): CycleFinder | undefined {
   const periods = new Set(dueTimes.map(([first = 0, second = 0]) => second - first));
   const [periodMs = 0] = periods;
   const isSteady = (one: Job): boolean =>
-    (one.starts_at ?? one.disabled) === undefined &&
+    (one.starts_at ?? one.disabled ?? one.calendars) === undefined &&
     !timeline.has(one, ['delete']) &&
     timeline.deeds(one, ['edit']).every(({ schedule }) => schedule === undefined);
   if (periods.size > 1 || periodMs <= 0 || !line.every(isSteady)) return undefined;
@@ -168,9 +168,11 @@ function findCycleByTime(books: Books, job: Job): CycleFinder | undefined {
   // The first parent leads in a tie. The other one contributes its closest due time, or the earlier in a tie.
   const [leader = job] = timeline.parentsOf(job).flatMap((parent) => timeline.rootsOf(parent));
   const [leadingMs = 0] = timeline.dueTimes(leader);
+  const offsetMsOf = ({ name }: Job): number => msOf(job.after?.offsets?.[name] ?? '0s');
   const numberOf = (origin: Run): number => {
     const [firstMs = 0] = timeline.dueTimes(origin.job);
-    const shift = Math.floor((firstMs - leadingMs) / periodMs + 0.5);
+    const offsetMs = offsetMsOf(origin.job) - offsetMsOf(leader);
+    const shift = Math.floor((firstMs - offsetMs - leadingMs) / periodMs + 0.5);
     return origin.isRequested ? Number.NaN : (origin.forMs - firstMs) / periodMs + shift;
   };
   return (run) => {

@@ -27,7 +27,7 @@ export const schedules: Readonly<Record<string, readonly [number, (dice: Dice, p
 };
 
 /** Removes the keys whose values are undefined. */
-const tidy = (job: object): Job => JSON.parse(JSON.stringify(job));
+export const tidy = (job: object): Job => JSON.parse(JSON.stringify(job));
 
 /** Draws what starts a job: a schedule, or some of the earlier jobs. */
 function drawStart(dice: Dice, earlier: readonly string[], periodS: number): object {
@@ -40,7 +40,7 @@ function drawStart(dice: Dice, earlier: readonly string[], periodS: number): obj
   return { after: { jobs: parents, when: dice.oneIn(8, 'any'), on, within: dice.oneIn(3, dice.pick('9s', '30s')) } };
 }
 
-function drawJob(dice: Dice, name: string, earlier: readonly string[], periodS: number): Job {
+export function drawJob(dice: Dice, name: string, earlier: readonly string[], periodS: number): Job {
   const keys: Record<string, unknown> = { name, ...drawStart(dice, earlier, periodS) };
   for (const [path, draw] of Object.entries(drawnKeys)) {
     const value = draw(dice);
@@ -68,7 +68,7 @@ function withTagsOfParents(jobs: readonly Job[]): readonly Job[] {
   return jobs.map((job) => ({ ...job, tags: tagsOf(job) }));
 }
 
-function drawPhases(dice: Dice, job: Job): readonly Phase[] {
+export function drawPhases(dice: Dice, job: Job): readonly Phase[] {
   return Array.from({ length: dice.pick(0, 1, 1, 2) + Number(isPoll(job)) }, () => {
     const fromS = dice.between(0, 110);
     const toS = Math.min(LAST_ACTION_S, fromS + dice.pick(8, 25, 45, 70));
@@ -83,9 +83,9 @@ function drawPhases(dice: Dice, job: Job): readonly Phase[] {
 }
 
 /** Users don't act at due times, so that the model knows what came first. */
-const drawTime = (dice: Dice): number => dice.between(FIRST_ACTION_S, LAST_ACTION_S) + 0.55;
+export const drawTime = (dice: Dice): number => dice.between(FIRST_ACTION_S, LAST_ACTION_S) + 0.55;
 
-function drawFault(dice: Dice): Action {
+export function drawFault(dice: Dice): Action {
   const [atS, forS] = [drawTime(dice), dice.pick(6, 15, 40)];
   return dice.pick<Action>(
     { atS, type: dice.pick('killLeader', 'killServers', 'breakReceivers'), forS },

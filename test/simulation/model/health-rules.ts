@@ -146,7 +146,9 @@ function* checkStates(books: Books): Generator<Contradiction> {
       const mayBeHidden = view.problems.length > 0 && timeline.isDisturbed(0, atMs);
       const last = books.of(job).findLast((run) => must(run, 'failure') && run.untilMs <= atMs);
       const isMuted = last !== undefined && mayBeMuted(books, last);
-      if (expected && !hasProblem && !isDisabled && !mayBeHidden && !isMuted)
+      // Instances share the problem of their job, which only opens after several failures.
+      const needsProblem = expected && job.per_node !== true;
+      if (needsProblem && !hasProblem && !isDisabled && !mayBeHidden && !isMuted)
         yield { rule: 'a failing job has no problem', details };
       if (!expected && (hasProblem || view.isPausedByFailures)) yield { rule: 'a working job has a problem', details };
     }

@@ -3,18 +3,35 @@ import { Books } from './books.ts';
 import { checkChannels } from './channel-rules.ts';
 import { checkHealth } from './health-rules.ts';
 import type { Contradiction, History } from './history.ts';
+import { jobOfInstance, withInstances } from './instances.ts';
 import { checkLists } from './list-rules.ts';
 import { checkNotes } from './note-rules.ts';
 import { checkPrivacy } from './privacy-rules.ts';
 import { checkResults } from './result-rules.ts';
 import { formatScenario, type Job, parentsOf, type Scenario } from './scenario.ts';
 import { checkStarts } from './start-rules.ts';
+import { checkSum } from './sum-rule.ts';
 import { checkWork } from './work-rules.ts';
 import { play } from './world.ts';
 
+/** All rules but the sum assume that a job keeps its parents. */
+function withoutEditedJoins(history: History): History {
+  const { scenario, deeds, processes, views } = history;
+  const edited = new Set(deeds.flatMap((deed) => (deed.type === 'editJoin' ? deed.job : [])));
+  if (edited.size === 0) return history;
+  return {
+    ...history,
+    scenario: { ...scenario, jobs: scenario.jobs.filter(({ name }) => !edited.has(name)) },
+    processes: processes.filter(({ job }) => !edited.has(job)),
+    views: views.map((view) => ({ ...view, jobs: new Map([...view.jobs].filter(([name]) => !edited.has(name))) })),
+  };
+}
+
 /** Yields everything in a history that contradicts the model. */
-export function* contradictionsIn(history: History): Generator<Contradiction> {
-  const books = new Books(history);
+export function* contradictionsIn(played: History): Generator<Contradiction> {
+  const history = withInstances(played);
+  if (history.scenario.isPeriodic === true) yield* checkSum(history);
+  const books = new Books(withoutEditedJoins(history));
   yield* books.contradictions;
   for (const check of [
     checkWork,
@@ -25,9 +42,9 @@ export function* contradictionsIn(history: History): Generator<Contradiction> {
     checkNotes,
     checkAlarms,
     checkChannels,
-    checkPrivacy,
   ])
     yield* check(books);
+  yield* checkPrivacy(played);
   yield* history.incidents;
 }
 
@@ -40,8 +57,10 @@ export async function findContradictions(scenario: Scenario): Promise<readonly C
 /** Yields scenarios that lack one part of this one. */
 function* simpler(scenario: Scenario): Generator<Scenario> {
   const { jobs, phases, breakages = [], actions, servers } = scenario;
-  for (const { name } of jobs.filter((job) => !jobs.some((other) => parentsOf(other).includes(job.name)))) {
-    const isOther = (part: object): boolean => !('job' in part) || part.job !== name;
+  const laterParents = actions.flatMap((action) => (action.type === 'editJoin' ? action.after.jobs : []));
+  const parents = [...jobs.flatMap(parentsOf), ...laterParents];
+  for (const { name } of jobs.filter((job) => !parents.includes(job.name))) {
+    const isOther = (part: object): boolean => !('job' in part) || jobOfInstance(String(part.job)) !== name;
     yield {
       ...scenario,
       jobs: jobs.filter((job) => job.name !== name),
@@ -58,7 +77,8 @@ function* simpler(scenario: Scenario): Generator<Scenario> {
   for (const [at, job] of jobs.entries())
     for (const key of Object.keys(job)) {
       const isNeeded =
-        ['name', 'schedule', 'parent_job', 'after', 'tags', 'heartbeat', 'trigger'].includes(key) ||
+        ['name', 'schedule', 'parent_job', 'after', 'tags', 'heartbeat', 'trigger', 'per_node'].includes(key) ||
+        (key === 'placement' && job.per_node === true) ||
         (key === 'concurrency' && job.queue_limit !== undefined) ||
         (key === 'params' && actions.some((action) => action.type === 'plan' || 'order' in action)) ||
         (key === 'notify' && scenario.teams !== undefined && job.recipients !== 'default') ||

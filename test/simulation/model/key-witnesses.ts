@@ -34,6 +34,10 @@ const notify = (keys: Job['notify']): Keys => ({ notify: { on: ['failure'], ...k
 const heartbeat = { grace: '4s', timeout: '40s' };
 const delivery = { atS: 25.55, type: 'deliver', job: 'a', order: 'h1' } as const;
 
+const periodic = (given: Scenario): Scenario => ({ ...given, isPeriodic: true, midnightS: 60 });
+const early = { schedule: '0/20 * * * * *' };
+const late = { schedule: '14/20 * * * * *' };
+
 /** For each key, a scenario in which the model notices if Carillon ignores it. A value can follow the key. */
 export const keyWitnesses: Readonly<Record<string, Scenario>> = {
   schedule: scenario([{}]),
@@ -65,6 +69,13 @@ export const keyWitnesses: Readonly<Record<string, Scenario>> = {
   'after.when': scenario([{}, {}, { after: { jobs: ['a', 'b'], when: 'any' } }]),
   'after.on': scenario([{}, { after: { jobs: ['a'], on: 'failure' } }], 'fail'),
   'after.within': scenario([{}, {}, { after: { jobs: ['a', 'b'], within: '9s' } }], 'slow'),
+  'after.offsets': periodic(scenario([early, late, { after: { jobs: ['a', 'b'], offsets: { b: '14s' } } }])),
+  'calendars.except': periodic(scenario([{ ...early, calendars: { except: ['second-day'] } }, { parent_job: 'a' }])),
+  'calendars.only': periodic(scenario([{ ...early, calendars: { only: ['second-day'] } }, { parent_job: 'a' }])),
+  per_node: periodic({
+    ...scenario([{ ...early, ...onAllNodes, per_node: true, concurrency: 'forbid' }]),
+    phases: [{ job: 'a', fromS: 15, toS: 45, does: 'slow', node: 'a1' }],
+  }),
   'heartbeat.grace': scenario([{ schedule: '0/20 * * * * *', heartbeat }], 'silent'),
   'trigger.params': scenario([{ trigger: { params: { order: 'order' } } }], undefined, delivery),
   'executor_config.nothing_to_do_codes': scenario([{ executor_config: { nothing_to_do_codes: '9' } }], 'idle'),

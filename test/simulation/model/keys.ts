@@ -56,6 +56,8 @@ export const structuralKeys = [
   'after.when',
   'after.on',
   'after.within',
+  // Only `sum-generator.ts` draws these.
+  ...['per_node', 'after.offsets', 'calendars.except', 'calendars.only'],
 ];
 
 const ofExecutors = (keys: string): readonly string[] => keys.split(/\s+/).map((key) => `executor_config.${key}`);
@@ -63,15 +65,10 @@ const ofExecutors = (keys: string): readonly string[] => keys.split(/\s+/).map((
 /** The keys that aren't drawn, by the reason. */
 export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
   'the generator draws it as `recipients` and `breakages`': ['notify.to'],
-  'its instances are ordinary jobs, as instances.property.slow.test.ts shows': ['per_node'],
-  'the scenarios have no calendar days, which pairs.property.slow.test.ts has': ['after.offsets'],
   'it is another way to give the size of a rollout': ['rollout.at_once_percent', 'rollout.stop_after_percent'],
   'the simulation sets it': ['executor_config', 'displayname', 'executor', 'executor_config.command'],
   'it only describes the job, or is the default of notify.to': ['owner', 'owner_email', 'metadata'],
-  'it only changes due times or pauses': [
-    ...['timezone', 'clock_change', 'calendars.except', 'calendars.only'],
-    ...['retry.backoff', 'retry.max_interval'],
-  ],
+  'it only changes due times or pauses': ['timezone', 'clock_change', 'retry.backoff', 'retry.max_interval'],
   'it is about single runs, and is no trouble of the job': [
     'notify.memory_over',
     'notify.cpu_over',

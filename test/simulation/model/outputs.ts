@@ -1,10 +1,11 @@
 import type { Process } from './history.ts';
+import { jobOfInstance } from './instances.ts';
 import { markOf } from './recipients.ts';
 import type { Scenario } from './scenario.ts';
 
 /** Returns the line with which a job fails. */
 export const errorOf = ({ teams }: Scenario, job: string): string =>
-  `error: ${teams === 'sameError' ? 'the database' : job} is broken`;
+  `error: ${teams === 'sameError' ? 'the database' : jobOfInstance(job)} is broken`;
 
 /** The error of a call that gets no response. */
 export const CALL_TIMEOUT = 'the call has timed out';

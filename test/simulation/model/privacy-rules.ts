@@ -1,4 +1,3 @@
-import type { Books } from './books.ts';
 import type { Contradiction, History } from './history.ts';
 import { isNotice, titleOf } from './messages.ts';
 import { privateLinesOf } from './outputs.ts';
@@ -43,7 +42,7 @@ function* checkPages({ scenario, teamViews }: History): Generator<Contradiction>
   }
 }
 
-export function* checkPrivacy({ history }: Books): Generator<Contradiction> {
+export function* checkPrivacy(history: History): Generator<Contradiction> {
   yield* checkMessages(history);
   yield* checkPages(history);
 }

@@ -68,7 +68,7 @@ function* compare(books: Books, result: ResultJson, process: Process, atMs: numb
 function* checkResult(books: Books, result: ResultJson, atMs: number): Generator<string> {
   const { event, text, execution, success, outcome, output = '' } = result;
   // A rename only appends letters.
-  const isForAll = isOnAllNodes(books.timeline.job(result.job.charAt(0)));
+  const isForAll = books.timeline.jobs.some((job) => job.name === result.job.charAt(0) && isOnAllNodes(job));
   // A run that has only failed by leaving out nodes has no failed attempt to show.
   const hasSucceeded = success || (isForAll && text.includes('did not succeed on all nodes'));
   if (success !== (event === 'recovery') || hasSucceeded !== (outcome === 'success'))

@@ -1,5 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
+/** The calendars of a scenario with `midnightS`, and the only day of each. */
+export const calendarDays = { 'first-day': '2025-12-31', 'second-day': '2026-01-01' } as const;
+type Calendar = keyof typeof calendarDays;
+
 /** A job as clients send it to the API. Only the keys that the model reads are declared. */
 export interface Job {
   readonly name: string;
@@ -10,7 +14,10 @@ export interface Job {
     readonly when?: 'all' | 'any';
     readonly on?: 'success' | 'failure' | 'end';
     readonly within?: string;
+    readonly offsets?: Readonly<Record<string, string>>;
   };
+  readonly per_node?: boolean;
+  readonly calendars?: { readonly only?: readonly Calendar[]; readonly except?: readonly Calendar[] };
   readonly tags: { readonly kind: 'agent' | 'agent:1' };
   readonly concurrency?: 'forbid' | 'replace' | 'queue';
   readonly queue_limit?: number;
@@ -76,6 +83,7 @@ export type UserAction = { readonly atS: number } & (
   | { readonly type: 'pause'; readonly job: string; readonly forS: number; readonly onResume: 'skip' | 'run-once' }
   /** Without a schedule, only the owner of the job is changed. */
   | { readonly type: 'edit'; readonly job: string; readonly schedule?: string }
+  | { readonly type: 'editJoin'; readonly job: string; readonly after: NonNullable<Job['after']> }
   | { readonly type: 'backfill'; readonly job: string; readonly dueS: number }
   | { readonly type: 'rerun' | 'dismiss'; readonly job?: string }
   | { readonly type: 'acknowledge' | 'addDefaults' }
@@ -94,10 +102,14 @@ export const serverFaults = ['killLeader', 'killServers'] as const;
 export const agentFaults = ['killAgent', 'killAgents', 'cutAgent'] as const;
 export const nodeFaults = [...serverFaults, ...agentFaults] as const;
 
-/** Everything that happens in one simulation. Times are seconds since midnight, at which the simulation begins. */
+/** Everything that happens in one simulation. Times are seconds since its beginning. */
 export interface Scenario {
   readonly seed: number;
   readonly servers: number;
+  /** When midnight is. It must be a whole minute, and is 0 by default. */
+  readonly midnightS?: number;
+  /** Whether each job has work once in each period of `PERIOD_S`, and at no other time. `sum-rule.ts` requires this. */
+  readonly isPeriodic?: boolean;
   /** Whether it goes on until the longest pauses between messages are over. Otherwise, a shutdown sends what is left. */
   readonly waits?: boolean;
   /** Which pings a heartbeat sends for each run. By default, a start and an end with `rid`. */
@@ -116,6 +128,7 @@ export interface Scenario {
 
 /** The jobs are created within this second. */
 export const CREATED_S = 8;
+export const PERIOD_S = 20;
 export const agents = ['a1', 'a2'] as const;
 
 export const MIDNIGHT_MS = Date.UTC(2026, 0, 1);

@@ -112,7 +112,13 @@ export class Timeline {
       sinceMs = deed.untilMs;
     }
     dueTimes.push(...dueTimesOf(schedule, sinceMs, this.history.endMs));
-    this.#dueTimes.set(job, dueTimes);
-    return dueTimes;
+    const allowed = dueTimes.filter((dueMs) => this.#isInCalendars(job, dueMs));
+    this.#dueTimes.set(job, allowed);
+    return allowed;
+  }
+
+  #isInCalendars({ calendars = {} }: Job, dueMs: number): boolean {
+    const day = dueMs < (this.history.scenario.midnightS ?? 0) * 1_000 ? 'first-day' : 'second-day';
+    return calendars.only?.includes(day) !== false && calendars.except?.includes(day) !== true;
   }
 }

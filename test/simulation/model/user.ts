@@ -3,9 +3,10 @@ import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import type { Client } from './client.ts';
 import { uuidOf } from './elsewhere.ts';
 import type { Answer, Contradiction, Note, Process } from './history.ts';
+import { instancesOf } from './instances.ts';
 import { titleOf } from './messages.ts';
 import { defaultRecipientsIn, newcomers, recipientOf, recipientsOf, reliableDefaults } from './recipients.ts';
-import { type Job, planOf, type Scenario, timeText, type UserAction } from './scenario.ts';
+import { calendarDays, type Job, planOf, type Scenario, timeText, type UserAction } from './scenario.ts';
 
 /** What an accepted action has led to. */
 export interface Effect extends Omit<Answer, 'steps'> {
@@ -45,12 +46,17 @@ export class User {
     this.#client.require('PUT', '/v1/settings', { default_recipients: defaultRecipientsIn(this.#scenario) });
   }
 
+  setUpCalendars(): void {
+    for (const [name, day] of Object.entries(calendarDays))
+      this.#client.require('PUT', `/v1/calendars/${name}`, { days: [day] });
+  }
+
   disableAll(): void {
     for (const job of this.#jobs.keys()) this.#setDisabled(job, true);
   }
 
   create(job: Job): void {
-    this.#client.names.set(job.name, job.name);
+    for (const { name } of instancesOf(job)) this.#client.names.set(name, name);
     this.#jobs.set(job.name, job);
     this.#client.require('POST', '/v1/jobs', this.#definitionOf(job));
     if ((job.heartbeat ?? job.trigger) !== undefined)
@@ -137,6 +143,8 @@ export class User {
           owner: `team-${Math.floor(action.atS)}`,
           ...(action.schedule && { schedule: action.schedule }),
         });
+      case 'editJoin':
+        return this.#edit(action.job, { after: action.after });
       case 'delete':
         return this.#delete(action.job);
       case 'restore':

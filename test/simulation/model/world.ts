@@ -13,10 +13,12 @@ import { errorFor } from './defects.ts';
 import { Dice } from './dice.ts';
 import { Elsewhere, pingedProcessIn } from './elsewhere.ts';
 import type { Deed, History, Note, Process, View } from './history.ts';
+import { instancesOf } from './instances.ts';
 import { isNotice } from './messages.ts';
 import { outputOf } from './outputs.ts';
 import { addressOf, channelsOf, hasObserver } from './recipients.ts';
 import { type Action, agents, CREATED_S, type Job, MIDNIGHT_MS, msOf, type Phase, type Scenario } from './scenario.ts';
+import { choosePeriodicActions } from './sum-generator.ts';
 import { Teams } from './teams.ts';
 import { dueTimesOf } from './timeline.ts';
 import { type Effect, User } from './user.ts';
@@ -72,6 +74,7 @@ class World {
       servers: scenario.servers,
       agents: agents.length,
       receivers: this.#receivers,
+      simulation: { startWallMs: this.#startWallMs },
       onEnded: (request, { type }) => type === 'applied' && this.#elsewhere.resultApplied(request),
     });
     this.#client = new Client(this.#fleet);
@@ -92,6 +95,10 @@ class World {
     return watchCommitted(this.#fleet.servers);
   }
 
+  get #startWallMs(): number {
+    return MIDNIGHT_MS - (this.#scenario.midnightS ?? 0) * 1_000;
+  }
+
   get #nowMs(): number {
     return this.#fleet.simulation.nowMs;
   }
@@ -102,6 +109,7 @@ class World {
     if (scenario.jobs.some(({ pool }) => pool !== undefined))
       this.#client.require('PUT', '/v1/pools/shared', { size: 1 });
     if (scenario.teams !== undefined) this.#user.setUpAlerts();
+    if (scenario.midnightS !== undefined) this.#user.setUpCalendars();
     for (const job of scenario.jobs) this.#create(job);
     for (const action of scenario.actions) this.#schedule(action);
     for (const atS of choicesS) this.#agenda.push({ atMs: atS * 1_000, act: () => this.#choose(atS) });
@@ -118,10 +126,10 @@ class World {
     const deeds = this.#deeds.map(({ rerun, ...deed }) =>
       rerun === undefined ? deed : { ...deed, steps: this.#client.stepsOf(rerun) },
     );
-    for (const job of scenario.jobs) this.#readNotes(job, endMs);
+    for (const job of scenario.jobs.flatMap(instancesOf)) this.#readNotes(job, endMs);
     const processes = structuredClone(this.#processes);
     const state = this.#fleet.leader()?.read();
-    const afterRestore = state == null ? [] : checkBackup(state, MIDNIGHT_MS + Math.ceil(this.#nowMs));
+    const afterRestore = state == null ? [] : checkBackup(state, this.#startWallMs + Math.ceil(this.#nowMs));
     await this.#awaitLastMessages();
     const received = this.#reliablyReceived();
     const calmMs = await this.#awaitCalm();
@@ -212,9 +220,11 @@ class World {
     const { executionId: id, attempt, config, params, parents = [] } = request;
     const { id: run = '', cause = 'manual' } = request.run ?? {};
     const [job = '', trial] = (config.command ?? '').split(' ');
+    const isInstance = this.#scenario.jobs.some(({ name, per_node }) => name === job && per_node === true);
     const process: Process = {
-      ...{ id, run, job, node, attempt, cause },
-      scheduledMs: request.scheduledAtMs - MIDNIGHT_MS,
+      ...{ id, run, node, attempt, cause },
+      job: isInstance ? `${job}@${node}` : job,
+      scheduledMs: request.scheduledAtMs - this.#startWallMs,
       order: params?.order ?? '',
       isTrial: trial !== undefined,
       inputs: parents.map(({ executions, output }) => pingedProcessIn(output) ?? executions.at(-1) ?? ''),
@@ -255,7 +265,8 @@ class World {
   #choose(atS: number): void {
     const views = this.#views.at(-1)?.jobs ?? new Map();
     const situation = { atS, jobs: this.#scenario.jobs, views, deeds: this.#deeds, processes: this.#processes };
-    for (const action of chooseActions(this.#dice, situation)) this.#schedule(action);
+    const choose = this.#scenario.isPeriodic === true ? choosePeriodicActions : chooseActions;
+    for (const action of choose(this.#dice, situation)) this.#schedule(action);
   }
 
   #act(action: Action): void {
@@ -325,7 +336,7 @@ class World {
   #look(): void {
     const atMs = this.#nowMs;
     this.#nextViewMs += VIEW_INTERVAL_MS;
-    for (const job of this.#scenario.jobs) this.#readNotes(job, atMs);
+    for (const job of this.#scenario.jobs.flatMap(instancesOf)) this.#readNotes(job, atMs);
     const view = this.#client.look();
     if (view !== undefined) this.#views.push({ atMs, ...view });
     this.#teams.look();

@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import { isSample } from '../support/sample.ts';
+import { runSeed } from '../support/seed.ts';
+import { contradictionsIn, shrink } from './model/judge.ts';
+import { drawSumScenario, sumSeeds } from './model/sum-generator.ts';
+import { play } from './model/world.ts';
+
+/** `SUM_SEEDS=20001-20100` or `SUM_SEEDS=42` selects seeds. Otherwise, they follow from the seed of the test run. */
+function chosenSeeds(): readonly number[] {
+  const [first, last] = process.env.SUM_SEEDS?.split('-').map(Number) ?? [];
+  if (first !== undefined) return Array.from({ length: (last ?? first) - first + 1 }, (_, at) => first + at);
+  const count = isSample ? 2 : 6;
+  const start = runSeed % (sumSeeds.length - count + 1);
+  return sumSeeds.slice(start, start + count);
+}
+
+it.each(chosenSeeds())(
+  'Carillon agrees with the model about hosts and joins (seed %i)',
+  { timeout: 3_600_000 },
+  async (seed) => {
+    const history = await play(drawSumScenario(seed));
+    const [found] = contradictionsIn(history);
+    if (found !== undefined)
+      expect.fail(`Save this in test/interaction/combinations:\n${await shrink(history.scenario, found)}`);
+  },
+);
