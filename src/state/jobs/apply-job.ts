@@ -487,7 +487,8 @@ export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandRes
   ledger.stats.forget(name);
   ledger.runs.days.forget(name);
   ledger.runs.days.markGap(name, wallMsOf(ledger.lastStampNs));
-  ledger.problems.forgetOutputs(name);
+  // The problems of an instance are those of its job.
+  if (!isInstanceName(name)) ledger.problems.forgetOutputs(name);
   const job: JobRecord = {
     ...stored,
     successCount: 0,

@@ -2,21 +2,12 @@ import type { JobName, WallMs } from '../../common/units.ts';
 import { wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
-import { matchesTags, neededTags, parseTags } from '../nodes/targets.ts';
+import { bindingTag, matchesTags, neededTags, parseTags } from '../nodes/targets.ts';
 import type { ProblemKind } from './cause-rows.ts';
-import type {} from './causes.ts';
 import { causeOf, groupOf, kindOf, namedValuesOf } from './causes.ts';
 import type { ProblemLedger } from './problem-ledger.ts';
 import { clearedAt, withEvent } from './problem-ledger.ts';
-import {
-  jobsOf,
-  listProblems,
-  openProblems,
-  openSince,
-  partKey,
-  problemKeys,
-  resolvedProblems,
-} from './problem-reads.ts';
+import { jobsOf, openProblems, openSince, partKey, problemKeys, resolvedProblems } from './problem-reads.ts';
 import type { AffectedJob, Problem, ProblemCause, RunEvidence } from './records.ts';
 import type { Trouble } from './run-troubles.ts';
 
@@ -32,8 +23,21 @@ const TOGETHER_MS = 10 * 60_000;
 /** Returns the problem of a node that is down and has the tags of the job. */
 export function findDownNode(problems: ProblemLedger, job: JobRecord): Problem | undefined {
   const wanted = parseTags(neededTags(job));
-  const down = wanted.cardinality > 0 ? listProblems(problems.reads, problemKeys.down()) : [];
-  return down.find(({ downTags }) => downTags !== null && matchesTags(wanted, downTags));
+  if (wanted.cardinality === 0) return undefined;
+  const matches = (problem: Problem | undefined): boolean =>
+    problem?.downTags != null && matchesTags(wanted, problem.downTags);
+  // Each of a thousand instances can lack its own node.
+  const bound = job.tags?.[bindingTag];
+  if (bound !== undefined)
+    return [bound, bound.replaceAll(' ', ':')]
+      .map((node) => problems.latest(causeOf('node_down', { node })))
+      .find(matches);
+  let found: Problem | undefined;
+  problems.reads.scan('problemIndex', problemKeys.down(), (_, id) => {
+    found = [problems.reads.get('problems', id)].find(matches);
+    return found === undefined;
+  });
+  return found;
 }
 
 /** Whether the node of this problem is down, or wasn't ready yet at this due time. */

@@ -34,8 +34,8 @@ export function* readPlanBacklogs(
   nowMs: WallMs,
 ): TimeSliced<ReadonlyMap<JobName, PlanBacklog>> {
   const open = yield* readOpenPlans(reads, work);
-  const jobs = new Set([...open.keys(), ...allUndoneTotals(reads).map(({ job }) => job)]);
-  for (const jobId of [...jobsWithDuePlans(reads, 0, nowMs), ...jobsWithSleepers(reads)]) {
+  const jobs = new Set([...open.keys(), ...jobsWithSleepers(reads), ...allUndoneTotals(reads).map(({ job }) => job)]);
+  for (const jobId of jobsWithDuePlans(reads, 0, nowMs)) {
     const run = anyPlanOf(reads, jobId);
     if (run !== undefined && hasJob(reads, run)) jobs.add(run.job);
   }

@@ -229,6 +229,3 @@ export function* countOrphans(state: Reads): Generator<readonly [jobId: string, 
     yield [ref.jobId, isOrphan ? Number(state.get('planIndex', sleepersKey(ref.jobId)) ?? 0) : 0];
   }
 }
-
-export const jobsWithSleepers = (state: Reads): readonly string[] =>
-  [...firstOfEachJob(state, planLists.allAsleep)].map(({ jobId }) => jobId);
