@@ -13,6 +13,7 @@ import { BranchCoverage, findBranches } from './support/compatibility-branches.t
 import { compareDecisions, converted } from './support/decisions.ts';
 import { FleetStorm } from './support/fleet-storm.ts';
 import { stormOfPauses } from './support/pause-storm.ts';
+import { logWithPlansInEachState } from './support/plans-in-each-state.ts';
 import { loadPreviousRelease, record, saveRecordings } from './support/previous-release.ts';
 import { randomLog } from './support/random-commands.ts';
 import { type Entries, Replica } from './support/replica.ts';
@@ -138,5 +139,11 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
     const release = await loadPreviousRelease(program);
     const logs = recordedSeeds.map((seed) => randomLog(seed, oldestLevel, RANDOM_ENTRIES));
     saveRecordings(logs.map((entries) => record(release, entries, [36, 120, 190])));
+  });
+
+  it.runIf(process.env.RECORD_DECISIONS !== undefined)('records its planned runs in each state', async () => {
+    const entries = logWithPlansInEachState();
+    const { stores } = record(await loadPreviousRelease(program), entries, [entries.length]);
+    saveRecordings([{ entries: [], decisions: [], stores }], '0.11-plans');
   });
 });

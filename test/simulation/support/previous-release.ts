@@ -74,7 +74,7 @@ const toText = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));
 const root = path.resolve(import.meta.dirname, '../../..');
 
-export function saveRecordings(recordings: readonly Recording[]): void {
+export function saveRecordings(recordings: readonly Recording[], name?: '0.11-plans'): void {
   const saved = recordings.map(
     ({ entries, decisions, stores }): SavedRecording => ({
       entries: entries.map(toText),
@@ -82,10 +82,10 @@ export function saveRecordings(recordings: readonly Recording[]): void {
       stores: stores.map((store) => recordsOf(store).map(({ key, value }) => [toText(key), toText(value)])),
     }),
   );
-  writeFileSync(path.join(root, fileOf()), brotliCompressSync(JSON.stringify(saved)));
+  writeFileSync(path.join(root, fileOf(name)), brotliCompressSync(JSON.stringify(saved)));
 }
 
-export function readRecordings(release?: '0.6' | '0.7' | '0.8'): readonly Recording[] {
+export function readRecordings(release?: '0.6' | '0.7' | '0.8' | '0.11-plans'): readonly Recording[] {
   const saved: readonly SavedRecording[] = JSON.parse(
     String(brotliDecompressSync(readFileSync(path.join(root, fileOf(release))))),
   );
