@@ -14,6 +14,7 @@ import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
+import { pausesInForce } from '../../../src/state/pauses/pauses-in-force.ts';
 import { findDatedStep, isStepDate } from '../../../src/state/reruns/dated-steps.ts';
 import { followsSuccess } from '../../../src/state/reruns/followers.ts';
 import { awaitsAll, childrenOf, readValues } from '../../../src/state/runs/chains/after.ts';
@@ -67,7 +68,7 @@ const markedStep = objectOf({
 type Reads = Pick<Services, 'state' | 'rules' | 'nowMs'>;
 
 function nextSteps({ state, nowMs }: Reads, job: JobRecord) {
-  const pauses = state.list('schedulePauses').filter(({ fromMs, untilMs }) => fromMs <= nowMs() && nowMs() < untilMs);
+  const pauses = pausesInForce(state, nowMs());
   return childrenOf(state, job)
     .filter(followsSuccess)
     .map((child) => ({

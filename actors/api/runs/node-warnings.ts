@@ -6,6 +6,7 @@ import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import { paramsOf, resolveParams } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { maxNodesOf, neededTags, UNLIMITED } from '../../../src/state/nodes/targets.ts';
+import { pausesInForce } from '../../../src/state/pauses/pauses-in-force.ts';
 import { findLatestFailures } from '../../../src/state/reruns/latest-work.ts';
 import { openWorkIn } from '../../../src/state/reruns/past-runs.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
@@ -37,10 +38,7 @@ export function warnOfPausedNodes(
   job: JobRecord,
   nodes: readonly NodeName[],
 ): readonly string[] {
-  const pauses = state
-    .list('schedulePauses')
-    .filter(({ fromMs, untilMs, isEnded }) => !isEnded && fromMs <= nowMs() && nowMs() < untilMs)
-    .filter(({ selector }) => !selectsJob(selector, job));
+  const pauses = pausesInForce(state, nowMs()).filter(({ selector }) => !selectsJob(selector, job));
   const paused = nodes.filter((node) =>
     pauses.some(({ selector }) => selectsJob(selector, { ...job, name: instanceName(job.name, node) })),
   );

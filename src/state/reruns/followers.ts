@@ -5,6 +5,7 @@ import { currentName } from '../jobs/former-names.ts';
 import { selectsJob } from '../jobs/job-selector.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
+import { pausesInForce } from '../pauses/pauses-in-force.ts';
 import { awaitsAll, childrenOf, parentsOf, startsChild } from '../runs/chains/after.ts';
 import { readCycles } from '../runs/chains/stored-cycles.ts';
 import { isSameWork } from '../runs/launch/purposes.ts';
@@ -115,7 +116,7 @@ export function findPausedSteps(
   name: JobName,
   nowMs: number,
 ): readonly JobName[] {
-  const pauses = state.list('schedulePauses').filter(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs);
+  const pauses = pausesInForce(state, nowMs);
   const first = pauses.length === 0 ? undefined : state.job(name);
   // The map grows while it is iterated.
   const steps = new Map(first === undefined ? [] : [[name, first]]);

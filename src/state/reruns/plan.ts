@@ -12,6 +12,7 @@ import { jobLimits } from '../jobs/limits.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { isRunnable } from '../pauses/pause-rules.ts';
+import { pausesInForce } from '../pauses/pauses-in-force.ts';
 import { shortHash } from '../problems/causes.ts';
 import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
@@ -491,7 +492,7 @@ class PlanDraft {
   /** Like a manual run, a rerun ignores pauses. Whoever starts it may not know that a later step is paused. */
   #pausedJobs(triggered: RerunPlan['triggered']): RerunPlan['notes'] {
     const { state, nowMs } = this.sources;
-    const pauses = state.list('schedulePauses').filter(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs);
+    const pauses = pausesInForce(state, nowMs);
     if (pauses.length === 0) return [];
     const names = new Set([...triggered].flatMap(([name, followers]) => [name, ...followers]));
     const jobs = [...names].flatMap((name) => this.#jobs.get(name) ?? state.job(name) ?? []);

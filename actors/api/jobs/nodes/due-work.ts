@@ -12,6 +12,7 @@ import { instanceName } from '../../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import type { JobRecord, Progress } from '../../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
+import { pausesInForce } from '../../../../src/state/pauses/pauses-in-force.ts';
 import { followsParentNodes } from '../../../../src/state/runs/chains/parent-nodes.ts';
 import { purposeOf } from '../../../../src/state/runs/launch/purposes.ts';
 import type { NodeRow } from '../../../../src/state/runs/node-rows/records.ts';
@@ -50,9 +51,7 @@ const order: readonly Shortfall['state'][] = ['blocked', 'overdue', 'paused', 's
 export function shortfallsOf({ state, nowMs }: WorkSources, job: JobRecord) {
   const atMs = nowMs();
   const sharedMs = latestSharedWork(state, job);
-  const pauses = state
-    .list('schedulePauses')
-    .filter(({ fromMs, untilMs, isEnded }) => !isEnded && fromMs <= atMs && atMs < untilMs);
+  const pauses = pausesInForce(state, atMs);
   const unfinishedOf = oncePerKey((name: JobName): readonly Unfinished[] => {
     const progress = state.get('progress', name);
     if (progress === undefined) return [];
