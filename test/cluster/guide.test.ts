@@ -29,7 +29,8 @@ const read = (document: string): string => readFileSync(path.join(repository, do
 
 /** If Podman isn't available, this is a string with the reason. */
 const podman = await Podman.start();
-const flags = typeof podman === 'string' ? [] : [`--container-socket=${podman.socket}`];
+/** The pages about many hosts ask the reader to give the server this tag. */
+const flags = ['--tag=fleet=db', ...(typeof podman === 'string' ? [] : [`--container-socket=${podman.socket}`])];
 const needsContainers = (document: string): boolean => read(document).includes('\nimage: ');
 
 afterAll(async () => {

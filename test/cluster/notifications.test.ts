@@ -117,8 +117,12 @@ describe('notifications and telemetry of a node', () => {
     ];
     // The jobs of this test end before their memory usage is measured. Processor time needs /proc.
     const unmeasured = ['carillon_job_last_memory_bytes', ...(hasProc ? [] : ['carillon_job_last_cpu_seconds'])];
-    const ofFleets = ['carillon_job_nodes'];
-    const unseen = [...later, ...overTls, ...unmeasured, ...ofFleets];
+    const ofCertainJobs = [
+      'carillon_job_nodes',
+      'carillon_planned_runs_delay_seconds',
+      'carillon_planned_runs_not_done',
+    ];
+    const unseen = [...later, ...overTls, ...unmeasured, ...ofCertainJobs];
     expect([...new Set(used)].filter((name) => !shown.has(name) && !unseen.includes(name))).toEqual([]);
   });
 
