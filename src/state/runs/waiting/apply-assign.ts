@@ -93,7 +93,8 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
  */
 function endDisabledRun(ledger: Ledger, work: UnplacedWork, nowNs: WallNs, out: Change[]): boolean {
   const run = ledger.runs.open(work);
-  if (run === undefined || !hasStarted(ledger, run)) return false;
+  // A job can have a thousand waiting runs, which needn't be searched for the only attempt of this one.
+  if (run === undefined || !hasStarted(ledger, run, run.pending === 1 ? [work] : undefined)) return false;
   leaveOutNodes(ledger, run, (nodes) => because('disabled_during_run', nodes), out);
   settleRun(ledger, work, nowNs, out);
   return true;

@@ -62,7 +62,9 @@ describe('many planned runs', () => {
     world.start(60_000);
     world.start(600_000);
     world.api.watchProblems();
-    expect(JSON.stringify(world.ask('GET', '/v1/problems'))).toContain('planned runs are overdue');
+    world.start(10_000);
+    world.api.watchProblems();
+    expect(JSON.stringify(world.ask('GET', '/v1/problems'))).toContain('planned runs that are overdue');
     expect(world.state.reader.list('affectedJobs')).toHaveLength(1);
   }, 120_000);
 });
