@@ -1,10 +1,12 @@
+import type { AffectedJob } from '../../../src/state/problems/records.ts';
+import { SCANNED_JOBS } from './problem-scans.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { wallMs } from '../../../src/common/units.ts';
 import type { Notification } from '../../../src/notifications/notification.ts';
 import { withRemark } from '../../../src/notifications/notifications.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobEvent } from '../../../src/state/problems/job-events.ts';
-import { jobsOf, partKey } from '../../../src/state/problems/problem-reads.ts';
+import { jobSlices, jobsOf, partKey, RECORDS_PER_SLICE } from '../../../src/state/problems/problem-reads.ts';
 import { DueProblems, pauseAfterEndMs } from './due-problems.ts';
 import { type Effect, FRESH_MS, type Letter } from './effects.ts';
 import { belongsToIncident, isNews, knownNameOf, wantsOnlyFirstMiss } from './news.ts';
@@ -39,6 +41,8 @@ export class EventMessages {
   readonly due: DueProblems;
   readonly #sources: NewsSources;
   readonly #backlogs = new Map<string, Backlog>();
+  /** The remaining jobs of the large problems that are being examined. */
+  readonly #scans = new Map<string, Iterator<readonly AffectedJob[], void>>();
 
   constructor(sources: NewsSources) {
     this.#sources = sources;
@@ -58,20 +62,40 @@ export class EventMessages {
 
   /** Returns the messages that an earlier attempt or the former leader has not delivered. Must be called every second. */
   takeDue(nowMs: WallMs, isClockSettled: boolean): readonly Effect[] {
-    for (const { id: problem } of this.due.take(nowMs, isClockSettled)) {
-      for (const affected of jobsOf(this.#sources.state, problem)) {
-        for (const audience of this.#sources.audiencesOf(affected.job)) {
-          const events = audience.listener.isPerson ? [] : this.#untold(audience, { problem, affected }, nowMs);
-          for (const event of events) this.#add({ audience, event, seenMs: wallMs(0) });
-        }
+    const { state } = this.#sources;
+    for (const { id, jobs } of this.due.take(nowMs, isClockSettled)) {
+      if (jobs <= SCANNED_JOBS) this.#addUntold(id, jobsOf(state, id), nowMs);
+      else if (this.#scans.has(id)) this.due.examineAt(id, nowMs);
+      else this.#scans.set(id, jobSlices(state, id));
+    }
+    this.#continueScan(nowMs);
+    return [...this.#backlogs.keys()].flatMap((hash) => this.#next(hash, nowMs));
+  }
+
+  #continueScan(nowMs: WallMs): void {
+    const [oldest] = this.#scans;
+    if (oldest === undefined) return;
+    const [problem, slices] = oldest;
+    for (let read = 0; read < SCANNED_JOBS && this.#scans.has(problem); read += RECORDS_PER_SLICE) {
+      const slice = slices.next();
+      if (slice.done === true) this.#scans.delete(problem);
+      else this.#addUntold(problem, slice.value, nowMs);
+    }
+  }
+
+  #addUntold(problem: string, jobs: readonly AffectedJob[], nowMs: WallMs): void {
+    for (const affected of jobs) {
+      for (const audience of this.#sources.audiencesOf(affected.job)) {
+        const events = audience.listener.isPerson ? [] : this.#untold(audience, { problem, affected }, nowMs);
+        for (const event of events) this.#add({ audience, event, seenMs: wallMs(0) });
       }
     }
-    return [...this.#backlogs.keys()].flatMap((hash) => this.#next(hash, nowMs));
   }
 
   /** Leaves the waiting events to the next leader. */
   end(): void {
     this.due.takeAll();
+    this.#scans.clear();
     for (const backlog of this.#backlogs.values()) {
       backlog.waiting.clear();
       backlog.size = 0;

@@ -1,3 +1,4 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import { assertNever } from '../../../src/common/assert.ts';
 import {
   type ExecutionId,
@@ -123,6 +124,8 @@ export class NotifierCore {
   readonly #notices: NoticeMessages;
   readonly #events: EventMessages;
   readonly #withheld: WithheldRecoveries;
+  /** Only set while the messages about many problems are written. */
+  #sharedRowsOf: NewsSources['rowsOf'] | null = null;
   readonly #listeners: Listeners;
   readonly #options: NotifierOptions;
   /** The latest runs whose start was reported. It is only reported once, even if the job runs on many nodes. */
@@ -172,7 +175,7 @@ export class NotifierCore {
       audiencesOf: (name) => this.#audiencesOf(name),
       run: (job, runStamp, id) => (id === undefined ? this.#successOf(job, runStamp) : this.run(job, runStamp, id)),
       runningExecution: (job, id) => reads.openExecutions(job).find((one) => idOf(one) === id),
-      rowsOf: (job) => rowsOf(reads.tables, job),
+      rowsOf: (job) => this.#sharedRowsOf?.(job) ?? rowsOf(reads.tables, job),
       inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp))),
     };
     this.#problems = new ProblemMessages(sources);
@@ -233,7 +236,7 @@ export class NotifierCore {
       this.#events.end();
       this.#notices.due.takeAll();
     }
-    for (const letter of this.#problems.takeDue(nowMs, isClockSettled)) this.#combined.addProblem(letter);
+    this.#combineProblems(() => this.#problems.takeDue(nowMs, isClockSettled));
     return [
       ...retries,
       ...this.#notifyPeople(this.#combined.check(nowMs)),
@@ -243,6 +246,13 @@ export class NotifierCore {
         (letter): Effect => ({ ...letter, type: 'notify' }),
       ),
     ];
+  }
+
+  /** Each host that is down has its own problem, and all their messages need the rows of the same jobs. */
+  #combineProblems(write: () => ReturnType<ProblemMessages['flush']>): void {
+    this.#sharedRowsOf = oncePerKey((job: JobName) => rowsOf(this.#options.reads.tables, job));
+    for (const letter of write()) this.#combined.addProblem(letter);
+    this.#sharedRowsOf = null;
   }
 
   /** A new default recipient, and a channel that works again, get the missing messages now. */
@@ -262,7 +272,7 @@ export class NotifierCore {
 
   /** Returns all waiting messages now, because this node stops leading, or shuts down. */
   flush(nowMs: WallMs): readonly Effect[] {
-    for (const message of this.#problems.flush(nowMs)) this.#combined.addProblem(message);
+    this.#combineProblems(() => this.#problems.flush(nowMs));
     return this.#notifyPeople(this.#combined.flush(nowMs));
   }
 
