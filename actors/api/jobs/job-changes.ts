@@ -158,6 +158,7 @@ function candidatesOf(state: StateReads, name: JobName, request: Requester): rea
  * ms.
  */
 const requestMs = 2_000;
+const usualRequestMs = 2;
 const maxScannedEntries = 5_000;
 
 /**
@@ -165,11 +166,16 @@ const maxScannedEntries = 5_000;
  * the entry was already deleted.
  */
 function creatorOf(audit: AuditReads, job: string, atMs: number): Requester | null {
+  // An import has thousands of entries in the whole period, but that of a job is usually at its very end.
+  return findSaving(audit, job, atMs - usualRequestMs, atMs) ?? findSaving(audit, job, atMs - requestMs, atMs);
+}
+
+function findSaving(audit: AuditReads, job: string, fromMs: number, atMs: number): Requester | null {
   const { first, end } = audit.range();
   let [low, high] = [first, end];
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((audit.record(middle)?.atMs ?? 0) < atMs - requestMs) low = middle + 1;
+    if ((audit.record(middle)?.atMs ?? 0) < fromMs) low = middle + 1;
     else high = middle;
   }
   for (let number = low; number < Math.min(end, low + maxScannedEntries); number += 1) {

@@ -39,7 +39,8 @@ export interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> 
  */
 export function failedNodesOf(services: Reads, name: JobName, runStamp: Stamp): readonly NodeName[] {
   const job = services.state.job(name);
-  const found = job === undefined ? '' : findFailedNodes(services, job);
+  if (job === undefined || maxNodesOf(neededTags(job), untaggedRule(services)) === 1) return [];
+  const found = findFailedNodes(services, job);
   return typeof found !== 'string' && found.runStamp === runStamp && found.hasSeveral ? found.nodes : [];
 }
 
