@@ -18,7 +18,7 @@ import {
   validAcknowledgement,
 } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem, ProblemEvent } from '../../../src/state/problems/records.ts';
-import { partsOfAffected, unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
+import { includesPlans, partsOfAffected, unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
 import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { firstUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
@@ -182,7 +182,8 @@ function* readUnrepeated(state: Situation['state'], problem: Problem, jobs: read
   let total = 0;
   let parts = 0;
   const unread = new UnreadPlans(({ job }) => firstUndonePlans(state, job, limits.entriesOfProblem));
-  const { sample } = unread;
+  // As in the list of the problem, a job's many planned runs only belong to their own problem.
+  const sample = includesPlans(problem) ? unread.sample : () => [];
   // For a problem with many jobs, reading the runs of all jobs in one go is faster.
   const hasManyJobs = jobs.length > RECORDS_PER_SLICE;
   for (const part of hasManyJobs ? unrepeatedParts(state, undefined, sample) : partsOfAffected(state, jobs, sample)) {

@@ -84,3 +84,15 @@ it('each page has the number of all planned runs that are not done, although it 
   expect(world.ask('POST', '/v1/not-repeated-runs/dismiss', { selector: {}, expected: 230 })[1].runs).toBe(230);
   expect(world.ask('GET', '/v1/not-repeated-runs')[1].total).toBe(0);
 });
+
+it("the problem of a manual run doesn't count the job's many planned runs", () => {
+  lower(undoneLimits, { undonePlansAtOnce: 5 });
+  const { world } = withPlans(30);
+  world.fails = () => true;
+  world.state.run('remind');
+  world.pass(1_000);
+  world.pass(HOUR_MS);
+  const { id } = world.ask('GET', '/v1/problems')[1].causes.find(({ kind }: { kind: string }) => kind === 'failure');
+  expect(world.ask('GET', `/v1/not-repeated-runs?problem=${id}`)[1].total).toBe(1);
+  expect(world.ask('GET', `/v1/problems/${id}`)[1].not_repeated.total).toBe(1);
+});
