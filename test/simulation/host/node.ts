@@ -247,6 +247,7 @@ export class SimulatedNode {
       definition,
       config: structuredClone(row.config),
       ports,
+      onTurn: () => this.disk.meter.turnChanged(actor),
     });
   }
 

@@ -14,6 +14,7 @@ import {
 } from '../../../src/store/port.ts';
 import type { SortedBytes } from '../../support/fakes/sorted-bytes.ts';
 import { SimulatedJournal } from './journal-file.ts';
+import { RecordMeter } from './record-meter.ts';
 import type { Simulation } from './simulation.ts';
 import { StoreFile } from './store-file.ts';
 import type { SimulatedWorld } from './thread.ts';
@@ -71,6 +72,7 @@ export class SimulatedDisk {
   onWritten: (store: StoreName, writes: readonly StoreWrite[]) => void = () => {};
   readonly #files = new Map<StoreName, StoreFile>();
   readonly journal = new SimulatedJournal();
+  readonly meter = new RecordMeter();
 
   constructor(simulation: Simulation, random: Prng) {
     this.simulation = simulation;
@@ -242,6 +244,7 @@ class SimulatedStore implements Store {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#assertOpen();
+    this.#count(1);
     return this.#content.get(key)?.slice();
   }
 
@@ -256,19 +259,36 @@ class SimulatedStore implements Store {
 
   range(options: RangeOptions, visit: (key: Uint8Array, value: Uint8Array) => boolean | undefined): void {
     this.#assertOpen();
-    this.#content.range(options, visit);
+    this.#range(this.#content, options, visit);
+  }
+
+  #range(content: SortedBytes, options: RangeOptions, visit: Parameters<Store['range']>[1]): void {
+    // The search for the first key costs as much as reading a record, even if it finds none.
+    this.#count(1);
+    content.range(options, (key, value) => {
+      this.#count(1);
+      return visit(key, value);
+    });
+  }
+
+  #count(records: number): void {
+    if (this.#name === 'state') this.#disk.meter.count(records);
   }
 
   snapshot(): StoreSnapshot {
     this.#assertOpen();
     const content = this.#content.copy();
+    const get = (key: Uint8Array): Uint8Array | undefined => {
+      this.#count(1);
+      return content.get(key)?.slice();
+    };
     return {
-      get: (key) => content.get(key)?.slice(),
+      get,
       read: (key, decode) => {
-        const value = content.get(key);
-        return value && decode(value.slice());
+        const value = get(key);
+        return value && decode(value);
       },
-      range: (options, visit) => content.range(options, visit),
+      range: (options, visit) => this.#range(content, options, visit),
       close: () => undefined,
     };
   }
@@ -283,6 +303,7 @@ class SimulatedStore implements Store {
   publish(writes: readonly StoreWrite[]): void {
     assert(isPublished(this.#name), 'only a store that can be rebuilt from the log supports `publish`');
     const copies = this.#copied(writes);
+    this.#count(copies.length);
     const error = this.#failure([{ writes: copies, done: () => undefined }]);
     if (error !== null) throw error;
     // These writes are undone in reverse order, so if a key was written twice, it gets the value from before the first

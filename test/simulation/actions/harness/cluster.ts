@@ -89,7 +89,7 @@ export class Cluster {
     return this.#receivers.sent;
   }
 
-  get #server(): OneNode {
+  get server(): OneNode {
     return this.#fleet.node('s1');
   }
 
@@ -123,7 +123,7 @@ export class Cluster {
   async cli(line: string | readonly string[], input: string | Uint8Array = ''): Promise<Printed> {
     const words = typeof line === 'string' ? line.split(' ') : line;
     this.transcript.push(`${(this.nowMs / 1_000).toFixed(1)} s $ carillon ${words.join(' ')}`);
-    const result = await new SimulatedCommand(this.#server).run(words, input, (isMet) => this.runUntil(isMet));
+    const result = await new SimulatedCommand(this.server).run(words, input, (isMet) => this.runUntil(isMet));
     const text = words[0] === 'backup' ? result.error : result.out + result.error;
     this.transcript.push(text.trimEnd());
     return { ...result, text };
@@ -150,7 +150,7 @@ export class Cluster {
   ): Promise<Response> {
     const ends: HttpEnd[] = [];
     const body = Buffer.from(json === undefined ? '' : JSON.stringify(json));
-    this.#server.http.send({ method, target, body, allHeaders: new Map(Object.entries(headers)) }, (end) =>
+    this.server.http.send({ method, target, body, allHeaders: new Map(Object.entries(headers)) }, (end) =>
       ends.push(end),
     );
     await this.runUntil(() => ends.length > 0);

@@ -1,0 +1,154 @@
+import type { DimensionName } from './sizes.ts';
+
+/** Costs that may grow. Each is named by the beginning of its name in the test's output. */
+export interface Exception {
+  readonly costs: readonly string[];
+  /** The most records: for each stored item, or regardless of the size. */
+  readonly bound: { readonly perItem: number } | { readonly records: number };
+  readonly because: string;
+}
+
+const totals = (...probes: readonly string[]): readonly string[] => probes.map((probe) => `total of ${probe}`);
+const turns = (...causes: readonly string[]): readonly string[] => causes.map((cause) => `turn of ${cause}`);
+const commands = (...types: readonly string[]): readonly string[] => turns(...types.map((type) => `command ${type}:`));
+const both = (...probes: readonly string[]): readonly string[] => [...totals(...probes), ...turns(...probes)];
+
+const everywhere: readonly Exception[] = [
+  {
+    costs: totals('POST /v1/not-repeated-runs/dismiss', 'POST /v1/reruns?'),
+    bound: { perItem: 10 },
+    because: 'they act on each run, but only respond with their number',
+  },
+  {
+    costs: totals('carillon status'),
+    bound: { records: 3_000 },
+    because: 'it searches the latest 500 runs that are not done for those of jobs that it has not shown yet',
+  },
+  {
+    costs: [...commands('sweepPlans', 'recordFindings'), ...turns('scheduler')],
+    bound: { records: 6_000 },
+    because: 'a step has a fixed number of runs or jobs, each with several records',
+  },
+];
+
+const ofJobsAndInstances: readonly Exception[] = [
+  {
+    costs: totals(
+      'GET /metrics',
+      'GET /v1/executions?_end=5&state=waiting',
+      'GET /v1/launches?_end=5&state=held',
+      'GET /v1/queues',
+      'GET /v1/agenda',
+      'carillon status',
+    ),
+    bound: { perItem: 5 },
+    because: 'overdue jobs are found by reading the next due times of all, and many jobs make this search rarer',
+  },
+  {
+    costs: totals(
+      'GET /v1/members/a1/work',
+      'GET /v1/executions/matches',
+      'GET /v1/runs?',
+      'GET /v1/runs/summary',
+      'GET /v1/not-repeated-runs',
+      'GET /v1/forecast/load',
+      'POST /v1/reruns/plan {"from"',
+      'carillon runs',
+    ),
+    bound: { perItem: 7 },
+    because: 'they sum up the selected jobs, and running totals only exist for each job',
+  },
+];
+
+const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>> = {
+  jobs: [
+    ...ofJobsAndInstances,
+    { costs: totals('wait 70 s'), bound: { perItem: 70 }, because: 'the leader keeps searching for overdue jobs' },
+    {
+      costs: turns('notifier'),
+      bound: { perItem: 11 },
+      because: 'an all-clear must be true for all jobs of its problem at the same moment',
+    },
+  ],
+  instances: [
+    ...ofJobsAndInstances,
+    {
+      costs: commands(
+        'setJob',
+        'setDisabled',
+        'skipNextRun',
+        'resumeJob',
+        'continueBulkChange',
+        'runInstances',
+        'deleteJob',
+        'deleteExecutions',
+        'stopJob',
+      ),
+      bound: { perItem: 60 },
+      because: 'a change of a job reaches all its instances at once',
+    },
+    {
+      costs: [
+        ...both('GET /v1/jobs/work/why', 'GET /v1/jobs/work/nodes', 'GET /v1/jobs/work/executions:', 'carillon why'),
+        ...turns('GET /metrics', 'GET /v1/backup'),
+        ...totals('GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill', 'GET /v1/stats?job'),
+        ...totals('GET /v1/executions?_end=5&job', 'GET /v1/executions?_end=5&state=failed&job'),
+        ...totals('POST /v1/jobs/work:', 'POST /v1/jobs/work/run:'),
+      ],
+      bound: { perItem: 7 },
+      because: 'they sum up all nodes of a job',
+    },
+    { costs: totals('POST /v1/jobs/work/stop'), bound: { perItem: 25 }, because: 'it stops each instance' },
+    {
+      costs: [...turns('wait 70 s'), ...both('PUT /v1/problems/', 'PUT /v1/causes/', 'DELETE /v1/causes/')],
+      bound: { perItem: 12 },
+      because: 'the leader examines all offline hosts, also while an acknowledgement waits for the list of problems',
+    },
+    { costs: totals('wait 70 s'), bound: { perItem: 8 * 70 }, because: 'it does so again and again' },
+    {
+      costs: [...commands('assign'), ...turns('notifier', 'dispatcher')],
+      bound: { perItem: 70 },
+      because: 'the runs of all offline hosts are missed together, and each host has its own problem',
+    },
+  ],
+  'queued planned runs': [
+    {
+      costs: totals('GET /', 'carillon'),
+      bound: { records: 4_000 },
+      because: "at most 1,000 of a job's open runs wait. Requests share their list, so any of them may have to read it",
+    },
+    {
+      costs: [...turns('notifier'), ...commands('startPlannedRuns')],
+      bound: { records: 10_000 },
+      because: 'these open runs can end together',
+    },
+  ],
+  'planned runs that are not done': [
+    {
+      costs: commands('assign', 'startPlannedRuns', 'prune', 'deleteJob'),
+      bound: { records: 40_000 },
+      because: 'a rerun opens up to 1,000 runs, which retention passes over, and later deletes together',
+    },
+  ],
+  'stored runs': [
+    {
+      costs: [
+        ...both('GET /v1/jobs/work/why', 'GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill', 'GET /v1/stats?job'),
+        ...both('GET /v1/jobs/work/executions:', 'GET /v1/jobs/work/executions/<execution>/comparison'),
+        ...both('GET /v1/executions?_end=5&state=late&job', 'GET /v1/runs?', 'GET /v1/runs/<run>:', 'GET /v1/agenda'),
+        ...both('POST /v1/jobs/work/runs', 'carillon why', 'carillon runs'),
+        ...totals('GET /v1/executions?_end=5&job', 'GET /v1/executions?_end=5&state=failed&job'),
+        ...turns('GET /v1/backup', 'notifier'),
+        ...commands('renameJob', 'deleteJob', 'deleteExecutions'),
+      ],
+      bound: { perItem: 6 },
+      because:
+        "a job's stored runs are handled together. They are 100, unless `retention.count` raises this up to 10,000",
+    },
+  ],
+};
+
+export const exceptionsOf = (dimension: DimensionName): readonly Exception[] => [
+  ...everywhere,
+  ...(ofDimension[dimension] ?? []),
+];
