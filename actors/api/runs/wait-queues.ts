@@ -16,6 +16,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RunEntry } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { paceOf } from '../../../src/state/pools/rates.ts';
+import { calledHost } from '../../../src/state/runs/calls/called-hosts.ts';
 import { hasHostPlaceholder, hostOf } from '../../../src/state/runs/calls/hosts.ts';
 import { type HostHold, isRefusing } from '../../../src/state/runs/calls/refusing-hosts.ts';
 import { readBacklog } from '../../../src/state/runs/planned/unopened-plans.ts';
@@ -95,7 +96,7 @@ const queueSchema = named(
   }),
 );
 
-type Sources = Pick<Services, 'state' | 'activeWork' | 'jobOwner' | 'nowMs' | 'after'>;
+type Sources = Pick<Services, 'state' | 'cluster' | 'activeWork' | 'jobOwner' | 'nowMs' | 'after'>;
 
 const listQueues = route('GET /v1/queues', {
   id: 'getQueues',
@@ -122,7 +123,7 @@ const listQueues = route('GET /v1/queues', {
 export const queueRoutes = [listQueues];
 
 function* summarize(
-  { state, nowMs }: Sources,
+  { state, cluster, nowMs }: Sources,
   held: readonly HeldRun[],
   work: readonly UnplacedWork[],
   isCounted: (job: JobName) => boolean,
@@ -147,7 +148,7 @@ function* summarize(
     if (at % RUNS_PER_SLICE === RUNS_PER_SLICE - 1) yield;
   }
   for (const { job, like, firstDueMs, runs } of yield* readBacklog(state, work, atMs)) {
-    if (like === undefined) add(job, 'launch', '', firstDueMs, runs);
+    if (like === undefined) add(job, ...roomAwaitedBy({ state, cluster }, job), firstDueMs, runs);
     else add(job, waitCodeOf(like, atMs), nameOf(like), like.waits?.sinceMs ?? atMs, runs);
   }
   const all = [...queues.values()].filter(({ counted }) => counted > 0).sort((a, b) => b.counted - a.counted);
@@ -167,6 +168,17 @@ function* summarize(
       remaining_ms: rates.remainingMs(queue),
     })),
   };
+}
+
+/** Planned runs that wait in their own records have no stored reason. The leader opens them as soon as there is room. */
+function roomAwaitedBy(
+  { state, cluster }: Pick<Sources, 'state' | 'cluster'>,
+  name: JobName,
+): readonly [code: WaitCode, name: string] {
+  if (cluster.leader() === null) return ['leader', ''];
+  const job = state.job(name);
+  const host = job && calledHost(state, hostOf(job), { job: name });
+  return host === undefined ? ['node', ''] : ['connection', host];
 }
 
 const holdOfQueue = (state: StateReads, { code, name }: Queue): HostHold | undefined =>

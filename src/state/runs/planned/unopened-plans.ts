@@ -19,7 +19,7 @@ export interface Backlog {
   readonly job: JobName;
   readonly runs: number;
   readonly firstDueMs: WallMs;
-  /** An attempt that waits for this too. Undefined if the leader has yet to start them. */
+  /** An attempt that waits for this too. Undefined if none is opened until a node has room for it. */
   readonly like: UnplacedWork | undefined;
 }
 

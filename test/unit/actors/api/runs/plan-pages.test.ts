@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { wallMs } from '../../../../../src/common/units.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { limits as queueLimits } from '../../../../../src/state/runs/planned/plan-queue.ts';
 import { limits as undoneLimits } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
@@ -48,6 +49,20 @@ describe("planned runs that wait, but aren't open", () => {
     const [, first] = world.ask('GET', `/v1/planned-runs?_end=2&from=${timeOf(23)}`);
     const [, second] = world.ask('GET', `/v1/planned-runs?_end=2&after=${first[1].cursor}`);
     expect([...first, ...second].map(({ id }) => id)).toEqual(['k23', 'k24', 'k25', 'k26']);
+  });
+
+  it.each([
+    [
+      { waits_for: 'connection', name: 'app.example' },
+      { executor: 'http', executorConfig: { url: 'https://app.example/' } },
+    ],
+    [{ waits_for: 'node' }, {}],
+  ])('are in the queue %o if none of their job is open, unless there is no leader', (queue, fields) => {
+    const { world } = withPlans(5, fields);
+    world.state.nowMs = wallMs(world.state.nowMs + 35_000);
+    expect(world.ask('GET', '/v1/queues')[1].queues).toMatchObject([{ ...queue, runs: 3 }]);
+    world.api.leader = null;
+    expect(world.ask('GET', '/v1/queues')[1].queues).toMatchObject([{ waits_for: 'leader', runs: 3 }]);
   });
 
   it('are counted and listed page by page while they sleep before a retry', () => {
