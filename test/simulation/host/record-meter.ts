@@ -1,5 +1,10 @@
+/** `scanned`: the records in ranges. */
+export type Access = 'gets' | 'scanned' | 'puts' | 'deletes';
+
 /** Counts the records of the state that each turn of an actor reads or writes. */
 export class RecordMeter {
+  /** The totals of all turns so far. */
+  readonly accesses: Record<Access, number> = { gets: 0, scanned: 0, puts: 0, deletes: 0 };
   /** Called at the end of each turn that has used records. */
   onTurn: (actor: string, records: number) => void = () => {};
   /** Called while the records are used, so the stack shows by which function. */
@@ -14,9 +19,10 @@ export class RecordMeter {
     if (records !== null && records > 0) this.onTurn(actor, records);
   }
 
-  count(records: number): void {
+  count(access: Access, records: number): void {
     if (this.#records === null) return;
     this.#records += records;
+    this.accesses[access] += records;
     this.onRecords(records);
   }
 }

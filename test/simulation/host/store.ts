@@ -14,7 +14,7 @@ import {
 } from '../../../src/store/port.ts';
 import type { SortedBytes } from '../../support/fakes/sorted-bytes.ts';
 import { SimulatedJournal } from './journal-file.ts';
-import { RecordMeter } from './record-meter.ts';
+import { type Access, RecordMeter } from './record-meter.ts';
 import type { Simulation } from './simulation.ts';
 import { StoreFile } from './store-file.ts';
 import type { SimulatedWorld } from './thread.ts';
@@ -244,7 +244,7 @@ class SimulatedStore implements Store {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#assertOpen();
-    this.#count(1);
+    this.#count('gets');
     return this.#content.get(key)?.slice();
   }
 
@@ -264,22 +264,22 @@ class SimulatedStore implements Store {
 
   #range(content: SortedBytes, options: RangeOptions, visit: Parameters<Store['range']>[1]): void {
     // The search for the first key costs as much as reading a record, even if it finds none.
-    this.#count(1);
+    this.#count('scanned');
     content.range(options, (key, value) => {
-      this.#count(1);
+      this.#count('scanned');
       return visit(key, value);
     });
   }
 
-  #count(records: number): void {
-    if (this.#name === 'state') this.#disk.meter.count(records);
+  #count(access: Access, records = 1): void {
+    if (this.#name === 'state') this.#disk.meter.count(access, records);
   }
 
   snapshot(): StoreSnapshot {
     this.#assertOpen();
     const content = this.#content.copy();
     const get = (key: Uint8Array): Uint8Array | undefined => {
-      this.#count(1);
+      this.#count('gets');
       return content.get(key)?.slice();
     };
     return {
@@ -303,7 +303,9 @@ class SimulatedStore implements Store {
   publish(writes: readonly StoreWrite[]): void {
     assert(isPublished(this.#name), 'only a store that can be rebuilt from the log supports `publish`');
     const copies = this.#copied(writes);
-    this.#count(copies.length);
+    const deletes = copies.filter(({ value }) => value === null).length;
+    this.#count('deletes', deletes);
+    this.#count('puts', copies.length - deletes);
     const error = this.#failure([{ writes: copies, done: () => undefined }]);
     if (error !== null) throw error;
     // These writes are undone in reverse order, so if a key was written twice, it gets the value from before the first
