@@ -1,5 +1,3 @@
-import type { AffectedJob } from '../../../src/state/problems/records.ts';
-import { SCANNED_JOBS } from './problem-scans.ts';
 import type { WallMs } from '../../../src/common/units.ts';
 import { wallMs } from '../../../src/common/units.ts';
 import type { Notification } from '../../../src/notifications/notification.ts';
@@ -7,9 +5,11 @@ import { withRemark } from '../../../src/notifications/notifications.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobEvent } from '../../../src/state/problems/job-events.ts';
 import { jobSlices, jobsOf, partKey, RECORDS_PER_SLICE } from '../../../src/state/problems/problem-reads.ts';
+import type { AffectedJob } from '../../../src/state/problems/records.ts';
 import { DueProblems, pauseAfterEndMs } from './due-problems.ts';
 import { type Effect, FRESH_MS, type Letter } from './effects.ts';
 import { belongsToIncident, isNews, knownNameOf, wantsOnlyFirstMiss } from './news.ts';
+import { SCANNED_JOBS } from './problem-scans.ts';
 import { writeEvent } from './problem-texts.ts';
 import type { Audience } from './told-jobs.ts';
 import { type NewsSources, untoldEvents, withholdIfOutdated } from './untold-events.ts';

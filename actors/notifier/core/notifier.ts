@@ -1,5 +1,5 @@
-import { oncePerKey } from '../../../src/common/caches.ts';
 import { assertNever } from '../../../src/common/assert.ts';
+import { oncePerKey } from '../../../src/common/caches.ts';
 import {
   type ExecutionId,
   type JobName,
