@@ -1,8 +1,12 @@
 import { expect, it } from 'vitest';
 import { isSample } from '../support/sample.ts';
 import { runSeed } from '../support/seed.ts';
+import { disagreeingSumSeeds } from './model/disagreeing-seeds.ts';
+import { withInstances } from './model/instances.ts';
 import { contradictionsIn, shrink } from './model/judge.ts';
+import { sumWitnesses } from './model/key-witnesses.ts';
 import { drawSumScenario, sumSeeds } from './model/sum-generator.ts';
+import { checkSum } from './model/sum-rule.ts';
 import { play } from './model/world.ts';
 
 /** `SUM_SEEDS=20001-20100` or `SUM_SEEDS=42` selects seeds. Otherwise, they follow from the seed of the test run. */
@@ -20,7 +24,14 @@ it.each(chosenSeeds())(
   async (seed) => {
     const history = await play(drawSumScenario(seed));
     const [found] = contradictionsIn(history);
-    if (found !== undefined)
+    const known = disagreeingSumSeeds.find((one) => one.seed === seed);
+    if (known !== undefined)
+      expect(found?.rule, 'if the seed agrees now, remove it from disagreeing-seeds.ts').toBe(known.rule);
+    else if (found !== undefined)
       expect.fail(`Save this in test/interaction/combinations:\n${await shrink(history.scenario, found)}`);
   },
 );
+
+it.each(Object.entries(sumWitnesses))('the sum holds if %s', { timeout: 600_000 }, async (_, scenario) => {
+  expect([...checkSum(withInstances(await play(scenario)))]).toEqual([]);
+});

@@ -1,4 +1,4 @@
-/** A seed of `drawScenario` for which Carillon contradicts the model. */
+/** A seed for which Carillon contradicts the model. */
 export interface DisagreeingSeed {
   readonly seed: number;
   /** The rule of the first contradiction. */
@@ -33,5 +33,28 @@ export const disagreeingSeeds: readonly DisagreeingSeed[] = [
     known:
       'An attempt on a host that is cut off is reported as lost. When the host returns, programs get a second failure, which ' +
       'says that the host has stopped the attempt. The model only allows a second message if the command itself has failed.',
+  },
+];
+
+/** The same for `drawSumScenario` and `model-sum.test.ts`. */
+export const disagreeingSumSeeds: readonly DisagreeingSeed[] = [
+  {
+    seed: 20048,
+    rule: 'a due time is done twice, or is both done and listed',
+    known:
+      'A join that has run for a cycle gets a slow parent in the place of another, and lists that cycle as blocked.',
+  },
+  {
+    seed: 20058,
+    rule: 'a due time is neither done, open, listed nor skipped by choice',
+    known:
+      'A waiting join gains a leader that has already run. Retention deletes that run, so the cycle is never listed.',
+  },
+  {
+    seed: 20092,
+    rule: 'a working job is red',
+    known:
+      'A backup contains a running attempt, which is then replaced and deleted by retention. After a restore into the same ' +
+      'cluster, the job counts as failed until its next success, probably because the attempt returns as lost.',
   },
 ];

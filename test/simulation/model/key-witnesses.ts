@@ -19,11 +19,11 @@ const job = (name: string, keys: Keys): Job => ({
   ...keys,
 });
 
-/** The jobs are called a, b and c. `does`: what the first one does between the seconds 15 and 45. */
+/** The jobs are called a to d. `does`: what the first one does between the seconds 15 and 45. */
 const scenario = (jobs: readonly Keys[], does?: Phase['does'], ...actions: readonly Action[]): Scenario => ({
   seed: 1,
   servers: 1,
-  jobs: jobs.map((keys, at) => job('abc'.charAt(at), keys)),
+  jobs: jobs.map((keys, at) => job('abcd'.charAt(at), keys)),
   phases: does === undefined ? [] : [{ job: 'a', fromS: 15, toS: 45, does }],
   actions,
 });
@@ -90,6 +90,30 @@ export const keyWitnesses: Readonly<Record<string, Scenario>> = {
   'notify.slow_after': scenario([notify({ slow_after: '10s' })], 'slow'),
   'notify.overdue_after': scenario([notify({ overdue_after: '35s' })], 'fail'),
   'notify.done_by': scenario([{ schedule: '0/20 * * * * *', ...notify({ done_by: '00:01' }) }], 'fail'),
+};
+
+/** The scenarios in which the sum notices the mutants `sum-…`. */
+export const sumWitnesses: Readonly<Record<string, Scenario>> = {
+  'a host is away': periodic(
+    scenario([{ ...early, ...onAllNodes, per_node: true, catchup: { window: '15s' } }], undefined, {
+      atS: 22.55,
+      type: 'killAgent',
+      node: 'a1',
+      forS: 90,
+    }),
+  ),
+  'a waiting join gains a leader that has already run': periodic(
+    scenario(
+      [early, early, { schedule: '6/20 * * * * *' }, { after: { jobs: ['b', 'c'], within: '30s' } }],
+      undefined,
+      {
+        atS: 44.55,
+        type: 'editJoin',
+        job: 'd',
+        after: { jobs: ['a', 'b', 'c'], within: '30s' },
+      },
+    ),
+  ),
 };
 
 /**

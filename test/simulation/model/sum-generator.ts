@@ -58,11 +58,12 @@ function drawJoins(dice: Dice): Parts {
   const orders = ['ab', 'ba', 'ac', 'ca', 'abc', 'cba', 'bca'];
   const periods = new Set(Array.from({ length: dice.between(1, 3) }, () => dice.between(2, 6)));
   const edits = [...periods].map((period): Action => {
-    const atS = period * PERIOD_S + dice.pick(1.55, 4.55, 8.55);
+    const atS = period * PERIOD_S + dice.pick(1.55, 4.55, 8.55, 8.55, 8.55);
     return { atS, type: 'editJoin', job: 'e', after: drawAfter(...orders) };
   });
   const steady = drawWith(dice, 'd', { after: drawAfter('abc', 'bca', 'cab') });
-  const edited: Job = { name: 'e', tags: { kind: 'agent:1' }, after: drawAfter(...orders) };
+  // If c is added in second 8, the join has not heard of its result, and may still wait for that of b.
+  const edited: Job = { name: 'e', tags: { kind: 'agent:1' }, after: drawAfter('ab', 'ba', dice.pick(...orders)) };
   return { jobs: [...parents, steady, edited], actions: edits };
 }
 

@@ -100,8 +100,17 @@ class DueWork {
     if (this.job.after === undefined) return 0;
     const edits = this.#timeline.deeds(this.job, ['editJoin'], this.#dueMs, this.#decidedMs);
     const mayLackResult = edits.length > 0 || this.#inputs.some((input) => input.#isDisabled);
-    const untilMs = this.#decidedMs + msOf(this.job.after.within ?? '12h') + 1_000;
-    return mayLackResult ? Math.max(untilMs, this.#timeline.disturbedUntil(untilMs, untilMs, serverFaults)) : 0;
+    if (!mayLackResult) return 0;
+    const withinMs = msOf(this.job.after.within ?? '12h');
+    const decidedMs = this.#decidedMs;
+    const parents = this.#inputs.map(({ job }) => job.name);
+    // If a parent is running when the time is up, the join waits for its end, and looks again within the same time.
+    const running = this.#timeline.history.processes.filter(
+      ({ job, startMs, endMs }) =>
+        parents.includes(job) && startMs < decidedMs + withinMs && endMs > this.#dueMs + withinMs,
+    );
+    const untilMs = Math.max(decidedMs, ...running.map(({ endMs }) => endMs)) + withinMs + 1_000;
+    return Math.max(untilMs, this.#timeline.disturbedUntil(untilMs, untilMs, serverFaults));
   }
 
   get #isDisabled(): boolean {
