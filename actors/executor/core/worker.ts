@@ -272,7 +272,9 @@ export class Worker {
   readonly #starts: StartQueue;
   readonly #live = new LiveOutput();
   readonly #progress = new Map<ExecutionId, OutsideProgress>();
-  #hasNewProgress = false;
+  /** The executions whose progress has changed since the last renewal of the lease. */
+  readonly #newProgress = new Set<ExecutionId>();
+  #allProgressSentAtMs = Number.NEGATIVE_INFINITY;
   /** True if a start was ignored because this outbound agent had released its lease. */
   #awaitsStarts = false;
   /** Whether an execution that needs the lease was accepted since its last renewal. */
@@ -364,7 +366,7 @@ export class Worker {
       case 'progress':
         if (this.#executions.get(input.id)?.phase !== 'running') break;
         this.#progress.set(input.id, input.progress);
-        this.#hasNewProgress = true;
+        this.#newProgress.add(input.id);
         break;
       case 'ended':
         this.#ended(input, now, out);
@@ -755,7 +757,7 @@ export class Worker {
     });
     const endedAt = kept === undefined ? now : { ...now, wallNs: kept.finishedAtNs };
     // The leader must know whether a stop has had an effect before it records the end.
-    if (this.#hasNewProgress && this.#attached) this.#renewLease(now, out);
+    if (this.#newProgress.has(id) && this.#attached) this.#renewLease(now, out, 'changed');
     this.#progress.delete(id);
     const closing = createClosingLines(reported, stop);
     const { clock, droppedLines } = this.#live.last(id, result, closing, endedAt, (part) => this.#send(part, out));
@@ -848,8 +850,9 @@ export class Worker {
   #keepLease(now: Now, out: WorkerEffect[]): void {
     const step = this.#lease.tick(now.monoMs);
     if (step === 'renew' && this.#isResting) this.#lease.release();
-    else if (step === 'renew' || ((this.#hasNewProgress || this.#awaitsStarts) && this.#attached))
-      this.#renewLease(now, out);
+    else if (step === 'renew') this.#renewLease(now, out);
+    else if ((this.#newProgress.size > 0 || this.#awaitsStarts) && this.#attached)
+      this.#renewLease(now, out, 'changed');
     if (step === 'over') for (const id of this.#leased.ids()) this.#revoke(id, out);
   }
 
@@ -861,10 +864,18 @@ export class Worker {
     out.push({ type: 'guard', leaseMs: endMs === null ? null : endMs - now.monoMs });
   }
 
-  #renewLease(now: Now, out: WorkerEffect[]): void {
+  /** A renewal for a change postpones the regular one, so it then has to repeat what may have been lost. */
+  #takeProgress(nowMs: MonoMs, wanted: 'all' | 'changed') {
+    const sendsAll = wanted === 'all' || nowMs - this.#allProgressSentAtMs >= nodeLimits.leaseRenewMs;
+    if (sendsAll) this.#allProgressSentAtMs = nowMs;
+    const sent = [...this.#progress].filter(([id]) => sendsAll || this.#newProgress.has(id));
+    this.#newProgress.clear();
+    return sent.map(([id, progress]) => ({ id, progress }));
+  }
+
+  #renewLease(now: Now, out: WorkerEffect[], progress: 'all' | 'changed' = 'all'): void {
     const { node, epoch } = this.#options;
     this.#lease.renewed(now.monoMs);
-    this.#hasNewProgress = false;
     const renewal = {
       type: 'leaseRenewal',
       node,
@@ -877,7 +888,7 @@ export class Worker {
     } as const;
     this.#awaitsStarts = false;
     this.#hasAccepted = false;
-    const outside = [...this.#progress].map(([id, progress]) => ({ id, progress }));
+    const outside = this.#takeProgress(now.monoMs, progress);
     this.#send(outside.length === 0 ? renewal : { ...renewal, outside }, out);
   }
 

@@ -201,8 +201,8 @@ export const workerEvents = {
      */
     isStopping: flag,
     /**
-     * The progress of the executions that run outside of the nodes. Each request repeats it, so a lost message or a new
-     * leader needs no special handling. After a change, the node sends an additional request.
+     * The progress of the executions that run outside of the nodes. It is repeated regularly, so a lost message or a
+     * new leader needs no special handling. After a change, the node sends an additional request with only this change.
      */
     outside: optional(listOf(record({ id: text<ExecutionId>(), progress: outsideProgress }))),
     /** True if the node has ignored starts because it had no lease. The leader repeats them after the grant. */

@@ -798,6 +798,23 @@ describe('an execution outside of the nodes', () => {
     expect(bench.renewals.slice(1)).toMatchObject([renewal, renewal]);
   });
 
+  it('its progress is not sent with each change of another execution, but still at the interval of renewals', () => {
+    const bench = new Bench({}, outside);
+    begin(bench);
+    begin(bench, startOf(2, { executor: 'kubernetes' }));
+    const report = (number: number) => {
+      const progress = { isCreated: true, waitingFor: String(bench.nowMs), isStopRefused: false };
+      bench.step({ type: 'progress', id: idOf(number), progress });
+      bench.tick();
+      return bench.renewals.at(-1);
+    };
+    report(1);
+    bench.nowMs += nodeLimits.leaseRenewMs - 1;
+    expect(report(2)).toMatchObject({ event: { outside: [{ id: idOf(2) }] } });
+    bench.nowMs += 1;
+    expect(report(2)).toMatchObject({ event: { outside: [{ id: idOf(1) }, { id: idOf(2) }] } });
+  });
+
   it.each([true, false])('keeps its success after a stop only if the stop was refused: %s', (isStopRefused) => {
     const bench = new Bench({}, outside);
     begin(bench, { stop: 'request' });
