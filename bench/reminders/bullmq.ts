@@ -9,7 +9,6 @@ import { programInPath } from '../midnight/systems.ts';
 import { until } from '../support/cluster.ts';
 import { freePorts } from '../support/free-ports.ts';
 import type { StartDeliverer } from './delivery.ts';
-import { jobCalling, reminderText } from './reminder.ts';
 
 export interface QueuedReminder {
   readonly key: string;
@@ -23,7 +22,7 @@ interface BullMq {
     options: object,
   ) => {
     add(name: string, data: QueuedReminder, options: object): Promise<unknown>;
-    close(): Promise<void>;
+    addBulk(jobs: readonly { name: string; data: QueuedReminder; opts: object }[]): Promise<unknown>;
   };
   readonly Worker: new (
     name: string,
@@ -51,7 +50,7 @@ export function selectedBullMq({ systems, bullmq: folder }: ComparisonOptions): 
 }
 
 async function startBullMq(scope: Scope, folder: string, redisProgram: string, applicationUrl: string) {
-  const [port] = await freePorts(1);
+  const [port, httpPort] = await freePorts(2);
   const place = ['--bind', '127.0.0.1', '--port', String(port), '--dir', scope.makeDirectory()];
   const durability = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
   const redis = spawn(redisProgram, [...place, ...durability], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -62,21 +61,17 @@ async function startBullMq(scope: Scope, folder: string, redisProgram: string, a
   });
   await until('Redis is ready', async () => output.includes('Ready to accept connections'));
 
-  const worker = fork(new URL('./bullmq-process.js', import.meta.url), [folder, String(port), applicationUrl]);
-  scope.ownProcess(worker);
-  await Promise.race([once(worker, 'message'), once(worker, 'exit')]);
-  assert(redis.pid !== undefined && worker.pid !== undefined && worker.exitCode === null, 'BullMQ must have started');
+  assert(redis.pid !== undefined, 'Redis must have started');
+  const workerPid = await startProgram(scope, './bullmq-process.js', [folder, String(port), applicationUrl]);
+  const apiPid = await startProgram(scope, './bullmq-api-process.js', [folder, String(port), String(httpPort)]);
+  return { pids: [redis.pid, workerPid, apiPid], url: `http://127.0.0.1:${httpPort}`, acceptsLists: true };
+}
 
-  const { Queue } = loadBullMq(folder);
-  const queue = new Queue(queueName, { connection: { host: '127.0.0.1', port } });
-  scope.defer(() => queue.close());
-  const retries = { attempts: jobCalling('').retries + 1, backoff: { type: 'exponential', delay: 10_000 } };
-  return {
-    pids: [redis.pid, worker.pid],
-    async plan(key: string, atMs: number) {
-      const timestamp = Date.now();
-      const delay = Math.max(0, atMs - timestamp);
-      await queue.add(queueName, { key, text: reminderText }, { jobId: key, timestamp, delay, ...retries });
-    },
-  };
+/** Returns the PID when the program is ready. */
+async function startProgram(scope: Scope, path: string, args: readonly string[]): Promise<number> {
+  const child = fork(new URL(path, import.meta.url), args);
+  scope.ownProcess(child);
+  await Promise.race([once(child, 'message'), once(child, 'exit')]);
+  assert(child.pid !== undefined && child.exitCode === null, 'BullMQ must have started');
+  return child.pid;
 }

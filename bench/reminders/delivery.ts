@@ -3,19 +3,22 @@ import type { Scope } from '../frame/scope.ts';
 import { profiled, saveProfiles } from '../midnight/profiles.ts';
 import type { System } from '../midnight/systems.ts';
 import { closedLoop } from '../support/closed-loop.ts';
+import { call } from '../support/http.ts';
 import { clientConnections } from '../support/jobs.ts';
 import { LeanClient } from '../support/lean-client.ts';
 import { NodeProcess } from '../support/node-process.ts';
-import { processorSeconds } from '../support/processes.ts';
+import { processorMsOf, processorSeconds, writtenBytes } from '../support/processes.ts';
 import { startApplication, untilAllArrived } from './application.ts';
-import { DAY_MS, jobCalling, planRequest } from './reminder.ts';
+import { DAY_MS, jobCalling, listRequest, planRequest } from './reminder.ts';
 
 /** A running system that delivers reminders. */
 export interface Deliverer {
   /** The processes whose CPU time counts. That of the application doesn't. */
   readonly pids: readonly number[];
-  /** Resolves when the reminder is on the disk. */
-  plan(key: string, atMs: number): Promise<void>;
+  /** Its API responds when a reminder is on the disk. */
+  readonly url: string;
+  /** Whether one request can plan many reminders. */
+  readonly acceptsLists: boolean;
 }
 
 export type StartDeliverer = (scope: Scope, applicationUrl: string) => Promise<Deliverer>;
@@ -29,15 +32,22 @@ export interface Burst {
 /** CPU times are those of one reminder. */
 export interface DeliveryCosts {
   readonly planMs: number;
+  /** With `LIST_LENGTH` reminders in each request. The same as `planMs` if the system accepts no lists. */
+  readonly listedPlanMs: number;
   readonly deliverMs: number;
+  /** Bytes that its delivery writes to the disk. */
+  readonly deliverBytes: number;
   readonly perSecond: number;
 }
+
+export const LIST_LENGTH = 100;
+const CONCURRENT_LISTS = 4;
 
 /** How much longer than estimated planning may take, in each attempt. */
 const planningMargins = [1.2, 3, 8];
 
 /** `profiles` is the folder for CPU profiles, or null for none. */
-export function serverOf({ program }: System, profiles: string | null): StartDeliverer {
+export function serverOf({ program, key }: System, profiles: string | null): StartDeliverer {
   return async (scope, applicationUrl) => {
     const rawProfiles = scope.makeDirectory();
     const node = await NodeProcess.start(scope, profiles === null ? program : profiled(program, rawProfiles));
@@ -48,15 +58,8 @@ export function serverOf({ program }: System, profiles: string | null): StartDel
       await node.stop();
       saveProfiles(rawProfiles, profiles, readyMs, endMs);
     });
-    const client = new LeanClient(scope, node.url, clientConnections);
-    const body = JSON.stringify(jobCalling(applicationUrl));
-    await client.ask({ method: 'POST', path: '/v1/jobs', body, status: 201 });
-    return {
-      pids: [node.pid],
-      async plan(key, atMs) {
-        await client.ask(planRequest(key, atMs));
-      },
-    };
+    await call(node, '/v1/jobs', jobCalling(applicationUrl));
+    return { pids: [node.pid], url: node.url, acceptsLists: key === 'carillon' };
   };
 }
 
@@ -71,7 +74,11 @@ export async function measureDelivery(parent: Scope, start: StartDeliverer, burs
 /** Returns null if the reminders weren't planned before the first was due. */
 async function attempt(scope: Scope, start: StartDeliverer, { count, spreadMs }: Burst, margin: number) {
   const { url, arrivals } = await startApplication(scope);
-  const { pids, plan } = await start(scope, url);
+  const { pids, url: apiUrl, acceptsLists } = await start(scope, url);
+  const client = new LeanClient(scope, apiUrl, clientConnections);
+  const plan = async (key: string, atMs: number): Promise<void> => {
+    await client.ask(planRequest(key, atMs));
+  };
   const samples = Math.ceil(count / 20);
   const planSamples = (name: string) =>
     closedLoop(clientConnections, samples, (at) => plan(`${name}-${at}`, Date.now() + DAY_MS));
@@ -88,12 +95,26 @@ async function attempt(scope: Scope, start: StartDeliverer, { count, spreadMs }:
   if (Date.now() > firstDueMs) return null;
   await pause(Math.max(0, firstDueMs - Date.now() - 100));
   const beforeCalls = usedMs();
+  const bytesBeforeCalls = writtenBytes(pids);
   const lastMs = await untilAllArrived(arrivals, count);
   // The last results are recorded after their calls.
   await pause(500);
   const deliverMs = usedMs() - beforeCalls;
+  const deliverBytes = Math.round((writtenBytes(pids) - bytesBeforeCalls) / count);
   for (let at = 0; at < count; at += 1) {
     if ((arrivals.get(keyOf(at)) ?? 0) < dueMs(at)) throw new Error(`reminder ${keyOf(at)} was early`);
   }
-  return { planMs, deliverMs, perSecond: (count * 1_000) / (lastMs - firstDueMs) };
+  const listedPlanMs = acceptsLists ? await measureLists(client, pids, count) : planMs;
+  return { planMs, listedPlanMs, deliverMs, deliverBytes, perSecond: (count * 1_000) / (lastMs - firstDueMs) };
+}
+
+/** Returns the CPU time for each reminder. These reminders never become due. */
+async function measureLists(client: LeanClient, pids: readonly number[], count: number): Promise<number> {
+  const lists = Math.ceil(count / LIST_LENGTH);
+  const planList = async (list: number): Promise<void> => {
+    const keys = Array.from({ length: LIST_LENGTH }, (_, at) => `listed-${list * LIST_LENGTH + at}`);
+    await client.ask(listRequest(keys, Date.now() + DAY_MS));
+  };
+  const totalMs = await processorMsOf(pids, () => closedLoop(CONCURRENT_LISTS, lists, planList));
+  return totalMs / (lists * LIST_LENGTH);
 }

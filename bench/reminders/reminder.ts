@@ -26,6 +26,11 @@ export function planRequest(key: string, atMs: number) {
   return { method: 'POST', path: plansPath, body, key, status: 201 } as const;
 }
 
+export function listRequest(keys: readonly string[], atMs: number) {
+  const runs = keys.map((key) => ({ key, at: timeText(atMs), params: { key, text: reminderText } }));
+  return { method: 'PUT', path: `${plansPath}?create`, body: JSON.stringify({ runs }), status: 200 } as const;
+}
+
 const goldenRatio = 0.618_033_988_7;
 
 /** Returns a number from 0 to 1. Those of successive indexes are spread evenly, in no order. */

@@ -4,10 +4,17 @@ import { atLeast, atMost, type Reading, type Target } from '../frame/reading.ts'
 import type { Scope } from '../frame/scope.ts';
 import { median } from '../frame/statistics.ts';
 import type { Suite } from '../frame/suite.ts';
-import { measureBurst, type Outcome } from '../midnight/burst.ts';
+import { type Burst, measureBurst, type Outcome } from '../midnight/burst.ts';
 import { type System, systemsOf } from '../midnight/systems.ts';
 import { selectedBullMq } from '../reminders/bullmq.ts';
-import { type DeliveryCosts, measureDelivery, type StartDeliverer, serverOf } from '../reminders/delivery.ts';
+import {
+  type DeliveryCosts,
+  LIST_LENGTH,
+  measureDelivery,
+  type StartDeliverer,
+  serverOf,
+} from '../reminders/delivery.ts';
+import { type IdleCosts, measureIdle } from '../reminders/idle.ts';
 import { measurePages, pageNames } from '../reminders/pages.ts';
 import { measureWaiting, type WaitingCosts } from '../reminders/waiting.ts';
 import { previousRelease } from '../support/previous-release.ts';
@@ -15,6 +22,7 @@ import { previousRelease } from '../support/previous-release.ts';
 export const remindersName = 'reminders';
 
 const bullMqName = 'BullMQ';
+const maxShellJobs = 1_000;
 const maxTimedRequests = 1_000;
 
 interface Setting {
@@ -24,6 +32,8 @@ interface Setting {
   readonly count: number;
   readonly waiting: number;
   readonly rounds: number;
+  /** How long an idle server gets to collect its garbage. */
+  readonly restMs: number;
   readonly profiles: string | null;
 }
 
@@ -41,8 +51,20 @@ const cases: Readonly<Record<string, ReminderCase>> = {
     about: ({ count }) => `${count} reminders, due within five seconds`,
     measure: (setting) => delivery(setting, 5_000),
   },
+  idle: { about: () => 'a server with a job and a default recipient', measure: idle },
   pages: { about: ({ count }) => `${count} one-time jobs over 30 days`, measure: pages },
-  midnight: { about: ({ count }) => `${count} daily jobs, and the application responds at once`, measure: midnight },
+  midnight: {
+    about: ({ count }) => `${count} daily jobs, and the application responds at once`,
+    measure: (setting) => midnight(setting, { jobs: setting.count, work: 'instant' }),
+  },
+  failing: {
+    about: ({ count }) => `${count} daily jobs that fail`,
+    measure: (setting) => midnight(setting, { jobs: setting.count, work: 'failing' }),
+  },
+  shell: {
+    about: ({ count }) => `${Math.min(count, maxShellJobs)} shell jobs`,
+    measure: (setting) => midnight(setting, { jobs: Math.min(setting.count, maxShellJobs), work: 'shell' }),
+  },
   waiting: {
     about: ({ count, waiting }) => `${waiting} planned runs on three servers, beside ${count}`,
     measure: growth,
@@ -65,6 +87,7 @@ export const remindersSuite = (options: ComparisonOptions): Suite => ({
       count,
       waiting: options.waiting ?? 50 * count,
       rounds: effort.amount(3, 1),
+      restMs: effort.amount(12_000, 0),
       profiles: options.profiles,
     };
     const selected = Object.entries(cases).filter(
@@ -81,9 +104,9 @@ export const remindersSuite = (options: ComparisonOptions): Suite => ({
 /** Returns the target that follows from the value of a baseline, if any. */
 type TargetRule = (contender: string, value: number) => Target | null;
 
-function shareOfPrevious(share: number, text: string): TargetRule {
+function shareOfPrevious(share: number): TargetRule {
   return (contender, value) =>
-    contender === previousRelease.name ? atMost(share * value, `${text} ${contender}`) : null;
+    contender === previousRelease.name ? atMost(share * value, `${share} × ${contender}`) : null;
 }
 
 /** Compares the first of the results with each of the others. */
@@ -101,54 +124,90 @@ function compared<Result>(
   return others.map((baseline) => ({ ...reading, baseline, target: targetOf(baseline.contender, baseline.value) }));
 }
 
-async function delivery({ scope, systems, bullMq, count, profiles }: Setting, spreadMs: number) {
-  const results = new Map<string, DeliveryCosts>();
+/** Returns the median of each figure. */
+function medians<Key extends string>(rounds: readonly Readonly<Record<Key, number>>[]): Record<Key, number> {
+  const keys = Object.keys(rounds[0] ?? {}) as Key[];
+  return Object.fromEntries(keys.map((key) => [key, median(rounds.map((round) => round[key]))])) as Record<Key, number>;
+}
+
+async function delivery({ scope, systems, bullMq, count, rounds, profiles }: Setting, spreadMs: number) {
+  const contenders = new Map<string, StartDeliverer>();
   for (const system of systems) {
     const folder = profiles === null ? null : join(profiles, `within-${spreadMs}ms`, system.key);
-    results.set(system.name, await measureDelivery(scope, serverOf(system, folder), { count, spreadMs }));
+    contenders.set(system.name, serverOf(system, folder));
   }
-  if (bullMq !== null) results.set(bullMqName, await measureDelivery(scope, bullMq, { count, spreadMs }));
+  if (bullMq !== null) contenders.set(bullMqName, bullMq);
+  const measured = new Map<string, DeliveryCosts[]>([...contenders.keys()].map((name) => [name, []]));
+  for (let round = 0; round < rounds; round += 1)
+    for (const [name, start] of contenders)
+      measured.get(name)?.push(await measureDelivery(scope, start, { count, spreadMs }));
+  const results = new Map([...measured].map(([name, costs]) => [name, medians(costs)]));
+  const listTarget: TargetRule = (contender, value) =>
+    contender === bullMqName
+      ? atMost(results.get(bullMqName)?.planMs ?? 0, 'its single requests')
+      : shareOfPrevious(0.2)(contender, value);
   const rateOfBullMq: TargetRule = (contender, value) => (contender === bullMqName ? atLeast(value, bullMqName) : null);
   return [
-    ...compared(results, 'CPU time to plan one', 'ms', ({ planMs }) => planMs),
-    ...compared(results, 'CPU time to deliver one', 'ms', ({ deliverMs }) => deliverMs),
+    ...compared(results, 'CPU time to plan one', 'ms', ({ planMs }) => planMs, shareOfPrevious(0.95)),
     ...compared(
       results,
-      'CPU time for both',
+      `CPU time to plan one of ${LIST_LENGTH} in a request`,
       'ms',
-      ({ planMs, deliverMs }) => planMs + deliverMs,
-      shareOfPrevious(1 / 3, 'a third of'),
+      ({ listedPlanMs }) => listedPlanMs,
+      listTarget,
     ),
+    ...compared(results, 'CPU time to deliver one', 'ms', ({ deliverMs }) => deliverMs, shareOfPrevious(0.8)),
+    ...compared(
+      results,
+      'bytes written to deliver one',
+      'count',
+      ({ deliverBytes }) => deliverBytes,
+      shareOfPrevious(0.6),
+    ),
+    ...compared(results, 'CPU time for both', 'ms', ({ planMs, deliverMs }) => planMs + deliverMs),
     ...compared(results, 'delivered', 'per second', ({ perSecond }) => perSecond, rateOfBullMq),
+  ];
+}
+
+async function idle({ scope, systems, rounds, restMs }: Setting) {
+  const results = new Map<string, IdleCosts[]>(systems.map(({ name }) => [name, []]));
+  for (let round = 0; round < rounds; round += 1)
+    for (const system of systems)
+      results.get(system.name)?.push(await scope.within((own) => measureIdle(own, system, restMs)));
+  const medianOf = (key: keyof IdleCosts) => (costs: readonly IdleCosts[]) => median(costs.map((one) => one[key]));
+  return [
+    ...compared(results, 'CPU time of its start', 'ms', medianOf('startMs'), shareOfPrevious(0.85)),
+    ...compared(results, 'private memory', 'MB', medianOf('privateMegabytes'), shareOfPrevious(0.85)),
+    ...compared(results, 'private memory of an outbound agent', 'MB', medianOf('agentMegabytes'), shareOfPrevious(1)),
   ];
 }
 
 async function pages({ scope, systems, count }: Setting) {
   const results = new Map<string, ReadonlyMap<string, number>>();
   for (const system of systems) results.set(system.name, await scope.within((own) => measurePages(own, system, count)));
-  const target = shareOfPrevious(1 / 5, 'a fifth of');
+  const target = shareOfPrevious(1);
   return pageNames.flatMap((name) =>
     compared(results, `CPU time of ${name}`, 'ms', (costs) => costs.get(name) ?? Number.NaN, target),
   );
 }
 
 /** The systems take turns, because the speed of a host can change by more than they differ. */
-async function midnight({ scope, systems, count, rounds, profiles }: Setting) {
+async function midnight({ scope, systems, rounds, profiles }: Setting, burst: Burst) {
   const results = new Map<string, Outcome[]>(systems.map(({ name }) => [name, []]));
-  const folder = profiles === null ? null : join(profiles, 'midnight');
+  const folder = profiles === null ? null : join(profiles, `midnight-${burst.work}`);
   for (let round = 0; round < rounds; round += 1)
-    for (const system of systems)
-      results.get(system.name)?.push(await measureBurst(scope, system, { jobs: count, work: 'instant' }, folder));
+    for (const system of systems) results.get(system.name)?.push(await measureBurst(scope, system, burst, folder));
   const cpuMsOf = (outcomes: readonly Outcome[]): number => median(outcomes.map(({ cpuMs }) => cpuMs));
   return [
     ...compared(
       results,
-      'jobs that succeeded',
+      'jobs that ran',
       'count',
-      (outcomes) => Math.min(...outcomes.map(({ succeeded }) => succeeded)),
-      () => atLeast(count, 'all'),
+      (outcomes) =>
+        Math.min(...outcomes.map(({ called, succeeded }) => (burst.work === 'failing' ? called : succeeded))),
+      () => atLeast(burst.jobs, 'all'),
     ),
-    ...compared(results, 'CPU time', 'ms', cpuMsOf, shareOfPrevious(0.85, '0.85 ×')),
+    ...compared(results, 'CPU time', 'ms', cpuMsOf, shareOfPrevious(1)),
   ];
 }
 

@@ -108,6 +108,12 @@ export function anonymousMegabytes(roots: readonly number[]): number {
   }, 0);
 }
 
+/** Returns how many bytes these processes have caused to be written to disks. Linux only. */
+export function writtenBytes(pids: readonly number[]): number {
+  const counts = pids.map((pid) => /^write_bytes: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
+  return counts.reduce((sum, count) => sum + Number(count), 0);
+}
+
 export function descendantNamed(root: number, name: string): number | undefined {
   const processes = readProcesses();
   return withDescendants([root], processes).find((pid) => processes.get(pid)?.name === name);

@@ -155,9 +155,17 @@ describe('the benchmark', () => {
     expect(readdirSync(directory)).toEqual(['config']);
   });
 
+  it('generates a state that servers accept, copy and repeat', { timeout: 300_000 }, async () => {
+    const { code, stdout, stderr } = await bench('--only', 'bad-day', '--smoke', '--case', 'join', '--case', 'rerun');
+    expect(code, stderr).toBe(0);
+    expect(stdout).toMatch(/repeated runs +200 /);
+  });
+
   it('rejects an unknown suite', async () => {
     const { code, stdout, stderr } = await bench('--only', 'gongs');
     expect([code, stdout]).toEqual([2, '']);
-    expect(stderr).toContain(`there is no suite 'gongs'; there are ${names.join(', ')}, midnight, fleet, reminders\n`);
+    expect(stderr).toContain(
+      `there is no suite 'gongs'; there are ${names.join(', ')}, midnight, fleet, reminders, bad-day\n`,
+    );
   });
 });
