@@ -4,8 +4,8 @@ import { hasNoRules } from '../../src/state/machine/command-levels.ts';
 import type { CommandResult, Origin } from '../../src/state/machine/command-results.ts';
 import type { Command } from '../../src/state/machine/commands.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
-import { encodeEntry, levelOf, rowOf } from '../../src/state/machine/log-entries.ts';
 import type { TableReader } from '../../src/state/machine/overlay.ts';
+import { encodeEntry, levelOf, purposeOf } from '../../src/state/machine/proposed-entries.ts';
 import { EMPTY_META } from '../../src/state/machine/state-meta.ts';
 import type { ManualRun } from '../../src/state/runs/attempts/node-messages.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
@@ -155,7 +155,7 @@ export class Proposer {
       type: 'propose',
       sequence,
       entry: encodeEntry(requester ?? origin, command),
-      purpose: rowOf(command).purpose,
+      purpose: purposeOf(command),
       refusals: self,
       mayForward: this.#mayForward,
       level: levelOf(command),

@@ -1,5 +1,5 @@
 import type { JobName } from '../../src/common/units.ts';
-import { joinEntries } from '../../src/state/machine/log-entries.ts';
+import { joinEntries } from '../../src/state/machine/proposed-entries.ts';
 import type { Proposal } from './proposals.ts';
 
 export const limits = {

@@ -24,7 +24,7 @@ import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
 import { commandLevel, release012Level } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
-import { levelOf } from '../../src/state/machine/log-entries.ts';
+import { levelOf } from '../../src/state/machine/proposed-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
 import type { PruneItem } from '../../src/state/runs/command-fields.ts';

@@ -3,7 +3,7 @@ import { type DayExtensions, type MonthRelativeDays, noRelativeDays } from './pa
 
 /**
  * Parses `L` and `#` in day fields with cron-parser. It is only used for fields that Dkron rejects, so that all other
- * fields have the same meaning as in Dkron.
+ * fields have the same meaning as in Dkron. The bundle only contains its parser (`cron-fields-only.mjs`).
  */
 export const cronExtensions: DayExtensions = {
   parseDays(field, text) {

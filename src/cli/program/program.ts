@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { agentProtocol, codename, commit, oldestCompatibleRelease, version } from '../../common/version.ts';
 import { commandLevel } from '../../state/machine/command-levels.ts';
 import { addLoginCommand, addLogoutCommand } from '../access/login.ts';
@@ -32,40 +32,20 @@ import { addWhyCommand } from '../runs/why.ts';
 import { addLoadCommand } from '../schedules/load.ts';
 import { addSecretsCommand } from '../secrets/secrets.ts';
 import { addVarsCommand } from '../variables/variables.ts';
-import { addAgentCommand } from './agent.ts';
+import { buildAgentProgram, type GivenHost } from './agent-program.ts';
 import { addCompletionCommand } from './completion.ts';
 import { addDocCommand } from './doc.ts';
-import { groupCommands, helpConfiguration } from './help.ts';
+import { groupCommands } from './help.ts';
 import { acceptYes, addAliases } from './other-names.ts';
 import { keepRepeatedOptions } from './repeated-options.ts';
-import type { ServerOptions } from './shared.ts';
 import type { CliHost } from './types.ts';
 
 /**
  * Builds the complete command line of `carillon`. It has all commands of Dkron, and additional ones. `host` provides
  * files, terminal, clock and output to the commands.
  */
-export function buildProgram(given: Omit<CliHost, keyof ServerOptions>, listsAllCommands = false): Command {
-  let server: ServerOptions = {};
-  const host: CliHost = {
-    ...given,
-    caFile: () => server.caFile ?? null,
-    cluster: () => server.cluster ?? null,
-  };
-  const program = new Command('carillon')
-    .description('Carillon, a distributed job scheduler')
-    .exitOverride()
-    .version(version, '--version', 'Print only the version')
-    .configureOutput({
-      writeOut: (text) => host.output.out(text),
-      writeErr: (text) => host.output.error(text),
-      outputError: (text, write) => write(text.replace(/^error: /, 'Error: ')),
-    })
-    .configureHelp(helpConfiguration)
-    .hook('preAction', (_, command) => {
-      server = command.optsWithGlobals<ServerOptions>();
-    });
-  addAgentCommand(program, host);
+export function buildProgram(given: GivenHost, listsAllCommands = false): Command {
+  const { program, host } = buildAgentProgram(given);
   addAlertsCommand(program, host);
   addApplyCommand(program, host);
   addBackupCommands(program, host);

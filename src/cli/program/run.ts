@@ -7,9 +7,9 @@ import { type Command, CommanderError } from 'commander';
 import { type ConfigHost, systemConfigHost } from '../../config/host.ts';
 import { ConfigError } from '../../config/values.ts';
 import { bindBooleans } from './agent.ts';
+import { buildAgentProgram, type GivenHost } from './agent-program.ts';
 import { asksForAllCommands } from './help.ts';
 import { adviseUsage, findCommand, withSynonym } from './other-names.ts';
-import { buildProgram } from './program.ts';
 import {
   type CliClock,
   CliError,
@@ -143,6 +143,15 @@ function openScreen(): Screen {
   };
 }
 
+type BuildProgram = (host: GivenHost, listsAllCommands: boolean) => Command;
+
+/** A node would keep the code of all other commands in its memory for as long as it runs. */
+async function loadProgram([command]: readonly string[]): Promise<BuildProgram> {
+  if (command === 'agent') return (host) => buildAgentProgram(host).program;
+  const { buildProgram } = await import('./program.ts');
+  return buildProgram;
+}
+
 interface CliOptions {
   readonly runAgent: RunAgent;
   readonly recover: Recover;
@@ -153,6 +162,8 @@ interface CliOptions {
   readonly configHost?: ConfigHost;
   readonly terminal?: Terminal;
   readonly clock?: CliClock;
+  /** For callers with virtual time, which can't wait until a module is loaded. */
+  readonly buildProgram?: BuildProgram;
 }
 
 /** Runs one `carillon` command line and returns the exit code. The promise is only rejected after an internal error. */
@@ -174,7 +185,7 @@ async function runOn(output: CliOutput, options: CliOptions): Promise<number> {
   let agentExitCode = 0;
   const args = withSynonym(options.args ?? process.argv.slice(2));
   const listsAll = asksForAllCommands(args);
-  const host: Parameters<typeof buildProgram>[0] = {
+  const host: GivenHost = {
     config: options.configHost ?? systemConfigHost(),
     input: options.input ?? processInput,
     output,
@@ -186,6 +197,7 @@ async function runOn(output: CliOutput, options: CliOptions): Promise<number> {
       return agentExitCode;
     },
   };
+  const buildProgram = options.buildProgram ?? (await loadProgram(args));
   const program = buildProgram(host, listsAll);
   const advice = adviseUsage(program, args);
   if (advice !== null) {

@@ -2,7 +2,10 @@
 // longer than running their code.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
+import { cronFieldsOnly } from './cron-fields-only.mjs';
+import { plainExports } from './plain-exports.mjs';
 import { sharedClasses } from './shared-classes.mjs';
+import { unappliedCommands } from './unapplied-commands.mjs';
 
 /** These packages contain binaries, or load files relative to their own path. */
 const leftAlone = ['lmdb', 'piscina', 'ws'];
@@ -68,7 +71,14 @@ export async function bundle(dist, target) {
   const bundled = await rolldown({
     ...reading,
     input,
-    plugins: process.versions.node.startsWith('20.') ? [sharedClasses] : [],
+    // None of our modules is imported for its effects, so a thread that uses none of its exports needn't load it.
+    treeshake: { moduleSideEffects: (id, isExternal) => isExternal || !id.startsWith(dist) },
+    plugins: [
+      unappliedCommands,
+      cronFieldsOnly,
+      plainExports,
+      ...(process.versions.node.startsWith('20.') ? [sharedClasses] : []),
+    ],
     onwarn: (warning) => {
       throw new Error(`bundling: ${warning.message}`);
     },

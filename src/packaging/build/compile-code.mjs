@@ -1,6 +1,6 @@
 // Fills V8's code cache with the functions that a node runs from its start to the end of its first jobs, so that later
 // starts are faster.
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -14,11 +14,16 @@ const lifeMs = 30_000;
 const pollMs = 20;
 
 /**
- * Runs the bundled `program` twice. The second run uses the cache of the first one, and adds what was still missing.
+ * Runs the bundled `program` several times. Each run uses the cache of the earlier ones, and adds what was still missing.
  */
 export async function compileCode(program) {
   const directory = mkdtempSync(join(tmpdir(), 'carillon-build-'));
   try {
+    // A node doesn't load the other commands.
+    execFileSync(process.execPath, ['--require', recorder, program, 'version'], {
+      env: { PATH: process.env.PATH },
+      timeout: lifeMs,
+    });
     const ports = await freePorts(3);
     await live(program, directory, ports, createJobs);
     await live(program, directory, ports, async () => {});

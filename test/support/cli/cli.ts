@@ -1,4 +1,5 @@
 import { recover } from '../../../actors/log/recovery/command.ts';
+import { buildProgram } from '../../../src/cli/program/program.ts';
 import { runCli } from '../../../src/cli/program/run.ts';
 import type { AgentSession, CliClock, RunAgent, Terminal } from '../../../src/cli/program/types.ts';
 import type { AgentConfig } from '../../../src/config/agent-config.ts';
@@ -43,6 +44,7 @@ export async function cli(
     return agentExitCode;
   };
   const exitCode = await runCli({
+    buildProgram,
     args,
     runAgent,
     recover,

@@ -1,8 +1,6 @@
 import { assertNever } from '../../../common/assert.ts';
-import { isNodeName } from '../../../common/servers.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import type { Instant, WallMs } from '../../../common/units.ts';
-import { jobName } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { ZonedInstant } from '../../../encoding/json-time.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
@@ -15,12 +13,12 @@ import type { ConfigKey } from '../executor-keys.ts';
 import { executorKeys } from '../executor-keys.ts';
 import { executorsWithEnvironment, runsOutsideNodes } from '../executors.ts';
 import { perNodeError } from '../instances/key-rules.ts';
-import { isInstanceName, jobOfInstance, nodeOfInstance } from '../instances/names.ts';
 import { type FieldType, jobFields, keyOf, leastOf, namedFields, type Part } from '../job-fields.ts';
 import { jobLimits } from '../limits.ts';
 import { declarationError, getParamVariableName, unattendedError } from '../params.ts';
 import { readContainerConfig } from './container-config.ts';
 import type { JobDraft } from './job-json.ts';
+import { isJobName, nameError } from './job-names.ts';
 import { readKubernetesConfig } from './kubernetes-config.ts';
 import { isForWindows, largestExitCodes, parseMemoryLimit } from './shell-config.ts';
 
@@ -154,27 +152,8 @@ function timezoneError(timezone: string, rules: JobRules, isPlain: boolean): str
   return error === null || !isPlain ? error : withValue('timezone must be a name such as Europe/Berlin', timezone);
 }
 
-export const isJobName = (name: string): boolean => nameError(name) === null;
-
-/** Whatever reads or starts runs also accepts the name of an instance. */
-export function isJobOrInstanceName(name: string): boolean {
-  const given = jobName(name);
-  if (!isInstanceName(given)) return isJobName(given);
-  return (
-    isJobName(jobOfInstance(given)) &&
-    isNodeName(nodeOfInstance(given)) &&
-    Buffer.byteLength(given) <= jobLimits.jobNameBytes
-  );
-}
-
-/** Checks a job name. Returns an error message, or null if it is valid. */
-export function nameError(name: string): string | null {
-  if (name === '') return 'name cannot be empty';
-  const illegal = /[^\p{Ll}0-9_-]/u.exec(name);
-  if (illegal !== null) return `name contains illegal character '${illegal[0]}'`;
-  if (Buffer.byteLength(name) > jobLimits.jobNameBytes) return `name is longer than ${jobLimits.jobNameBytes} bytes`;
-  return null;
-}
+// These have their own module, so that a thread can check a name without loading all other rules.
+export { isJobName, isJobOrInstanceName, nameError } from './job-names.ts';
 
 function scheduleError(job: JobDraft, rules: JobRules, wording: Wording): string | null {
   if (job.schedule === '' && (job.parentJob !== '' || job.after !== null || job.trigger !== null)) return null;

@@ -1,0 +1,72 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { NodeProcess } from '../support/processes/node-process.ts';
+import { TemporaryFolder } from '../support/temporary-folder.ts';
+
+/** The most kilobytes of the bundle that a thread may load, by its first actor. Each is about a tenth above the need. */
+const maxKilobytes = {
+  main: 1_800,
+  transport: 400,
+  membership: 280,
+  log: 530,
+  state: 2_000,
+  notifier: 1_400,
+  scheduler: 1_700,
+  executor: 1_570,
+  processor: 470,
+  api: 3_550,
+};
+
+/** Preloaded into each thread. */
+const reporter = `const vm = require('node:vm');
+  const { threadId } = require('node:worker_threads');
+  vm.Script = class extends vm.Script {
+    constructor(source, options) {
+      super(source, options);
+      require('node:fs').appendFileSync(__dirname + '/scripts', JSON.stringify([process.pid + ' ' + threadId, options.filename]) + '\\n');
+    }
+  };`;
+
+const folder = new TemporaryFolder();
+const codeByThread = new Map<string, string>();
+let node: NodeProcess;
+
+beforeAll(async () => {
+  folder.write('reporter.cjs', reporter);
+  node = await NodeProcess.start({ env: { NODE_OPTIONS: `--require=${join(folder.path, 'reporter.cjs')}` } });
+  const lines = readFileSync(join(folder.path, 'scripts'), 'utf8').trim().split('\n');
+  const loads = lines.map((line): readonly [thread: string, file: string] => JSON.parse(line));
+  for (const id of new Set(loads.map(([thread]) => thread))) {
+    const files = loads.flatMap(([thread, file]) => (thread === id && file.includes('/dist/bundle/') ? file : []));
+    const [, name = id] = /\/bundle\/actors\/(\w+)/.exec(files.join()) ?? [];
+    codeByThread.set(name, files.map((file) => readFileSync(file, 'utf8')).join(''));
+  }
+}, 120_000);
+
+afterAll(async () => {
+  await node.dispose();
+  folder.remove();
+});
+
+it.each(Object.entries(maxKilobytes))('the thread %s loads at most %i kB of code', (thread, kilobytes) => {
+  expect(codeByThread.get(thread)?.length).toBeLessThanOrEqual(1_000 * kilobytes);
+});
+
+it.each([
+  ['the code that applies commands', 'function applyImport(', ['state']],
+  ['the YAML parser', 'function parseAllDocuments(', ['api', 'main', 'scheduler']],
+])('%s is only loaded by the threads that run it', (_, declaration, expected) => {
+  const threads = [...codeByThread].flatMap(([thread, code]) => (code.includes(declaration) ? thread : []));
+  expect(threads.sort()).toEqual(expected);
+});
+
+it.each([
+  ['0 0 0 L * *', '2028-02-29'],
+  ['0 0 0 * * 5L', '2028-02-25'],
+  ['0 0 0 * * 1#2', '2028-02-14'],
+])('the part of cron-parser that is in the bundle reads %s', async (spec, date) => {
+  const query = new URLSearchParams({ spec, tz: 'UTC', n: '1', from: '2028-02-01T00:00:00Z' });
+  const response = await fetch(`${node.url}/v1/schedule/preview?${query}`);
+  expect(await response.text()).toContain(`${date}T00:00:00`);
+});
