@@ -18,7 +18,7 @@ export interface IdleCosts {
 /** Measures the second start of a server with a job and a default recipient, and the memory of it and an outbound agent. */
 export async function measureIdle(scope: Scope, { program }: System, restMs: number): Promise<IdleCosts> {
   const { url } = await startApplication(scope);
-  const node = await NodeProcess.start(scope, program);
+  const node = await NodeProcess.start(scope, program, ['--inbound-url=http://127.0.0.1']);
   await call(node, '/v1/jobs', jobCalling(url));
   const body = JSON.stringify({ default_recipients: [`slack:${url}/chat`] });
   await ask(openPool(scope, node.url, 1), { method: 'PUT', path: '/v1/settings', body, status: 200 });
