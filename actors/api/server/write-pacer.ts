@@ -18,8 +18,11 @@ export const limits = {
    */
   maxPendingWrites: 1_024,
   pendingWriteTimeoutMs: 10_000,
-  /** While writes that yield to due work take longer than `overloadedWriteMs`, their limit falls as far as this. */
-  minYieldingWrites: 4,
+  /**
+   * While writes that yield to due work take longer than `overloadedWriteMs`, their limit falls as far as this. Servers then
+   * deliver planned runs about as fast as they accept them. With fewer, each write would cost more.
+   */
+  minYieldingWrites: 16,
   overloadedWriteMs: 50,
   /**
    * A write only yields for this long, unless more than `floodWrites` are waiting. So a client with an ordinary number of

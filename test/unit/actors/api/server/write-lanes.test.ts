@@ -43,7 +43,7 @@ function play({ clients, writeMs, attemptsPerSecond, priority = 'low', requestBy
   return inProgress.length;
 }
 
-const flood = { clients: 500, writeMs: 200, attemptsPerSecond: laneLimits.busyAttempts };
+const flood = { clients: 500, writeMs: 500, attemptsPerSecond: laneLimits.busyAttempts };
 
 it('a flood of new work yields to due work, and what waits for too long is refused', () => {
   expect(play(flood)).toBe(limits.minYieldingWrites);
