@@ -9,13 +9,16 @@ import { drawSumScenario, sumSeeds } from './model/sum-generator.ts';
 import { checkSum } from './model/sum-rule.ts';
 import { play } from './model/world.ts';
 
+/** After an edit, a join listed a cycle that it had done, and lost one whose leader has a short retention. */
+const seedsOfFixedBugs = [20_048, 20_058];
+
 /** `SUM_SEEDS=20001-20100` or `SUM_SEEDS=42` selects seeds. Otherwise, they follow from the seed of the test run. */
 function chosenSeeds(): readonly number[] {
   const [first, last] = process.env.SUM_SEEDS?.split('-').map(Number) ?? [];
   if (first !== undefined) return Array.from({ length: (last ?? first) - first + 1 }, (_, at) => first + at);
   const count = isSample ? 2 : 6;
   const start = runSeed % (sumSeeds.length - count + 1);
-  return sumSeeds.slice(start, start + count);
+  return [...new Set([...sumSeeds.slice(start, start + count), ...(isSample ? [] : seedsOfFixedBugs)])];
 }
 
 it.each(chosenSeeds())(

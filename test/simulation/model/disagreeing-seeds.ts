@@ -39,18 +39,6 @@ export const disagreeingSeeds: readonly DisagreeingSeed[] = [
 /** The same for `drawSumScenario` and `model-sum.test.ts`. */
 export const disagreeingSumSeeds: readonly DisagreeingSeed[] = [
   {
-    seed: 20048,
-    rule: 'a due time is done twice, or is both done and listed',
-    known:
-      'A join that has run for a cycle gets a slow parent in the place of another, and lists that cycle as blocked.',
-  },
-  {
-    seed: 20058,
-    rule: 'a due time is neither done, open, listed nor skipped by choice',
-    known:
-      'A waiting join gains a leader that has already run. Retention deletes that run, so the cycle is never listed.',
-  },
-  {
     seed: 20092,
     rule: 'a working job is red',
     known:

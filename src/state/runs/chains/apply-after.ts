@@ -228,7 +228,7 @@ export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: C
   if (child === undefined) return;
   const cycles = new OpenCycles(ledger, child);
   const completed = cycles
-    .addUnheardLeads(atMs)
+    .addUnheardLeads(cycles.expiredAt(atMs), atMs)
     .flatMap(([cycle, last]) => decide(cycles, cycle, { type: 'result', last }, out));
   const expired = cycles.expiredAt(atMs).flatMap((cycle) => decide(cycles, cycle, { type: 'deadline', atMs }, out));
   cycles.save(atMs);
@@ -278,6 +278,11 @@ export function decideChangedCycles(
 ): readonly ChildStart[] {
   const cycles = new OpenCycles(ledger, child);
   cycles.regroup();
+  // Retention may have deleted the run of a new leader by the time that the spares expire.
+  cycles.addUnheardLeads(
+    cycles.filter((cycle) => cycles.join.canExpire(cycle)),
+    nowMs,
+  );
   const effects = cycles
     .filter((cycle) => cycles.join.isComplete(cycle))
     .flatMap((cycle) => {

@@ -132,9 +132,11 @@ function closestDueTime(root: JobRecord, idealMs: number): Period {
 
 /** Whether the job has already run with this parent's result for the cycle, before it got its other parents. */
 function hasRunWith({ ledger, job, pairs }: Join, cycle: Cycle, parent: number): boolean {
-  const step = readSteps(ledger.runs.reads, job.name).findLast(({ inputs }) => inputs.length < parentsOf(job).length);
-  const used = step && resultOf({ results: resultsOfStep(ledger.runs.reads, job, step) }, parent);
-  return used !== undefined && pairs.relationToCycle(used, cycle) === 'together';
+  return readSteps(ledger.runs.reads, job.name).some((step) => {
+    const results = resultsOfStep(ledger.runs.reads, job, step);
+    const used = results.length < parentsOf(job).length ? resultOf({ results }, parent) : undefined;
+    return used !== undefined && pairs.relationToCycle(used, cycle) === 'together';
+  });
 }
 
 /** Returns how work of a job for this period was left out on purpose. */

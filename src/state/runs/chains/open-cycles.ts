@@ -86,11 +86,11 @@ export class OpenCycles extends StoredCycles {
     }
   }
 
-  /** Begins the cycles of expired spares whose leader has never reported. Returns those that are complete then. */
-  addUnheardLeads(atMs: WallMs): readonly (readonly [Cycle, ParentResult])[] {
+  /** Begins the cycles of those spares whose leader has never reported. Returns those that are complete then. */
+  addUnheardLeads(spares: readonly Cycle[], atMs: WallMs): readonly (readonly [Cycle, ParentResult])[] {
     const { leader: parent } = this.#pairs;
     if (!this.join.hasCurrentRules || parent === undefined) return [];
-    return this.expiredAt(atMs).flatMap((spare) => {
+    return spares.flatMap((spare) => {
       const purpose = findUnheardLead(this.join, spare, this.cycles);
       if (purpose === undefined) return [];
       const result = { parent, purpose, outcome: 'absent', runStamp: stamp(0n), endedAtMs: atMs } as const;
