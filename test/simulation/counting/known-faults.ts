@@ -2,7 +2,4 @@ import type { CostName } from './measure.ts';
 import type { DimensionName } from './sizes.ts';
 
 /** The costs that grow, but shouldn't. The test expects exactly these. */
-export const knownFaults: Readonly<Partial<Record<DimensionName, readonly CostName[]>>> = {
-  // For each waiting run of a disabled job, `endDisabledRun` reads all the others.
-  'queued planned runs': ['turn of command assign'],
-};
+export const knownFaults: Readonly<Partial<Record<DimensionName, readonly CostName[]>>> = {};
