@@ -102,14 +102,13 @@ class DueWork {
     const mayLackResult = edits.length > 0 || this.#inputs.some((input) => input.#isDisabled);
     if (!mayLackResult) return 0;
     const withinMs = msOf(this.job.after.within ?? '12h');
-    const decidedMs = this.#decidedMs;
+    const deadlinesMs = this.#inputs.map((input) => input.#lastEventMs + withinMs);
     const parents = this.#inputs.map(({ job }) => job.name);
     // If a parent is running when the time is up, the join waits for its end, and looks again within the same time.
     const running = this.#timeline.history.processes.filter(
-      ({ job, startMs, endMs }) =>
-        parents.includes(job) && startMs < decidedMs + withinMs && endMs > this.#dueMs + withinMs,
+      ({ job, startMs, endMs }) => parents.includes(job) && deadlinesMs.some((atMs) => startMs < atMs && atMs < endMs),
     );
-    const untilMs = Math.max(decidedMs, ...running.map(({ endMs }) => endMs)) + withinMs + 1_000;
+    const untilMs = Math.max(this.#decidedMs, ...running.map(({ endMs }) => endMs)) + withinMs + 1_000;
     return Math.max(untilMs, this.#timeline.disturbedUntil(untilMs, untilMs, serverFaults));
   }
 
