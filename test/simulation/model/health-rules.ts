@@ -1,8 +1,8 @@
 import type { Books } from './books.ts';
 import { awaitsAll } from './cycles.ts';
-import type { Contradiction } from './history.ts';
+import type { Contradiction, JobView } from './history.ts';
 import { isUnidentified, lastAttempts, may, mayBeRetried, must, presumedResultOf, RACE_MS, type Run } from './runs.ts';
-import { agentFaults, callMsOf, type Job, runsElsewhere } from './scenario.ts';
+import { agentFaults, callMsOf, type Job, planOf, runsElsewhere } from './scenario.ts';
 import { SLACK_MS } from './timeline.ts';
 
 /* Does the job work? */
@@ -129,6 +129,10 @@ function hasJustFailed({ history, timeline }: Books, job: Job, atMs: number): bo
   return news.some(({ result, ms }) => result === 'failure' && workedMs + RACE_MS < ms && ms < atMs - RACE_MS);
 }
 
+/** The problem of a job's planned runs stays open while one of them is not done, even if later runs succeed. */
+const owesPlannedRun = ({ timeline }: Books, job: Job, view: JobView | undefined): boolean =>
+  timeline.deeds(job, ['plan']).some((deed) => view?.notDone.some(({ order }) => order === planOf(deed).order));
+
 function* checkStates(books: Books): Generator<Contradiction> {
   const { timeline } = books;
   for (const { atMs, jobs } of books.history.views)
@@ -150,7 +154,8 @@ function* checkStates(books: Books): Generator<Contradiction> {
       const needsProblem = expected && job.per_node !== true;
       if (needsProblem && !hasProblem && !isDisabled && !mayBeHidden && !isMuted)
         yield { rule: 'a failing job has no problem', details };
-      if (!expected && (hasProblem || view.isPausedByFailures)) yield { rule: 'a working job has a problem', details };
+      const isUnfounded = hasProblem && !owesPlannedRun(books, job, view);
+      if (!expected && (isUnfounded || view.isPausedByFailures)) yield { rule: 'a working job has a problem', details };
     }
 }
 
@@ -158,6 +163,7 @@ function* checkStates(books: Books): Generator<Contradiction> {
 function* checkProblems(books: Books, job: Job): Generator<Contradiction> {
   for (const { atMs, jobs } of books.history.views) {
     const { problems = [] } = jobs.get(job.name) ?? {};
+    if (owesPlannedRun(books, job, jobs.get(job.name))) continue;
     const begun = books
       .entriesOf(job)
       .filter(({ request }) => request.fromMs <= atMs + SLACK_MS)
