@@ -156,10 +156,12 @@ function* checkEndIsTold(reader: Reader): Generator<Finding> {
 }
 
 /** Returns how a run has failed. Null if the model doesn't know exactly, so that it may differ from any other failure. */
-function symptomOf({ outcomes, processes, mayBeLate }: Run): string | null {
+function symptomOf({ outcomes, processes, mayBeLate, order }: Run): string | null {
   if (mayBeLate || outcomes.length > 1) return null;
   const ends = processes.filter((one) => !hasWorked(one)).map(({ node, end }) => `${node} ${end}`);
-  return [...outcomes, ...new Set(ends.sort())].join();
+  // Planned runs have a separate problem, so the same error is news again.
+  const isPlanned = order.startsWith('o');
+  return [isPlanned, ...outcomes, ...new Set(ends.sort())].join();
 }
 
 /** Returns how often a job may have failed in a new way: after a run with another result, on other nodes, or with another error. */
