@@ -26,7 +26,7 @@ const hasAbsentPart = (history: History): boolean =>
 export const allowances: readonly Allowance[] = [
   {
     pair: 'child',
-    page: 'api/reruns.md',
+    page: 'reference/work-that-is-not-done.md',
     sentence: 'stopped ones only with `latest_only: false`, or if the job has a parent or a child',
     covers: ({ history, first, second }) =>
       endsWith(history, /stop \$w/) && first.length === 0 && second.every((fact) => fact.startsWith('w not done')),
