@@ -121,6 +121,7 @@ describe('notifications and telemetry of a node', () => {
       'carillon_job_nodes',
       'carillon_planned_runs_delay_seconds',
       'carillon_planned_runs_not_done',
+      'carillon_planned_runs_waiting',
     ];
     const unseen = [...later, ...overTls, ...unmeasured, ...ofCertainJobs];
     expect([...new Set(used)].filter((name) => !shown.has(name) && !unseen.includes(name))).toEqual([]);

@@ -65,7 +65,6 @@ export interface DuePlan extends PlanRef {
   readonly atMs: WallMs;
 }
 
-
 function* dueIn(reads: Reads, list: string, untilMs: WallMs): Generator<DuePlan, undefined> {
   for (const key of keysOf(reads, list, list)) {
     const ref = parseListKey(key);

@@ -93,6 +93,12 @@ function setUpEverything(): StateHarness {
   );
   state.assignAll();
   state.finishAll('hook');
+  const remind = jobName('remind');
+  state.setJob(remind, { schedule: '@manually' });
+  apply({ type: 'planRun', run: { atMs: state.nowMs, job: remind, id: 'r2', input: null, by: 'ann', failure: '' } });
+  state.startPlans();
+  state.assignAll();
+  for (const record of state.running(remind)) state.finish(record, 'failed');
   // The record of a run has no room for so many attempts.
   state.launch(
     fragile,
@@ -101,6 +107,14 @@ function setUpEverything(): StateHarness {
   );
   for (const record of state.running(fragile)) state.finish(record, 'failed', 'no'.repeat(200));
   return state;
+}
+
+/** The schedule of a job takes effect at the time of the restore, and a planned run remembers this time. */
+function withoutTimeOfRestore(table: Table, value: unknown): unknown {
+  if (table === 'jobs') return { ...(value as object), effectiveFromMs: 0, scheduleRevision: 0, next: null };
+  if (table !== 'runs') return value;
+  const run = value as { readonly plan?: object };
+  return { ...run, plan: { ...run.plan, restoredMs: 0 } };
 }
 
 describe('a restore into an empty cluster', () => {
@@ -122,13 +136,8 @@ describe('a restore into an empty cluster', () => {
   it.each(backedUp<Table>(tables).filter((table) => table !== 'previousDeliveries' && table !== 'parentCycles'))(
     'brings back the table %s',
     (table) => {
-      // The schedule of a job takes effect at the time of the restore.
       const comparable = ({ reader }: StateHarness) =>
-        reader
-          .list(table)
-          .map((value) =>
-            table === 'jobs' ? { ...(value as object), effectiveFromMs: 0, scheduleRevision: 0, next: null } : value,
-          );
+        reader.list(table).map((value) => withoutTimeOfRestore(table, value));
       expect(comparable(original), 'add such a record to setUpEverything').not.toEqual([]);
       // No job becomes due in the meantime.
       expect(comparable(restore(emptyCluster(wallMs(T0 + 60_001))))).toEqual(comparable(original));
