@@ -2,7 +2,7 @@ import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 
 interface Props {
-  /** Path of the page in the documentation, such as `api/jobs#after`. */
+  /** Path of the page in the documentation, such as `api/jobs#retry`. */
   readonly page: string;
   readonly children: ReactNode;
 }

@@ -3,9 +3,9 @@
  * were changed there.
  */
 export const promised = {
-  /** By default, a job is launched at most this late (docs/api/jobs.md). */
+  /** By default, a job is launched at most this late (docs/reference/schedules.md). */
   catchupWindowMs: 60_000,
-  /** Runs that are at most this late count as on time (docs/api/jobs.md). */
+  /** Runs that are at most this late count as on time (docs/reference/schedules.md). */
   punctualMs: 1_000,
   /** Maximum number of stored executions and notes of a job (docs/api/jobs.md, docs/reference/limits.md). */
   executionsPerJob: 100,

@@ -4,7 +4,7 @@ import type { ObservedStart } from '../../../support/observer/history.ts';
 /** Due at every full second, so that the test can calculate the due times. */
 export const everySecond = '* * * * * *';
 
-/** Maximum delay of a start that counts as on time, as in the rest of the product (docs/api/jobs.md, `catchup`). */
+/** Maximum delay of a start that counts as on time, as in the rest of the product (docs/reference/schedules.md). */
 export const onTimeWithinMs = 1_000;
 
 /** How jobs that are due every second have started in a period, according to the observer's clock. */
