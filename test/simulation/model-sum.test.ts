@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { isSample } from '../support/sample.ts';
 import { runSeed } from '../support/seed.ts';
-import { disagreeingSumSeeds } from './model/disagreeing-seeds.ts';
 import { withInstances } from './model/instances.ts';
 import { contradictionsIn, shrink } from './model/judge.ts';
 import { sumWitnesses } from './model/key-witnesses.ts';
@@ -10,7 +9,7 @@ import { checkSum } from './model/sum-rule.ts';
 import { play } from './model/world.ts';
 
 /** After an edit, a join listed a cycle that it had done, and lost one whose leader has a short retention. */
-const seedsOfFixedBugs = [20_048, 20_058];
+const seedsOfFixedBugs = [20_048, 20_058, 20_092];
 
 /** `SUM_SEEDS=20001-20100` or `SUM_SEEDS=42` selects seeds. Otherwise, they follow from the seed of the test run. */
 function chosenSeeds(): readonly number[] {
@@ -27,10 +26,7 @@ it.each(chosenSeeds())(
   async (seed) => {
     const history = await play(drawSumScenario(seed));
     const [found] = contradictionsIn(history);
-    const known = disagreeingSumSeeds.find((one) => one.seed === seed);
-    if (known !== undefined)
-      expect(found?.rule, 'if the seed agrees now, remove it from disagreeing-seeds.ts').toBe(known.rule);
-    else if (found !== undefined)
+    if (found !== undefined)
       expect.fail(`Save this in test/interaction/combinations:\n${await shrink(history.scenario, found)}`);
   },
 );

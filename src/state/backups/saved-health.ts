@@ -1,5 +1,6 @@
-import type { WallMs } from '../../common/units.ts';
+import type { Stamp, WallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { StoredTables } from '../machine/stored-tables.ts';
 import { purposeOf } from '../runs/launch/purposes.ts';
@@ -29,10 +30,15 @@ export function healthOf(snapshot: StoredTables, job: JobRecord, nowMs: WallMs):
 /** `before`: the job that the restore has replaced. If it has run since the backup, it knows more. */
 export function restoreHealth(ledger: Ledger, job: JobRecord, before: JobRecord | undefined, saved: SavedHealth): void {
   // The backup counts a running attempt as lost, but in its own cluster, that attempt goes on and gets a result.
-  const knowsRun =
-    saved.failure !== null && ledger.runs.get({ job: job.name, runStamp: saved.failure.runStamp }) !== undefined;
+  const knowsRun = before !== undefined && saved.failure !== null && hasSeenRun(ledger, before, saved.failure.runStamp);
   if (before === undefined || (!knowsRun && latestNewsMs(before) < latestNewsMs(saved)))
     ledger.changeProgress(job, saved);
+}
+
+function hasSeenRun(ledger: Ledger, job: JobRecord, runStamp: Stamp): boolean {
+  if (ledger.runs.get({ job: job.name, runStamp }) !== undefined) return true;
+  // After a later run, retention may have deleted the record.
+  return job.latestRun > runStamp && ledger.hasRules(release012Level);
 }
 
 const latestNewsMs = ({ lastDone, failure }: SavedHealth): number =>

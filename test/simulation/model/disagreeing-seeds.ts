@@ -35,14 +35,3 @@ export const disagreeingSeeds: readonly DisagreeingSeed[] = [
       'says that the host has stopped the attempt. The model only allows a second message if the command itself has failed.',
   },
 ];
-
-/** The same for `drawSumScenario` and `model-sum.test.ts`. */
-export const disagreeingSumSeeds: readonly DisagreeingSeed[] = [
-  {
-    seed: 20092,
-    rule: 'a working job is red',
-    known:
-      'A backup contains a running attempt, which is then replaced and deleted by retention. After a restore into the same ' +
-      'cluster, the job counts as failed until its next success, probably because the attempt returns as lost.',
-  },
-];
