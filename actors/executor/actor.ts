@@ -98,7 +98,7 @@ const refusalTexts: Readonly<Record<LoggedRefusal, string>> = {
   old_term:
     'this node rejected a leader whose term is too old, probably because the cluster was restored from an old copy. The leader now continues with a later term, and this node will then follow it',
   has_leader:
-    "ANOTHER LEADER TRIES TO USE THIS NODE, but the node's own leader is still running, so somebody must have started a copy of the cluster. Stop the copy, or give it a different encryption key (carillon keygen)",
+    "ANOTHER LEADER TRIES TO USE THIS NODE, but the node's own leader is still running, so somebody must have started a copy of the cluster. Stop the copy, or give it a different encryption key (carillon keys generate)",
   other_cluster:
     "ANOTHER CLUSTER TRIES TO USE THIS NODE. The jobs of that cluster are refused. If it was restored from a backup of this node's cluster, run this command in the restored cluster: carillon restore --take-over FILE",
 };

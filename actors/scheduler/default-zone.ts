@@ -54,7 +54,7 @@ export class DefaultZone {
     this.#current = stored;
     if (isOtherZone && !isSameZone(stored.name, this.#localZone)) {
       this.#context.log.warn(
-        'the time zone of this server differs from that of the cluster. Schedules without a time zone use that of the cluster; to change it, use `carillon members --timezone`',
+        'the time zone of this server differs from that of the cluster. Schedules without a time zone use that of the cluster; to change it, use `carillon settings --timezone`',
         { cluster: stored.name, server: this.#localZone },
       );
     }

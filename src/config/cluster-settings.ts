@@ -50,7 +50,7 @@ export function readClusterKey(settings: Settings, refuse: Refuse): string {
   const key = Buffer.from(written, 'base64');
   const isKey = isClusterKey(key) && key.toString('base64').replace(/=+$/, '') === written.replace(/=+$/, '');
   if (written !== '' && !isKey)
-    refuse('encrypt', 'it is not a valid key; generate one with `carillon keygen`, and use it on all nodes');
+    refuse('encrypt', 'it is not a valid key; generate one with `carillon keys generate`, and use it on all nodes');
   return written === '' || !isKey ? '' : key.toString('base64');
 }
 
@@ -68,7 +68,7 @@ function openPorts({ bindAddress: bind, rpcPort, clusterKey, connect }: Ports): 
 }
 
 const wayToClose =
-  'start all nodes with the same --encrypt KEY, from `carillon keygen`, or start each node with its own --join-token-file, from `carillon certs`';
+  'start all nodes with the same --encrypt KEY, from `carillon keys generate`, or start each node with its own --join-token-file, from `carillon certs`';
 
 export function openPortsNotice(config: Ports): Notice | null {
   const ports = openPorts(config);

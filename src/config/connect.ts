@@ -10,7 +10,7 @@ import type { Settings } from './settings.ts';
 
 type Refuse = (flag: string, problem: string) => void;
 
-const howToGetToken = "create one on a server with 'carillon members add NAME'";
+const howToGetToken = "create one on a server with 'carillon nodes add NAME'";
 
 /**
  * Whether the node is a server. `--connect` on the command line takes precedence over the configuration file, because that
@@ -89,8 +89,7 @@ function readStored(host: ConfigHost, path: string): Registration | string | nul
     const text = host.readFile(path);
     if (text === undefined) return null;
     return (
-      parseRegistration(text) ??
-      "is damaged: delete it, remove the node with 'carillon members --remove', and add it again"
+      parseRegistration(text) ?? "is damaged: delete it, remove the node with 'carillon nodes remove', and add it again"
     );
   } catch (error) {
     return `can't be read: ${error instanceof Error ? error.message : String(error)}`;

@@ -112,7 +112,7 @@ export const flagTable = [
     'register',
     '',
     'token',
-    'Token from `carillon members add`, for the first start with `--connect`. Other users of the machine can read flags, so set a token for several hosts as `CARILLON_REGISTER`. Not in Dkron.',
+    'Token from `carillon nodes add`, for the first start with `--connect`. Other users of the machine can read flags, so set a token for several hosts as `CARILLON_REGISTER`. Not in Dkron.',
   ),
   list('join', 'address', 'Nodes to join at start, with a single attempt. A DNS name can resolve to several nodes.'),
   list(
@@ -136,7 +136,7 @@ export const flagTable = [
     'encrypt',
     '',
     'key',
-    'Key that encrypts all traffic between nodes, from `carillon keygen`. Must be the same on all nodes.',
+    'Key that encrypts all traffic between nodes, from `carillon keys generate`. Must be the same on all nodes.',
   ),
   text(
     'join-token-file',
@@ -148,7 +148,7 @@ export const flagTable = [
     'secrets-key-file',
     '',
     'path',
-    'File with the keys that encrypt the [secrets](../guide/secrets.md) of jobs, from `carillon keygen`, one per line. Must be the same on all servers. Not in Dkron.',
+    'File with the keys that encrypt the [secrets](../guide/secrets.md) of jobs, from `carillon keys generate`, one per line. Must be the same on all servers. Not in Dkron.',
   ),
   text(
     'secrets-key',
@@ -230,19 +230,19 @@ export const flagTable = [
     'untagged-jobs',
     'all',
     ['all', 'one'],
-    'In a new cluster, run jobs without tags on all nodes or on one. To change this later, use `carillon members --untagged-jobs`. Not in Dkron.',
+    'In a new cluster, run jobs without tags on all nodes or on one. To change this later, use `carillon settings --untagged-jobs`. Not in Dkron.',
   ),
   choice(
     'clock-change',
     'wall_clock',
     ['once', 'wall_clock'],
-    'In a new cluster, the `clock_change` of jobs that set none. To change this later, use `carillon members --clock-change`. Not in Dkron.',
+    'In a new cluster, the `clock_change` of jobs that set none. To change this later, use `carillon settings --clock-change`. Not in Dkron.',
   ),
   choice(
     'catchup-window',
     'minute',
     ['minute', 'half_interval'],
-    'In a new cluster, how late jobs without `catchup` may start. To change this later, use `carillon members --catchup-window`. Not in Dkron.',
+    'In a new cluster, how late jobs without `catchup` may start. To change this later, use `carillon settings --catchup-window`. Not in Dkron.',
   ),
   choice(
     'log',

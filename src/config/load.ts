@@ -250,7 +250,7 @@ class ConfigReader {
       if (notice !== null) this.notices.push(notice);
     }
     if (connect !== null && Object.keys(config.tags).length > 0) {
-      const message = `ignoring the configured tags, because admins set those of an outbound agent: carillon members tag ${config.nodeName} KEY=VALUE`;
+      const message = `ignoring the configured tags, because admins set those of an outbound agent: carillon nodes tag ${config.nodeName} KEY=VALUE`;
       this.notices.push({ level: 'warn', message });
     }
     this.notices.push(...worldReadableNotices(this.#host, config), ...loginNotices(config.login));

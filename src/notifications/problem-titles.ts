@@ -91,7 +91,7 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
         : `${nodes} nodes belong to another cluster, and refuse`;
     const condition =
       refusal === 'has_leader' ? 'Stop the servers of that cluster, and' : 'If this cluster replaces that one,';
-    return `${subject} all jobs. ${condition} run: carillon members --adopt ${node}`;
+    return `${subject} all jobs. ${condition} run: carillon nodes --adopt ${node}`;
   },
   delivery_refused: ({ job, explanation }) =>
     `A webhook for ${job} was refused, and must be sent again: ${explanation}`,

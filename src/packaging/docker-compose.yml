@@ -6,8 +6,8 @@ x-node: &node
   # Not a relative path, because Compose would resolve it differently for the link to this file in docs.
   build: ${PWD}
   environment:
-    # Make your own with `carillon keygen`: whoever has it can run commands on every node.
-    CARILLON_ENCRYPT: ${CARILLON_ENCRYPT:?set it to a key from `carillon keygen`}
+    # Make your own with `carillon keys generate`: whoever has it can run commands on every node.
+    CARILLON_ENCRYPT: ${CARILLON_ENCRYPT:?set it to a key from `carillon keys generate`}
     CARILLON_RETRY_JOIN: server1,server2,server3
     CARILLON_RETRY_INTERVAL: 1s
     # A new cluster gets the same settings as with `npm start`.

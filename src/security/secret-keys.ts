@@ -32,7 +32,7 @@ export function readSecretKeys(text: string): readonly ClusterKey[] | string {
     .filter((written) => written !== '')
     .map(keyOfText);
   if (keys.length > 0 && keys.every(isClusterKey)) return keys;
-  return 'expected a key from `carillon keygen` in each line; the first key encrypts new secrets';
+  return 'expected a key from `carillon keys generate` in each line; the first key encrypts new secrets';
 }
 
 /*

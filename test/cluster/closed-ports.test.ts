@@ -14,7 +14,7 @@ it('a node that listens on all interfaces refuses to start without an encryption
     expect([begun.code, begun.error]).toEqual([
       1,
       expect.stringMatching(
-        /^Error: the cluster ports 0\.0\.0\.0:8946 and 0\.0\.0\.0:6868 are not protected: anyone .* could run any command .*--encrypt KEY, from `carillon keygen`.*--insecure-open \(DKRON_INSECURE_OPEN=true\)\n/,
+        /^Error: the cluster ports 0\.0\.0\.0:8946 and 0\.0\.0\.0:6868 are not protected: anyone .* could run any command .*--encrypt KEY, from `carillon keys generate`.*--insecure-open \(DKRON_INSECURE_OPEN=true\)\n/,
       ),
     ]);
     expect(existsSync(path.join(node.dataDir, 'new'))).toBe(false);

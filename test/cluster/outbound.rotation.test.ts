@@ -165,7 +165,7 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
   it('a second host with the used token exits, and says what to do', async () => {
     expect(await runAgent('second', `--register=${token}`)).toMatchObject({
       code: exitCodes.agentRefused,
-      error: expect.stringContaining("the token is used up: ask an admin to run 'carillon members add web1'"),
+      error: expect.stringContaining("the token is used up: ask an admin to run 'carillon nodes add web1'"),
     });
   });
 

@@ -131,7 +131,7 @@ export class ActorRequests<Message> implements ClusterRequests {
   }
 
   listRefusing(done: Done<readonly RefusingNode[]>): void {
-    // `carillon members` must also work if there is no leader. The list of refusing nodes is then empty.
+    // `carillon nodes` must also work if there is no leader. The list of refusing nodes is then empty.
     if (this.#cluster.leader() === null) done({ ok: true, value: [] });
     else
       this.#leader.request<readonly RefusingNode[]>({ type: 'listRefusing' }, BUSY_TIMEOUT_MS, (outcome) =>

@@ -77,7 +77,7 @@ const drainNode = route('POST /v1/members/:node/drain', {
     if (!isRunning(found))
       refuse(
         'node_not_found',
-        `the node ${name} is not running, so it cannot be drained. If it will not return, remove it from the list with 'carillon members --remove ${name}' (DELETE /v1/members/${encodeURIComponent(name)})`,
+        `the node ${name} is not running, so it cannot be drained. If it will not return, remove it from the list with 'carillon nodes remove ${name}' (DELETE /v1/members/${encodeURIComponent(name)})`,
       );
     return ({ answer, refuse }) =>
       services.requests.leave(found.name, (outcome) => {

@@ -14,7 +14,7 @@ export const nodeErrors = {
   not_leader: [404, 'This node is a follower: GET /v1/leader shows the leader.'],
   key_invalid: [
     400,
-    'The body is not a valid encryption key: generate one with `carillon keygen`, and send it as text.',
+    'The body is not a valid encryption key: generate one with `carillon keys generate`, and send it as text.',
   ],
   key_not_found: [404, 'No node has this encryption key: GET /v1/keys lists all keys.'],
   key_in_use: [409, 'The encryption key is still in use: see the message.'],

@@ -194,7 +194,7 @@ const removeMember = route('DELETE /v1/members/:node', {
     const refuseRunning = (): never =>
       refuse(
         'node_running',
-        `the node ${name} is running, so it was not removed. To make it leave the cluster, use 'carillon drain ${name}' (POST /v1/members/${encodeURIComponent(name)}/drain)`,
+        `the node ${name} is running, so it was not removed. To make it leave the cluster, use 'carillon nodes drain ${name}' (POST /v1/members/${encodeURIComponent(name)}/drain)`,
       );
     if (isRunning(found)) refuseRunning();
     const remove: Reply<{ readonly removed: string }> = ({ whenDone }) =>
@@ -218,7 +218,7 @@ const removeMember = route('DELETE /v1/members/:node', {
           if (server === undefined) return remove;
           return refuse(
             'server_needed',
-            `the server ${name} still has a vote. If it will not return, first remove it from the servers with 'carillon raft remove-peer --peer-id ${server.id}' (DELETE /v1/servers/${server.id})`,
+            `the server ${name} still has a vote. If it will not return, first remove it from the servers with 'carillon nodes raft remove-peer --peer-id ${server.id}' (DELETE /v1/servers/${server.id})`,
           );
         }),
       );

@@ -156,10 +156,7 @@ function readHosts(
   }
   if ((given ?? 1) !== 1) reject('count', 'only one host can have this name: use a prefix for several hosts');
   if (state.get('outboundAgents', name) !== undefined || cluster.members().some((member) => member.name === name))
-    reject(
-      'name',
-      `the node ${name} already exists: use another name, or first run 'carillon members --remove ${name}'`,
-    );
+    reject('name', `the node ${name} already exists: use another name, or first run 'carillon nodes remove ${name}'`);
   return { name, isPrefix: false, maxUses: 1 };
 }
 

@@ -40,7 +40,7 @@ export function explainRemoval(
   requests.listServers((outcome) => {
     const voters = outcome.ok ? outcome.value.servers.filter(({ votes }) => votes) : [];
     const isLast = voters.length === 1 && voters[0]?.name === name;
-    const message = `${name} is the only voting server, so no jobs would run without it. First start another server, and wait until 'carillon raft list-peers' shows it as a voter. To only stop ${name}, end its process instead`;
+    const message = `${name} is the only voting server, so no jobs would run without it. First start another server, and wait until 'carillon nodes raft list-peers' shows it as a voter. To only stop ${name}, end its process instead`;
     refuse(isLast ? { code: failure.code, message } : failure);
   });
 }

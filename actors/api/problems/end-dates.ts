@@ -91,7 +91,7 @@ function endingRegistrationTokens(
     const date = endOfRegistrations(token, nowMs);
     if (date === null) return [];
     const id = tokenIdOf(token.hash);
-    const advice = `New hosts then can't register. Replace it: carillon members add, and then carillon members revoke ${id}`;
+    const advice = `New hosts then can't register. Replace it: carillon nodes add, and then carillon nodes revoke ${id}`;
     const cause = causeOf('end_date', { thing: `the registration token ${id} for ${token.name}*`, date, advice });
     return token.expiresAtMs > nowMs || known.has(cause.key) ? cause : [];
   });

@@ -105,7 +105,7 @@ function earlierWorkHint({ state }: Repeating, { name }: JobRecord): string {
   );
   const hasPlans = allUndoneTotals(state).some(({ job }) => jobOfInstance(job) === name);
   return hasWork || hasPlans
-    ? `. Earlier runs are not done, though. To repeat them: carillon jobs rerun --not-done --job ${name}`
+    ? `. Earlier runs are not done, though. To repeat them: carillon rerun --not-done --job ${name}`
     : '';
 }
 

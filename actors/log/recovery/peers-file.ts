@@ -62,7 +62,7 @@ function parsePeers(text: string, path: string): readonly Peer[] {
 }
 
 /**
- * Finds the servers by the name of the node, as in Dkron, or by the id that `carillon raft list-peers` shows. `own` is
+ * Finds the servers by the name of the node, as in Dkron, or by the id that `carillon nodes raft list-peers` shows. `own` is
  * the id of this server.
  */
 function serversNamed(peers: readonly Peer[], known: readonly Server[], path: string, own: VoterId): readonly Server[] {

@@ -112,7 +112,7 @@ export function writePlanNews(
   const state = describePlans({ notDone: String(plans.notDone), flow: plans.flow });
   const hint =
     plans.notDone > 0
-      ? `To repeat them: carillon jobs rerun --not-done --job ${job}`
+      ? `To repeat them: carillon rerun --not-done --job ${job}`
       : `To see them: carillon status ${job}`;
   // An event without a position in the log stands for the whole backlog.
   if (news.items[0]?.event.order === 0 && plans.flow !== 'moving') {

@@ -68,7 +68,7 @@ function upgradeAdvice(code: string, error: string | undefined): string {
   return 'a proxy or another program has responded instead of Carillon. A proxy must forward /connect with the headers Upgrade and Connection, and without a login or a redirect';
 }
 
-const newToken = "ask an admin to run 'carillon members add NAME'";
+const newToken = "ask an admin to run 'carillon nodes add NAME'";
 const registerAgain = `To register this host again, ${newToken}, and pass the new token as --register`;
 
 /** `isFinal`: another attempt would have the same result, so the agent stops. */
@@ -79,12 +79,12 @@ const refusals: Readonly<Record<RefusalReason, { readonly isFinal: boolean; read
   other_name: { isFinal: true, text: `the token is for another name: ${newToken}` },
   name_taken: {
     isFinal: true,
-    text: "another node has this name: set another one with --node-name, or remove that node with 'carillon members --remove NAME'",
+    text: "another node has this name: set another one with --node-name, or remove that node with 'carillon nodes remove NAME'",
   },
   removed: { isFinal: true, text: `an admin has removed this agent. ${registerAgain}` },
   copy: {
     isFinal: true,
-    text: `this data directory is a copy, and another copy has connected with the same key. If this host was cloned, delete its data directory. If it was restored from a snapshot, an admin must first run 'carillon members --remove NAME'. ${registerAgain}`,
+    text: `this data directory is a copy, and another copy has connected with the same key. If this host was cloned, delete its data directory. If it was restored from a snapshot, an admin must first run 'carillon nodes remove NAME'. ${registerAgain}`,
   },
   // The servers may be in the middle of a restore.
   unknown_agent: {
@@ -99,7 +99,7 @@ const refusals: Readonly<Record<RefusalReason, { readonly isFinal: boolean; read
   outdated: { isFinal: false, text: 'it has already opened a later connection' },
   old_release: { isFinal: false, text: 'the release of this agent is too old for the cluster: upgrade it' },
   not_encrypted: { isFinal: false, text: encryptionAdvice },
-  no_leader: { isFinal: false, text: "the server can't reach a leader: check 'carillon members' there" },
+  no_leader: { isFinal: false, text: "the server can't reach a leader: check 'carillon nodes' there" },
 };
 
 export function explainRefusal(reason: string, name: string): { readonly isFinal: boolean; readonly text: string } {

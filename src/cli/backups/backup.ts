@@ -91,7 +91,7 @@ async function restoreFile(file: string, options: RestoreOptions, host: CliHost)
       );
     if (restored.gap !== undefined)
       host.output.error(
-        `The backup is from ${shownTime(restored.gap.from)}. ${quantity(restored.gap.runs, 'run')} that it shows as unfinished, or that became due since then, may have taken place in the original cluster. None of them starts by itself. To see them, and to run them: carillon jobs rerun --not-done\n`,
+        `The backup is from ${shownTime(restored.gap.from)}. ${quantity(restored.gap.runs, 'run')} that it shows as unfinished, or that became due since then, may have taken place in the original cluster. None of them starts by itself. To see them, and to run them: carillon rerun --not-done\n`,
       );
     await warnOfPauses(client, host);
     if (restored.missing_keys !== undefined)

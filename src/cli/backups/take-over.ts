@@ -97,12 +97,12 @@ function report({ taken, problems }: TakeOverProgress, isComplete: boolean, host
   host.output.out(`Moved ${count} to this cluster${taken.length === 0 ? '' : `: ${taken.map(visible).join(' ')}`}\n`);
   const waitedS = WAIT_MS / 1_000;
   const sentences = [...problems].map(([node, reason]) => {
-    const missing = `has not joined this cluster within ${waitedS} seconds. Check 'carillon members', start the agent, and repeat the command. If the agent no longer exists, ignore this message`;
+    const missing = `has not joined this cluster within ${waitedS} seconds. Check 'carillon nodes', start the agent, and repeat the command. If the agent no longer exists, ignore this message`;
     return `${visible(node)} ${reason === 'missing' ? missing : (refusals[reason] ?? reason)}`;
   });
   if (sentences.length === 0 && taken.length === 0 && !isComplete) {
     sentences.push(
-      `no agent of another cluster has joined this one within ${waitedS} seconds: check 'carillon members', and repeat the command`,
+      `no agent of another cluster has joined this one within ${waitedS} seconds: check 'carillon nodes', and repeat the command`,
     );
   }
   if (sentences.length > 0) throw new CliError(sentences, exitCodes.refused);

@@ -21,7 +21,7 @@ export function addCordonCommands(program: Command, host: CliHost): void {
       const text =
         method === 'DELETE'
           ? `${name} starts new jobs again`
-          : `${name} starts no new jobs (cordoned by ${visible(String(by))} on ${shownTime(String(since))}). Its running jobs continue. To undo this: carillon uncordon ${name}`;
+          : `${name} starts no new jobs (cordoned by ${visible(String(by))} on ${shownTime(String(since))}). Its running jobs continue. To undo this: carillon nodes uncordon ${name}`;
       host.output.out(json ? `${answer.text}\n` : `${text}\n`);
       if (method === 'POST') host.output.error(await readStrandedText(client, node));
     });

@@ -1,17 +1,13 @@
-import { setTimeout as pause } from 'node:timers/promises';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { copyTag, isReservedTag, outboundTag } from '../../state/nodes/targets.ts';
-import { catchupWindows } from '../../state/settings/records.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { type ApiClient, ConnectionFailedError, objectIn, objectsIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import {
   type ApiOptions,
   addApiOptions,
-  addServerOptions,
   answersYes,
   parseDurationMs,
   settingsDifferencesIn,
@@ -20,9 +16,13 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
+import { addCordonCommands } from './cordon.ts';
+import { addDrainCommand, addLeaveCommand, addUndrainCommand } from './drain.ts';
 import { hasTags, type NodeTagOptions, nodeTagOption } from './node-tags.ts';
 import { readInterruptedText, readOwedText, readStrandedText, showNode } from './node-work.ts';
 import { addOutboundCommands, revoke } from './outbound-agents.ts';
+import { addRaftCommand } from './raft.ts';
+import { changeSettings, readSettingChanges, type SettingOptions, settingOptions } from './settings.ts';
 
 const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'VERSION', 'LAST CONTACT', 'TAGS'];
 
@@ -43,35 +43,17 @@ const isShownTag = (key: string, value: string): boolean =>
   key === 'region' ||
   !(isReservedTag(key) || key === 'bootstrap' || (key === 'role' && value === 'dkron'));
 
-export function addMembersCommand(program: Command, host: CliHost): void {
+export function addNodesCommand(program: Command, host: CliHost, name: 'nodes' | 'members'): void {
   const members = addApiOptions(
     program
-      .command('members')
+      .command(name)
       .description('List the nodes of the cluster and their status')
       .usage('[command] [options]')
       .option(...nodeTagOption('Only list'))
-      .option(
-        '--untagged-jobs <rule>',
-        'Set whether jobs without tags run on `all` nodes or on `one`, then list the nodes',
-      )
-      .option(
-        '--clock-change <rule>',
-        'Set the `clock_change` of jobs that set none to `once` or `wall_clock`, then list the nodes',
-      )
-      .option(
-        '--catchup-window <rule>',
-        'Let jobs without `catchup` start late by a `minute` or a `half_interval`, then list the nodes',
-      )
-      .option(
-        '--remove <node>',
-        'Revoke an outbound agent, or remove an offline node that will not return; then list the nodes',
-      )
-      .option('--adopt <node>', 'Move this node from a cluster that no longer exists to this one, then list the nodes')
-      .option(
-        '--timezone <zone>',
-        'Set the default time zone of schedules, such as Europe/Berlin, then list the nodes',
-      ),
+      .option('--adopt <node>', 'Move this node from a cluster that no longer exists to this one, then list the nodes'),
   ).action((options: MembersOptions) => listMembers(options, host));
+  for (const former of [...settingOptions(), new Option('--remove <node>')]) members.addOption(former.hideHelp());
+  members.hook('preAction', passOptionsOn);
   addApiOptions(members.command('show <node>'))
     .description('Show what runs on a node, what is due next, what can run nowhere else, and what it owes')
     .action((node: string, _, command: Command) => showNode(node, command.optsWithGlobals(), host));
@@ -83,6 +65,20 @@ export function addMembersCommand(program: Command, host: CliHost): void {
     .option('--yes', 'Remove them without asking for confirmation')
     .action((duration: string, _, command: Command) => removeAbsentHosts(duration, command.optsWithGlobals(), host));
   addOutboundCommands(members, host);
+  addMaintenanceCommands(members, host);
+}
+
+export function addMaintenanceCommands(parent: Command, host: CliHost): void {
+  addCordonCommands(parent, host);
+  addDrainCommand(parent, host);
+  addUndrainCommand(parent, host);
+  addLeaveCommand(parent, host);
+  addRaftCommand(parent, host);
+}
+
+/** A group reads its own options first, even if they follow the name of a subcommand that has them too. */
+function passOptionsOn(group: Command, command: Command): void {
+  for (const [key, value] of Object.entries(group.opts())) command.setOptionValue(key, value);
 }
 
 async function removeAbsentHosts(
@@ -92,7 +88,7 @@ async function removeAbsentHosts(
 ): Promise<void> {
   const awayMs = parseDurationMs(duration);
   if (awayMs === null || awayMs <= 0)
-    throw new CliError(`members prune: "${duration}" is not valid: expected a duration such as 7d or 12h`);
+    throw new CliError(`nodes prune: "${duration}" is not valid: expected a duration such as 7d or 12h`);
   const isAbsent = ({ Tags, statusText, last_contact: contact }: Listed<'GET /v1/members'>): boolean =>
     isJsonObject(Tags) &&
     outboundTag in Tags &&
@@ -120,7 +116,7 @@ async function removeAbsentHosts(
   });
 }
 
-/** `members remove` is also another name of `members revoke`. */
+/** `nodes remove` is also another name of `nodes revoke`. */
 async function removeNodeOrToken(name: string, options: ApiOptions, host: CliHost): Promise<void> {
   const tokens = await withApi(options.api, host, (client) =>
     client.send({ method: 'GET', path: 'v1/registration-tokens', about: 'the tokens' }),
@@ -129,34 +125,18 @@ async function removeNodeOrToken(name: string, options: ApiOptions, host: CliHos
   else await listMembers({ ...options, remove: name }, host);
 }
 
-interface MembersOptions extends ApiOptions, NodeTagOptions {
-  readonly untaggedJobs?: string;
-  readonly clockChange?: string;
-  readonly catchupWindow?: string;
-  readonly timezone?: string;
+interface MembersOptions extends ApiOptions, NodeTagOptions, SettingOptions {
   readonly adopt?: string;
   readonly remove?: string;
 }
 
 async function listMembers(options: MembersOptions, host: CliHost): Promise<void> {
-  const { api, json, untaggedJobs: rule, clockChange, catchupWindow, timezone, adopt, remove } = options;
-  if (rule !== undefined && rule !== 'all' && rule !== 'one')
-    throw new CliError(`--untagged-jobs: "${rule}" must be "all" or "one"`);
-  if (clockChange !== undefined && !clockChangeRules.some((known) => known === clockChange))
-    throw new CliError(`--clock-change: "${clockChange}" must be "once" or "wall_clock"`);
-  if (catchupWindow !== undefined && !catchupWindows.some((known) => known === catchupWindow))
-    throw new CliError(`--catchup-window: "${catchupWindow}" must be "minute" or "half_interval"`);
+  const { api, json, adopt, remove } = options;
+  const changes = readSettingChanges(options);
   await withApi(api, host, async (client) => {
-    const settings = { path: 'v1/settings', about: 'the settings' };
     if (adopt !== undefined) await adoptNode(client, adopt, host);
     if (remove !== undefined) await removeNode(client, remove, host);
-    // Each request to the API can only change one setting.
-    if (timezone !== undefined) await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ timezone }) });
-    if (rule !== undefined) await client.ask({ method: 'PUT', ...settings, body: `{"untagged_jobs":"${rule}"}` });
-    if (clockChange !== undefined)
-      await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ clock_change: clockChange }) });
-    if (catchupWindow !== undefined)
-      await client.ask({ method: 'PUT', ...settings, body: JSON.stringify({ catchup_window: catchupWindow }) });
+    await changeSettings(client, changes);
     const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
     // An outbound agent is listed until its connection has closed.
     const members = objectsIn(answer).filter(
@@ -179,14 +159,14 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
       const advice =
         reason === 'has_leader'
           ? ', which still has a leader'
-          : `. If that cluster no longer exists, move the node to this one: carillon members --adopt ${node}`;
+          : `. If that cluster no longer exists, move the node to this one: carillon nodes --adopt ${node}`;
       host.output.out(`\n${visible(why + advice)}\n`);
     }
     const problems = await client.send({ method: 'GET', path: 'v1/problems?_end=0', about: 'the problems' });
     const differences = problems.status === 200 ? settingsDifferencesIn(objectIn(problems)) : '';
     if (differences !== '') host.output.out(`\n${differences}`);
     // Dkron doesn't have this route, so the request may fail. Then no settings are printed.
-    const set = await client.send({ method: 'GET', ...settings });
+    const set = await client.send({ method: 'GET', path: 'v1/settings', about: 'the settings' });
     if (set.status === 200) {
       const where = textOf(objectIn(set), 'untagged_jobs') === 'one' ? 'one node' : 'all nodes';
       const zone = textOf(objectIn(set), 'timezone');
@@ -258,7 +238,7 @@ async function removeNode(client: ApiClient, node: string, host: CliHost): Promi
   );
   if (token !== undefined)
     host.output.error(
-      `Whoever has its token can still register hosts. To prevent this: carillon members revoke ${visible(token)}\n`,
+      `Whoever has its token can still register hosts. To prevent this: carillon nodes revoke ${visible(token)}\n`,
     );
 }
 
@@ -323,70 +303,4 @@ function memberRow(member: Listed<'GET /v1/members'>, leader: string, time: Time
     member.last_contact === undefined ? '' : time(member.last_contact),
     shownTags.map((key) => `${key}=${textOf(tags, key)}`).join(' '),
   ];
-}
-
-const LOOK_AGAIN_MS = 500;
-
-export function addDrainCommand(program: Command, host: CliHost): void {
-  addServerOptions(program.command('drain <node>'))
-    .description('Start no new jobs on a node, wait for its running jobs, and remove it from the cluster')
-    .option('--no-wait', 'Return immediately instead of waiting until the node has left')
-    .action(async (node: string, { api, wait }: { readonly api?: string; readonly wait: boolean }) => {
-      await withApi(api, host, async (client) => {
-        const path = `v1/members/${encodeURIComponent(node)}/drain`;
-        const isAsked = wait && (await nameOfServer(client)) === node;
-        const stranded = await readStrandedText(client, node);
-        await client.ask({ method: 'POST', path, about: `the node ${node}` });
-        host.output.error(stranded);
-        host.output.out(`${node} accepts no new jobs, and will leave the cluster when its running jobs have ended\n`);
-        if (!wait) return;
-        try {
-          while (await isThere(client, node)) await pause(LOOK_AGAIN_MS);
-        } catch (error) {
-          if (!isAsked || !(error instanceof ConnectionFailedError)) throw error;
-          host.output.out(`${node} has left the cluster. Its process exits when its running jobs have ended\n`);
-          return;
-        }
-        host.output.out(`${node} has left the cluster\n`);
-      });
-    });
-}
-
-export function addUndrainCommand(program: Command, host: CliHost): void {
-  addServerOptions(program.command('undrain <node>'))
-    .description('Cancel the drain of an agent that still has running jobs')
-    .action(async (node: string, { api }: { readonly api?: string }) => {
-      await withApi(api, host, async (client) => {
-        const path = `v1/members/${encodeURIComponent(node)}/drain`;
-        await client.ask({ method: 'DELETE', path, about: `the node ${node}` });
-        host.output.out(`${node} accepts new jobs again\n`);
-      });
-    });
-}
-
-/** Returns the name of the node that responds. Empty if it isn't reported. */
-async function nameOfServer(client: ApiClient): Promise<string> {
-  const { agent } = objectIn(await client.ask({ method: 'GET', path: 'v1', about: 'the server' }));
-  return isJsonObject(agent) ? textOf(agent, 'name') : '';
-}
-
-async function isThere(client: ApiClient, node: string): Promise<boolean> {
-  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' }));
-  const member = members.find((each) => textOf(each, 'Name') === node);
-  return member !== undefined && ['alive', 'leaving'].includes(textOf(member, 'statusText'));
-}
-
-export function addLeaveCommand(program: Command, host: CliHost): void {
-  addServerOptions(program.command('leave'))
-    .description('Make a running agent leave its cluster and stop')
-    .action(async ({ api }: { readonly api?: string }) => {
-      await withApi(api, host, (client) =>
-        client.ask({
-          method: 'POST',
-          path: 'v1/leave',
-          about: `the agent at ${client.url.href} has not left the cluster`,
-        }),
-      );
-      host.output.out('Left the cluster successfully\n');
-    });
 }

@@ -32,7 +32,7 @@ export async function nodesWithTags(client: ApiClient, given: NodeTags): Promise
   if (chosen.length > 0) return chosen;
   const pairs = Object.entries(tags).map(([key, value]) => `${key}=${value}`);
   throw new CliError(
-    `no node has the tag ${visible(pairs.join(' and '))}: 'carillon members' lists the tags`,
+    `no node has the tag ${visible(pairs.join(' and '))}: 'carillon nodes' lists the tags`,
     exitCodes.notFound,
   );
 }

@@ -60,7 +60,7 @@ export async function readInterruptedText(client: ApiClient, node: string): Prom
   const running = (answer.status === 200 ? objectsIn(answer) : []).filter((one) => one.node_name === node);
   if (running.length === 0) return '';
   const jobs = [...new Set(running.map((one) => one.job_name))].join(', ');
-  return `Warning: it had ${quantity(running.length, 'active run')}, which will be recorded as lost: ${visible(jobs)}. When that has happened, repeat the work with: carillon jobs rerun --not-done\n`;
+  return `Warning: it had ${quantity(running.length, 'active run')}, which will be recorded as lost: ${visible(jobs)}. When that has happened, repeat the work with: carillon rerun --not-done\n`;
 }
 
 /** Names the jobs that lose their only node. Empty if there are none, or if the server doesn't know the node. */

@@ -17,7 +17,7 @@ interface AddOptions extends ApiOptions {
   readonly expires: string;
 }
 
-/** Adds the subcommands of `carillon members`. */
+/** Adds the subcommands of `carillon nodes`. */
 export function addOutboundCommands(members: Command, host: CliHost): void {
   const add = (name: string, description: string): Command =>
     addApiOptions(members.command(name).description(description));

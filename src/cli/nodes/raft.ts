@@ -79,7 +79,7 @@ function peerRow(
 async function removePeer({ api, peerId }: { readonly api?: string; readonly peerId: string }, host: CliHost) {
   if (peerId === '')
     throw new CliError(
-      'raft remove-peer: --peer-id is missing. Pass the name or id of a server, as shown by `raft list-peers`',
+      'raft remove-peer: --peer-id is missing. Pass the name or id of a server, as shown by `carillon nodes raft list-peers`',
     );
   await withApi(api, host, (client) =>
     client.ask({ method: 'DELETE', path: `v1/servers/${encodeURIComponent(peerId)}`, about: `the server ${peerId}` }),

@@ -28,7 +28,7 @@ import { readActivePauses, selectableJob } from './paused-jobs.ts';
 const columns: readonly Column[] = ['ID', 'JOBS', 'UNTIL', 'ON RESUME', 'BY', 'REASON'];
 
 const EARLIER_RUNS =
-  'If a job is due several times during a pause, the earlier runs stay skipped. They are only listed as not done with latest_only: false. To start them: carillon jobs rerun --job JOB --state skipped --from TIME';
+  'If a job is due several times during a pause, the earlier runs stay skipped. They are only listed as not done with latest_only: false. To start them: carillon rerun --job JOB --state skipped --from TIME';
 
 type SelectedOptions = ApiOptions & SelectorOptions;
 

@@ -54,7 +54,7 @@ async function skipAfterPause(name: string, { api, json }: ApiOptions, host: Cli
     host.output.out(`${json ? answer.text : told}\n`);
     for (const child of children.map(visible))
       host.output.error(
-        `Warning: the skipped run doesn't start ${child}. If that run is now listed as blocked, and no manual run of ${shown} has started ${child}, this starts it for the same cycle: carillon jobs rerun --job ${child} --only ${visible(cycle)}\n`,
+        `Warning: the skipped run doesn't start ${child}. If that run is now listed as blocked, and no manual run of ${shown} has started ${child}, this starts it for the same cycle: carillon rerun --job ${child} --only ${visible(cycle)}\n`,
       );
   });
 }

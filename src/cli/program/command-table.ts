@@ -6,6 +6,17 @@ export function optionTerm(option: Option): string {
   return option.optional ? `${option.long}[=true|false]` : Help.prototype.optionTerm(option);
 }
 
+/** Released commands that another one includes. They keep working, but help and completion leave them out. */
+const formerCommands: Readonly<Record<string, readonly string[]>> = {
+  carillon: ['members', 'cordon', 'uncordon', 'drain', 'undrain', 'leave', 'raft', 'launches', 'executions', 'keygen'],
+  jobs: ['rerun'],
+};
+
+export function taughtCommands(parent: Command): Command[] {
+  const former = formerCommands[parent.name()] ?? [];
+  return new Help().visibleCommands(parent).filter((command) => !former.includes(command.name()));
+}
+
 /** A command, for documentation and shell completion. */
 export interface CommandEntry {
   /** The words that select the command, starting with `carillon`, such as `carillon jobs list`. */
@@ -62,8 +73,7 @@ export function commandTable(command: Command, parents: readonly string[] = []):
     options: [...command.options.filter(({ hidden }) => !hidden).map(describeOption), helpOption],
     names: namesOf(command),
     takesPath: command.registeredArguments.some((argument) => /^(?:path|file|folder)$/.test(argument.name())),
-    children: new Help()
-      .visibleCommands(command)
+    children: taughtCommands(command)
       .filter((child) => command.commands.includes(child))
       .map((child) => commandTable(child, path)),
   };

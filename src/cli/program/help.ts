@@ -1,5 +1,5 @@
 import { type Command, Help, type HelpConfiguration, Option } from 'commander';
-import { optionTerm } from './command-table.ts';
+import { optionTerm, taughtCommands } from './command-table.ts';
 
 /** The commands by task, the everyday ones first, each with a summary that fits into one line. */
 const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -8,7 +8,8 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     run: 'Run a job now, or once at a later time',
     logs: 'Show the output of a job',
     stop: 'Stop a running job',
-    jobs: 'List, change, import and rerun jobs',
+    rerun: 'Repeat work that is not done',
+    jobs: 'List, change and import jobs',
     pause: 'Pause schedules until a given time',
     resume: 'End a pause early',
   },
@@ -18,12 +19,11 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     runs: 'What failed or did not run? Which run printed a text?',
     why: 'Why did a job run at some time, or not?',
     chain: 'Where did a chain of jobs wait or stop?',
-    executions: 'Which attempts ran on which nodes? Also searches outputs',
-    launches: 'Which runs were missed, skipped or held back?',
     top: 'What is running and waiting? Updated live',
     events: 'What happens from now on? One line for each event',
   },
   'What jobs share': {
+    settings: 'Show and set the time zone and other defaults',
     secrets: 'Manage passwords and keys',
     vars: 'Manage variables',
     calendars: 'Manage holidays and other named days',
@@ -34,13 +34,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   Nodes: {
     agent: 'Start a node',
-    members: 'List, add and remove nodes, and show their work',
-    cordon: 'Start no new jobs on a node',
-    uncordon: 'Start new jobs on a node again',
-    drain: 'Remove a node when its jobs have ended',
-    undrain: 'Cancel a drain',
-    leave: 'Make a node leave its cluster and stop',
-    raft: 'List and remove the servers that vote',
+    nodes: 'List, add, cordon and remove nodes, and show their work',
     fleet: 'Move the crontabs of many hosts to Carillon',
   },
   Data: {
@@ -53,8 +47,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     logout: 'Delete the saved token',
     tokens: 'Manage tokens for people and programs',
     certs: 'Create join tokens for nodes',
-    keygen: 'Generate an encryption key',
-    keys: 'Rotate the key between nodes',
+    keys: 'Generate keys, and rotate the one between nodes',
   },
   Other: {
     mcp: 'Let an AI assistant use the cluster',
@@ -68,8 +61,8 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 /** The commands that `--help` shows without `--all`. */
 const mainCommands: ReadonlySet<string> = new Set(
   [
-    ['apply', 'run', 'logs', 'stop', 'jobs', 'pause', 'resume', 'status', 'problems', 'runs', 'why'],
-    ['secrets', 'alerts', 'agent', 'members', 'backup', 'restore', 'login', 'tokens'],
+    ['apply', 'run', 'logs', 'stop', 'rerun', 'jobs', 'pause', 'resume', 'status', 'problems', 'runs', 'why'],
+    ['secrets', 'alerts', 'agent', 'nodes', 'backup', 'restore', 'login', 'tokens'],
   ].flat(),
 );
 
@@ -97,7 +90,7 @@ export const helpConfiguration: HelpConfiguration = {
     return isTopLevel(command) ? command.name() : term.replace(/\|\S+| \[options\]/g, '');
   },
   visibleCommands: (parent) =>
-    new Help().visibleCommands(parent).filter((command) => !secondNames.has(`${parent.name()} ${command.name()}`)),
+    taughtCommands(parent).filter((command) => !secondNames.has(`${parent.name()} ${command.name()}`)),
 };
 
 /** Must be called when the program has all its commands. */

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { taughtCommands } from './command-table.ts';
 
 /** Other names of commands, by their name. They work in every group that has no command with this name. */
 const aliases: Readonly<Record<string, readonly string[]>> = {
@@ -48,15 +49,15 @@ const guesses: Readonly<Record<string, readonly string[]>> = {
   'apply -f FILE --dry-run': ['validate', 'lint', 'check', 'plan', 'test', 'verify'],
   'jobs delete JOB': ['delete', 'rm', 'remove', 'uninstall'],
   'jobs rename OLD NEW': ['rename', 'mv', 'move'],
-  'jobs rerun --from TIME': ['retry', 'repeat', 'clear', 'replay'],
+  'rerun --from TIME': ['retry', 'repeat', 'clear', 'replay'],
   'pause JOB --until TIME': ['suspend', 'hold', 'freeze', 'mute', 'silence'],
   'resume JOB': ['unpause', 'unsuspend', 'continue', 'release', 'unfreeze'],
   'jobs import --machine': ['crontab', 'cron', 'migrate', 'convert'],
-  members: ['node', 'agents', 'workers', 'cluster'],
-  'raft list-peers': ['leader', 'peers', 'servers'],
+  nodes: ['node', 'agents', 'workers', 'cluster'],
+  'nodes raft list-peers': ['leader', 'peers', 'servers'],
   'agent --server': ['server', 'serve', 'daemon', 'standalone', 'up', 'standalone-server'],
-  'cordon NODE': ['maintenance'],
-  'drain NODE': ['evict'],
+  'nodes cordon NODE': ['maintenance'],
+  'nodes drain NODE': ['evict'],
   'tokens list': ['token', 'users', 'user', 'auth', 'roles'],
   'vars list': ['var', 'variables', 'variable', 'values', 'config'],
   'secrets list': ['secret', 'passwords', 'credentials'],
@@ -70,11 +71,9 @@ const byGuess: ReadonlyMap<string, string> = new Map(
 const synonyms: Readonly<Record<string, readonly string[]>> = {
   ls: ['jobs', 'list'],
   list: ['jobs', 'list'],
-  nodes: ['members'],
-  hosts: ['members'],
+  hosts: ['nodes'],
   export: ['jobs', 'export'],
   import: ['jobs', 'import'],
-  rerun: ['jobs', 'rerun'],
 };
 
 export function withSynonym(args: readonly string[]): readonly string[] {
@@ -109,7 +108,7 @@ function adviseCommand(program: Command, args: readonly string[]): string | null
   const isAboutJobs = group === program || ['jobs', 'executions'].includes(group.name());
   const known = isAboutJobs ? byGuess.get(word) : undefined;
   if (known !== undefined) return `carillon ${known}`;
-  const groups = program.commands.filter((one) => one.commands.some((command) => command.name() === word));
+  const groups = taughtCommands(program).filter((one) => one.commands.some((command) => command.name() === word));
   const [only, other] = program.commands.some((one) => one.name() === word) ? [program] : groups;
   if (only === undefined || other !== undefined) return null;
   return only === program ? `carillon ${word}` : `carillon ${only.name()} ${word}`;

@@ -291,13 +291,14 @@ const systemClock: CliClock = {
  */
 function usage(program: Command, args: readonly string[]): string {
   const [command] = findCommand(program, args);
-  const path = [command.parent?.parent?.name(), command.parent?.name(), command.name()]
-    .filter((name) => name !== undefined)
-    .join(' ');
+  const path = pathOf(command);
   return command.commands.length > 0 && command.registeredArguments.length === 0
     ? `Usage: ${path} [command] [options]; '${path} --help' lists the commands\n`
     : `Usage: ${path} ${command.usage()}; '${path} --help' shows all options\n`;
 }
+
+const pathOf = (command: Command): string =>
+  command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 
 function failureOf(error: unknown): Pick<CliError, 'problems' | 'exitCode'> | undefined {
   if (error instanceof ConfigError) return { problems: error.problems, exitCode: exitCodes.usage };

@@ -135,7 +135,6 @@ function blockedText({ runs, total }: SomeRuns): string {
   );
   const title =
     total === 1 ? '1 blocked run stays listed. To dismiss it' : `${total} blocked runs stay listed. To dismiss them`;
-  const more =
-    total > runs.length ? `and ${total - runs.length} more. To list them: carillon jobs rerun --not-done\n` : '';
+  const more = total > runs.length ? `and ${total - runs.length} more. To list them: carillon rerun --not-done\n` : '';
   return `${title}:\n${commands.join('')}${more}To start a blocked run instead, replace dismiss with rerun\n`;
 }

@@ -39,14 +39,13 @@ interface RerunOptions extends ApiOptions, SelectorOptions {
   readonly wait?: true;
 }
 
-export function addRerunCommand(jobs: Command, host: CliHost): void {
-  const rerun = jobs
-    .command('rerun [id]')
+export function addRerunCommand(parent: Command, host: CliHost): void {
+  const rerun = parent
+    .command('rerun [job]')
     .description(
-      'List the failed, lost and missed runs of a period, and repeat them. Without --from, --not-done or --problem, lists existing reruns and backfills',
+      "Show which runs would be repeated, and repeat them with --run: a job's runs that are not done, or those that the options select. Without a selection, lists the reruns and backfills; with a number, shows one of them",
     )
-    .summary('Repeat the failed, lost and missed runs of a period')
-    .usage('[id] [options]')
+    .usage('[job|number] [options]')
     .option(
       '--from <time>',
       'Earliest scheduled time of the runs: a time such as 2026-12-24T01:00:00Z, or only 01:00 for the latest 01:00 in the time zone of the cluster',
@@ -80,9 +79,17 @@ export function addRerunCommand(jobs: Command, host: CliHost): void {
     )
     .option('--wait', 'Wait until the rerun has ended. The exit code is 5 if a run has failed or was cancelled')
     .option('--stop', 'Start no further runs of the rerun; running ones continue');
-  addApiOptions(addSelectorOptions(rerun)).action((id: string | undefined, options: RerunOptions) =>
-    runRerun(id, options, host),
-  );
+  addApiOptions(addSelectorOptions(rerun)).action((argument: string | undefined, options: RerunOptions) => {
+    // `--stop` only takes the number of a rerun, because a rerun can contain other jobs too.
+    const namesJob = argument !== undefined && !/^\d*$/.test(argument) && options.stop === undefined;
+    return namesJob ? runRerun(undefined, withJob(options, argument), host) : runRerun(argument, options, host);
+  });
+}
+
+function withJob(options: RerunOptions, name: string): RerunOptions {
+  const job = [...new Set([...(options.job ?? []), name])];
+  const hasSelection = (options.from ?? options.problem ?? options.only ?? options.for) !== undefined;
+  return hasSelection ? { ...options, job } : { ...options, job, notDone: true };
 }
 
 async function runRerun(id: string | undefined, options: RerunOptions, host: CliHost): Promise<void> {
@@ -120,13 +127,13 @@ async function readSelection(client: ApiClient, options: RerunOptions): Promise<
       others.length > 0 ||
       (from ?? to ?? only ?? state ?? options.notDone ?? options.problem) !== undefined
     )
-      throw new CliError('jobs rerun: --for requires one --job, and no other selection');
+      throw new CliError('rerun: --for requires one --job, and no other selection');
     return { step: { job, for: options.for } };
   }
   if (only !== undefined) {
     const [job = '', ...others] = options.job ?? [];
     if (only === '' || job === '' || others.length > 0 || (from ?? to) !== undefined)
-      throw new CliError('jobs rerun: --only requires a run and one --job, and no period');
+      throw new CliError('rerun: --only requires a run and one --job, and no period');
     return selectionOf(await readChosenRun(client, { job }, only));
   }
   return {
@@ -189,7 +196,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
       body,
     });
     const number = numberOf(objectIn(started), 'id');
-    if (!json) host.output.error(`Started rerun ${number}. To see its progress: carillon jobs rerun ${number}\n`);
+    if (!json) host.output.error(`Started rerun ${number}. To see its progress: carillon rerun ${number}\n`);
     if (wait) await awaitRerun(client, String(number), json, host);
     else if (json) host.output.out(`${started.text}\n`);
   }
@@ -261,7 +268,7 @@ export async function awaitRerun(client: ApiClient, id: string, json: true | und
   if (json) host.output.out(`${(await readRerun(client, id)).text}\n`);
   const result = `rerun ${visible(id)}: ${ends.map((key) => `${numberOf(rerun, key)} ${key}`).join(', ')}`;
   if (doneIn(rerun) > numberOf(rerun, 'succeeded'))
-    throw new CliError(`${result}; to see the results: carillon jobs rerun ${visible(id)}`, exitCodes.jobFailed);
+    throw new CliError(`${result}; to see the results: carillon rerun ${visible(id)}`, exitCodes.jobFailed);
   if (!json) host.output.out(`${result.replace('rerun', 'Rerun')}\n`);
 }
 
@@ -311,7 +318,7 @@ async function onlyActive(client: ApiClient): Promise<string> {
   const [one, ...others] = reruns.filter((rerun) => textOf(rerun, 'state') === 'running');
   if (one === undefined) throw new CliError('no rerun is in progress', exitCodes.notFound);
   if (others.length > 0)
-    throw new CliError("several reruns are in progress: 'carillon jobs rerun' lists them; add the ID of one");
+    throw new CliError("several reruns are in progress: 'carillon rerun' lists them; add the ID of one");
   return String(numberOf(one, 'id'));
 }
 

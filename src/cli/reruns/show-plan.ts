@@ -38,7 +38,7 @@ export function showPlan(plan: Plan, host: CliHost): void {
 function selectionHint(leftOut: Readonly<Plan['left_out']>): string {
   const run = leftOut.find(({ reason }) => reason.includes('select it'));
   if (run === undefined) return '';
-  return `To select a run that is left out: carillon jobs rerun --job ${visible(run.job)} --only ${shownTime(run.from)}\n`;
+  return `To select a run that is left out: carillon rerun --job ${visible(run.job)} --only ${shownTime(run.from)}\n`;
 }
 
 /** The last columns are omitted if they would be empty. */

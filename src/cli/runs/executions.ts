@@ -30,11 +30,12 @@ function addListCommand(executions: Command, host: CliHost): void {
       .option('--failed', 'Show failed and lost attempts first')
       .option('--since <time>', 'Only attempts that ended after this time, such as 22:00, 12h or 2026-12-24T22:00:00Z')
       .option('--before <time>', 'Only attempts that ended before this time'),
-  ).action((job: string | undefined, options: ListOptions) =>
-    job === undefined || options.since !== undefined || options.before !== undefined
-      ? listAll(job, options, host)
-      : listOfJob(job, options, host),
-  );
+  ).action((job: string | undefined, options: ListOptions) => listAttempts(job, options, host));
+}
+
+export function listAttempts(job: string | undefined, options: ListOptions, host: CliHost): Promise<void> {
+  const isPeriod = options.since !== undefined || options.before !== undefined;
+  return job === undefined || isPeriod ? listAll(job, options, host) : listOfJob(job, options, host);
 }
 
 async function listOfJob(job: string, { api, json, failed }: ListOptions, host: CliHost): Promise<void> {
@@ -145,10 +146,10 @@ function addShowCommand(executions: Command, host: CliHost): void {
       .command('show <run>')
       .description('Show a run with all its attempts, including a retry that is still to come')
       .usage('<run> [options]'),
-  ).action((run: string, options: ApiOptions) => showRun(run, options, host));
+  ).action((run: string, options: ApiOptions) => showRunWithAttempts(run, options, host));
 }
 
-async function showRun(run: string, options: ApiOptions, host: CliHost): Promise<void> {
+export async function showRunWithAttempts(run: string, options: ApiOptions, host: CliHost): Promise<void> {
   const path = `v1/runs/${encodeURIComponent(run)}` as const;
   await showAnswer({ path, about: `run ${visible(run)}` }, options, host, async (answer, client) => {
     const found = objectIn(answer);

@@ -38,7 +38,7 @@ export function addLaunchesCommand(program: Command, host: CliHost): void {
   );
 }
 
-async function listLaunches(
+export async function listLaunches(
   job: string | null,
   { api, json, state, count }: LaunchesOptions,
   host: CliHost,

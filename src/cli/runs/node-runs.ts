@@ -29,7 +29,7 @@ export async function showNodeRuns(
   { json, wait, follow }: Options,
   host: CliHost,
 ): Promise<void> {
-  const advice = `To see each result: carillon jobs rerun ${visible(id)}`;
+  const advice = `To see each result: carillon rerun ${visible(id)}`;
   if (!wait && !follow) {
     if (json) return;
     const { steps } = await readRerun(client, id);

@@ -163,7 +163,7 @@ async function showFirstPage(
     ...(name === undefined ? [] : await readPlanLines(client, name)),
     prefix === undefined &&
       runs.some(({ state }) => state === 'not_run') &&
-      'Only the latest runs that could not start are shown. For all of them: carillon jobs rerun --not-done',
+      'Only the latest runs that could not start are shown. For all of them: carillon rerun --not-done',
   ];
   for (const note of notes) if (note !== false) host.output.error(`${note}\n`);
 }

@@ -70,7 +70,7 @@ function parentWarnings(job: JobWithHealth, isTrial: boolean): readonly string[]
   const children = listOf(job, 'dependent_jobs');
   const warning = describeRunWithoutParents(job.after?.jobs ?? [parent], isTrial ? null : children);
   const selection = job.not_repeated === undefined ? '--for DATE' : '--not-done';
-  const advice = `To run it with these values: carillon jobs rerun --job ${wordOf(job.name)} ${selection}`;
+  const advice = `To run it with these values: carillon rerun --job ${wordOf(job.name)} ${selection}`;
   const trial = `a run with --command or --env doesn't start ${children.join(' and ')}`;
   return [...(isTrial && children.length > 0 ? [trial] : []), `${warning}. ${advice}`];
 }
@@ -79,13 +79,13 @@ async function undoneWarning(client: ApiClient, job: JobWithHealth): Promise<str
   const name = wordOf(job.name);
   if (job.undone_for !== undefined) {
     const date = `--for ${wordOf(job.undone_for)}`;
-    const advice = `To repeat that one: carillon jobs rerun --job ${name} ${date}. If you have done it by hand: carillon jobs done ${name} ${date}`;
+    const advice = `To repeat that one: carillon rerun --job ${name} ${date}. If you have done it by hand: carillon jobs done ${name} ${date}`;
     return `this run is for today, and the run for ${job.undone_for} is not done. ${advice}`;
   }
   if (job.undone_due_time === undefined) return undefined;
   const dueTime = (await timeFormatFor(client, job.name))(job.undone_due_time);
   const selection = `--job ${name} --only ${dueTime}`;
-  const advice = `Only 'carillon jobs rerun ${selection}' repeats it. If this additional run does its work, remove it from the list: carillon jobs dismiss ${selection}`;
+  const advice = `Only 'carillon rerun ${selection}' repeats it. If this additional run does its work, remove it from the list: carillon jobs dismiss ${selection}`;
   return `${describeUndoneDueRun(dueTime)}. ${advice}`;
 }
 

@@ -20,7 +20,8 @@ import { quantity } from '../show/words.ts';
 import { daysText } from './days.ts';
 import { dueTimeOf } from './due-time.ts';
 import { executionsOf, jobPath, nestedText, shownReason } from './execution-requests.ts';
-import { executionColumns, executionRow } from './executions.ts';
+import { executionColumns, executionRow, listAttempts, showRunWithAttempts } from './executions.ts';
+import { listLaunches } from './launches.ts';
 import { readUnknownOwnerText } from './unknown-owner.ts';
 import { readUnrepeatedText } from './unrepeated.ts';
 
@@ -32,6 +33,9 @@ interface RunsOptions extends ApiOptions {
   readonly status?: string;
   readonly search?: string;
   readonly all?: true;
+  readonly attempts?: true;
+  readonly id?: string;
+  readonly starts?: string;
   readonly count: number;
 }
 
@@ -42,6 +46,9 @@ const defaultCount = 100;
 
 /** For longer periods, the days of a job are shown too, with their durations. The extra hour is for clock changes. */
 const shortPeriodMs = (7 * 24 + 1) * 3_600_000;
+
+/** Options that only the report and the search understand. */
+const filters = ['owner', 'reason', 'status', 'search', 'all'];
 
 export function addRunsCommand(program: Command, host: CliHost): void {
   const runs = program
@@ -68,13 +75,34 @@ export function addRunsCommand(program: Command, host: CliHost): void {
         'reason',
       ]),
     )
+    .addOption(
+      new Option('--attempts', 'List the latest attempts instead, with their nodes').conflicts([...filters, 'count']),
+    )
+    .addOption(
+      new Option('--starts <state>', 'List the runs that are held back, wait in a queue, or have started late')
+        .choices(['held', 'queued', 'late'])
+        .conflicts([...filters, 'since', 'before', 'attempts']),
+    )
+    .addOption(
+      new Option('--id <run>', 'Show one run with all its attempts').conflicts([
+        ...filters,
+        'since',
+        'before',
+        'starts',
+      ]),
+    )
     .option('--all', 'List all runs, also successful and skipped ones')
     .option('-n, --count <number>', 'Maximum number of listed runs', parseCount, defaultCount);
-  addApiOptions(runs).action((job: string | undefined, options: RunsOptions) =>
-    options.search === undefined
-      ? showRuns(job, options, host)
-      : searchOutputs(options.search, { ...options, job }, host),
-  );
+  addApiOptions(runs).action((job: string | undefined, options: RunsOptions) => {
+    const { id, starts, attempts, search } = options;
+    if (id !== undefined) return showRunWithAttempts(id, options, host);
+    if (starts !== undefined) return listLaunches(job ?? null, { ...options, state: starts }, host);
+    if (search !== undefined) return searchOutputs(search, { ...options, job }, host);
+    if (attempts === undefined) return showRuns(job, options, host);
+    // A period would leave out the attempts that are still running.
+    const { since: _, ...latest } = options;
+    return listAttempts(job, runs.getOptionValueSource('since') === 'default' ? latest : options, host);
+  });
 }
 
 const columns: readonly Column[] = ['JOB', 'DUE', 'STATUS', 'RUN', { title: 'WHY', ifNarrow: 'below' }];

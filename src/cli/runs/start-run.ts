@@ -92,7 +92,7 @@ async function inputOfExecution(client: ApiClient, name: string, id: string, hos
   const about = `attempt ${visible(id)}`;
   const answer = await client.ask({ method: 'GET', path: executionPath(name, id, '?run=true'), about });
   const { input, run, started_by: starter } = objectIn(answer);
-  const rerun = visible(`carillon jobs rerun --job ${name} --only ${run}`);
+  const rerun = visible(`carillon rerun --job ${name} --only ${run}`);
   if (starter?.how === 'webhook')
     host.output.error(`Warning: this run doesn't get the webhook's body. To repeat a failed delivery: ${rerun}\n`);
   return isJsonObject(input) ? input : {};

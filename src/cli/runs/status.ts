@@ -32,7 +32,7 @@ export function addStatusCommand(program: Command, host: CliHost): void {
     .option('--node <name>', 'Show the history of the job on this node');
   addApiOptions(status).action((job: string | undefined, options: NodeOptions) => {
     if (asksForNodes(options)) {
-      if (job === undefined) throw new CliError('name a job to see its nodes. For all nodes, run: carillon members');
+      if (job === undefined) throw new CliError('name a job to see its nodes. For all nodes, run: carillon nodes');
       return showNodes(job, options, host);
     }
     if (job === undefined) return showCluster(options, host);

@@ -117,7 +117,7 @@ function describeRemaining(
     running + waiting > 0 && `To stop all that is due: carillon stop ${job} --all --waiting`,
     planned > 0 && `Planned for later: ${quantity(planned, 'run')}. ${hold}`,
     next !== undefined && `The schedule is due again at ${shownTime(next)}.`,
-    notDone > 0 && `Not done: ${quantity(notDone, 'run')}. To repeat: carillon jobs rerun --not-done --job ${job}`,
+    notDone > 0 && `Not done: ${quantity(notDone, 'run')}. To repeat: carillon rerun --not-done --job ${job}`,
   ];
   return lines.flatMap((line) => (line === false ? [] : `${line}\n`)).join('');
 }

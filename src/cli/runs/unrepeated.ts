@@ -61,7 +61,7 @@ interface Listed {
   readonly maxRows?: number;
 }
 
-/** Describes the runs whose work is missing. `selection`: the options of `jobs rerun` that select them. */
+/** Describes the runs whose work is missing. `selection`: the options of `rerun` that select them. */
 export function unrepeatedText(
   { total, runs, earlier = 0, suggestsLatestOnly, isShown, maxRows = listedUnrepeated }: Listed,
   selection: string,
@@ -70,7 +70,7 @@ export function unrepeatedText(
 ): string {
   if (total === 0) return '';
   const dismiss = ['carillon jobs dismiss', visible(selection).replace('--not-done', '').trim()].join(' ').trim();
-  const plan = `carillon jobs rerun ${visible(selection)}`;
+  const plan = `carillon rerun ${visible(selection)}`;
   const advice = suggestsLatestOnly
     ? '. If a later run makes earlier ones unnecessary, set latest_only: true in the job'
     : '';

@@ -8,7 +8,7 @@ imagePullSecrets: []
 nameOverride: ""
 fullnameOverride: ""
 
-# Key of all that nodes say to each other, from `carillon keygen`. Whoever has it can run commands on every node.
+# Key of all that nodes say to each other, from `carillon keys generate`. Whoever has it can run commands on every node.
 encrypt: ""
 # Instead: the name of a Secret that has it as `encrypt`, and, if jobs use secrets, their key as `secrets-key`.
 existingSecret: ""

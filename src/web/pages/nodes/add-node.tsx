@@ -140,7 +140,7 @@ function HowToJoin({ nodes }: Props) {
       )}
       {placement?.untagged === 'all' && (
         <Notice title="Each new node also runs all jobs without tags.">
-          To run them on one node only: carillon members --untagged-jobs one
+          To run them on one node only: carillon settings --untagged-jobs one
         </Notice>
       )}
       <p>Servers also store and schedule jobs. With three servers, one can fail. To add a server:</p>

@@ -66,7 +66,7 @@ it('a node of another cluster is reported to the default recipients, and so is i
   const cause = causeOf('other_cluster', { refusal: 'other_cluster', node: 'web1', nodes: '1' }, '');
   report(cause);
   expect(await world.pass(40)).toEqual([expect.stringMatching(/^Node web1 belongs to another cluster/)]);
-  expect(world.mails[0]?.text).toContain('carillon members --adopt web1');
+  expect(world.mails[0]?.text).toContain('carillon nodes --adopt web1');
   report(cause, false);
   expect(await world.pass(6)).toEqual(['All nodes that are online belong to this cluster again']);
   const job = 'nodes-of-another-cluster';

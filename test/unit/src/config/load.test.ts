@@ -250,7 +250,7 @@ describe('the configuration', () => {
     [{ 'retry-max': '-1' }, '--retry-max: -1 is not a valid number of attempts; use 0 for no limit'],
     [
       { encrypt: 'secret' },
-      '--encrypt: it is not a valid key; generate one with `carillon keygen`, and use it on all nodes',
+      '--encrypt: it is not a valid key; generate one with `carillon keys generate`, and use it on all nodes',
     ],
     [{ 'bootstrap-expect': '-1' }, '--bootstrap-expect: expected the number of servers, but found -1'],
     [
@@ -428,8 +428,8 @@ describe('the encryption key for secrets', () => {
 
   it.each<[Flags, string]>([
     [{ 'secrets-key-file': 'none' }, '--secrets-key-file: /work/none: the file does not exist'],
-    [{ 'secrets-key-file': 'empty' }, '--secrets-key-file: /work/empty: expected a key from `carillon keygen`'],
-    [{ 'secrets-key': 'secret' }, '--secrets-key: expected a key from `carillon keygen`'],
+    [{ 'secrets-key-file': 'empty' }, '--secrets-key-file: /work/empty: expected a key from `carillon keys generate`'],
+    [{ 'secrets-key': 'secret' }, '--secrets-key: expected a key from `carillon keys generate`'],
     [
       { 'secrets-key-file': 'carillon.data/secrets.key' },
       '--secrets-key-file: /work/carillon.data/secrets.key must not be in the data directory',

@@ -42,7 +42,7 @@ it('secret keys are reloaded from a replaced file, unless it contains none', () 
   const after = keys.seal('a', 'value') ?? nothing;
   expect([keys.open('a', before).ok, readSealingKeyId(after) === readSealingKeyId(before)]).toEqual([true, false]);
   replace('not a key\n');
-  expect(keys.look()).toContain('expected a key from `carillon keygen`');
+  expect(keys.look()).toContain('expected a key from `carillon keys generate`');
   expect(keys.open('a', after).ok).toBe(true);
   folder.remove();
 });

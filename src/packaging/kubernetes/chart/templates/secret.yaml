@@ -6,5 +6,5 @@ metadata:
   labels:
     {{- include "carillon.labels" . | nindent 4 }}
 stringData:
-  encrypt: {{ required "nodes need a key: --set encrypt=\"$(carillon keygen)\", or existingSecret" .Values.encrypt | quote }}
+  encrypt: {{ required "nodes need a key: --set encrypt=\"$(carillon keys generate)\", or existingSecret" .Values.encrypt | quote }}
 {{- end }}

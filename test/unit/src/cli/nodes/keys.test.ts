@@ -41,7 +41,7 @@ it('carillon keys sends the key itself only to install it, and its ID otherwise'
 it('an invalid gossip key is refused by both the CLI and the API', async () => {
   const { exitCode, error } = await api.cli(['keys', 'install', 'secret']);
   expect(exitCode).toBe(1);
-  expect(error).toContain('Error: this is not a valid key: generate one with `carillon keygen`\n');
+  expect(error).toContain('Error: this is not a valid key: generate one with `carillon keys generate`\n');
   const answer = api.harness.send('POST', '/v1/keys', { body: 'secret' });
   expect(answer.status).toBe(400);
   expect(api.harness.keyChanges).toEqual([]);

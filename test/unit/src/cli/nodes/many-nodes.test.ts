@@ -31,7 +31,7 @@ describe('a job with per_node', () => {
     [['--failed-nodes'], ['h-0000']],
   ])('runs with %j on %j, as one rerun', async (flags, nodes) => {
     const { cli, waiting } = await start();
-    expect((await cli('run', 'dump', '--detach', ...flags)).error).toContain('carillon jobs rerun 1');
+    expect((await cli('run', 'dump', '--detach', ...flags)).error).toContain('carillon rerun 1');
     expect(waiting()).toEqual(nodes.map((node) => `dump@${node}`));
   });
 

@@ -138,7 +138,7 @@ describe('carillon members --remove', () => {
 
   it.each([
     ['a running node', 'a3', 'a3 is running, so it was not removed. To make it leave the cluster, use'],
-    ['a server that has a vote', 'n1', "first remove it from the servers with 'carillon raft remove-peer"],
+    ['a server that has a vote', 'n1', "first remove it from the servers with 'carillon nodes raft remove-peer"],
     ['an unknown node', 'a9', 'a9 does not exist'],
   ])('does not remove %s, and explains what to do', async (_, name, message) => {
     const before = namesOf();
@@ -149,7 +149,7 @@ describe('carillon members --remove', () => {
   });
 
   it('is recommended if a user tries to drain a node that is offline', async () => {
-    expect((await api.cli(['drain', 'a1'])).error).toContain("'carillon members --remove a1'");
+    expect((await api.cli(['drain', 'a1'])).error).toContain("'carillon nodes remove a1'");
   });
 });
 
@@ -159,7 +159,7 @@ describe('a node that belongs to another cluster', () => {
   it('carillon members shows why a node of another cluster receives no jobs, and the command that moves it to this cluster', async () => {
     api.harness.refusing = [refusing];
     expect((await api.cli(['members'])).out).toContain(
-      '\na1 receives no jobs, because it belongs to another cluster. If that cluster no longer exists, move the node to this one: carillon members --adopt a1\n',
+      '\na1 receives no jobs, because it belongs to another cluster. If that cluster no longer exists, move the node to this one: carillon nodes --adopt a1\n',
     );
     api.harness.refusing = [{ ...refusing, reason: 'has_leader' }];
     expect((await api.cli(['members'])).out).toContain('belongs to another cluster, which still has a leader\n');
@@ -198,7 +198,7 @@ it('carillon members creates, lists and revokes tokens for hosts, and changes th
   await api.cli(['members', 'tag', 'web1', 'zone=a', 'kind=db']);
   expect(state.reader.get('outboundAgents', 'web1')?.tags).toEqual({ kind: 'db', zone: 'a' });
   expect((await api.cli(['members', 'tag', 'web1', 'kind=web'])).error).toMatch(/^Removed zone=a\. /);
-  expect((await api.cli(['members', '--remove', 'web1'])).error).toContain('carillon members revoke aaaaaaaaaa');
+  expect((await api.cli(['members', '--remove', 'web1'])).error).toContain('carillon nodes revoke aaaaaaaaaa');
 });
 
 it('carillon members prune removes the hosts that have been away for this long, but only if that is confirmed', async () => {

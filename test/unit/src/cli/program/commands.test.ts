@@ -11,7 +11,7 @@ describe('carillon', () => {
   it('carillon prints its help if no command is given', async () => {
     const { exitCode, out, error } = await cli([]);
     expect([exitCode, error]).toEqual([0, '']);
-    for (const name of ['agent', 'apply', 'jobs', 'logs', 'members', 'runs', 'status', 'why']) {
+    for (const name of ['agent', 'apply', 'jobs', 'logs', 'nodes', 'runs', 'status', 'why']) {
       expect(out).toMatch(new RegExp(`^  ${name}\\b`, 'm'));
     }
     expect((await cli(['help'])).out).toBe(out);
@@ -66,7 +66,7 @@ describe('carillon doc', () => {
       `Directory ${dir} does not exist, creating...\nGenerating Carillon command-line documentation in ${dir} ...\nDone.\n`,
     );
     expect((await cli(['doc', `--dir=${dir}`])).out).not.toContain('does not exist');
-    expect(readdirSync(dir)).toContain('carillon_raft_list-peers.md');
+    expect(readdirSync(dir)).toContain('carillon_nodes_raft_list-peers.md');
     const page = readFileSync(join(dir, 'carillon_agent.md'), 'utf8');
     expect(page).toMatch(
       /^---\ndate: .*\ntitle: "carillon agent"\nslug: carillon_agent\nurl: \/docs\/cli\/carillon_agent\/\n---\n/,

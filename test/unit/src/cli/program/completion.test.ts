@@ -26,10 +26,10 @@ describe('bash completion', () => {
       ['carillon', 'a'],
       ['agent', 'alerts', 'apply'],
     ],
-    [['carillon', 'raft', 'l'], ['list-peers']],
+    [['carillon', 'nodes', 'raft', 'l'], ['list-peers']],
     [['carillon', 'why', 's'], ['some-jobs']],
     [['carillon', 'jobs', 'delete', 'a', 's'], ['some-jobs']],
-    [['carillon', 'drain', 's'], ['some-nodes']],
+    [['carillon', 'nodes', 'drain', 's'], ['some-nodes']],
     [['carillon', 'secrets', 'set', 's'], []],
     [
       ['carillon', 'completion', ''],
@@ -52,7 +52,7 @@ describe('bash completion', () => {
     [['carillon', 'agent', '--node-name', ''], []],
     [['carillon', 'agent', '--config', ''], []],
     [['carillon', 'version', '--'], ['--help']],
-    [['carillon', 'raft', 'remove-peer', '--p'], ['--peer-id']],
+    [['carillon', 'nodes', 'raft', 'remove-peer', '--p'], ['--peer-id']],
     [
       ['carillon', 'jobs', 'd'],
       ['diff', 'delete', 'done', 'dismiss', 'disable'],
@@ -66,8 +66,8 @@ describe('bash completion', () => {
     ],
     [['carillon', 'jobs', 'next', '-n', ''], []],
     [
-      ['carillon', 'executions', 'l'],
-      ['list', 'logs'],
+      ['carillon', 'nodes', 'un'],
+      ['uncordon', 'undrain'],
     ],
   ])('bash completion of %j offers %j', (words, offered) => {
     expect(complete(words)).toEqual(offered);
@@ -98,7 +98,7 @@ describe('the completion script for other shells', () => {
     [
       'powershell',
       [
-        "'carillon raft' = @(",
+        "'carillon nodes raft' = @(",
         "'carillon jobs list --status' = @('succeeded',",
         "'carillon agent --profile' = @('lan', 'wan', 'local')",
       ],

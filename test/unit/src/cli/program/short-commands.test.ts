@@ -134,7 +134,7 @@ it('carillon runs counts the runs of a period, and lists those that need attenti
   api.harness.runToEnd();
   const { out } = await type('runs --since 1h --before 2026-11-22T00:00:00Z');
   expect(out).toMatch(
-    /^1 succeeded, 1 failed\n\nJOB +DUE +STATUS +RUN +WHY\nbreaks +\S+ +failed +\S+ +exit status 1\n\nNOT DONE.*\nbreaks .*\nTo repeat this run: carillon jobs rerun --not-done\n$/,
+    /^1 succeeded, 1 failed\n\nJOB +DUE +STATUS +RUN +WHY\nbreaks +\S+ +failed +\S+ +exit status 1\n\nNOT DONE.*\nbreaks .*\nTo repeat this run: carillon rerun --not-done\n$/,
   );
   expect((await type('runs --since 1h --before 2026-11-22T00:00:00Z --all')).out).toMatch(/^works +/m);
   expect((await type('runs --since 1h --status missed')).out).not.toContain('JOB');
@@ -228,6 +228,7 @@ it('the help shows each command once, in a group, with a summary', async () => {
   const listed = [...out.matchAll(/^ {2}([a-z]+) {2,}[A-Z]/gm)].map(([, name]) => name);
   const all = /"carillon"\) words="([a-z ]+) --/.exec((await cli(['completion', 'bash'])).out)?.[1]?.split(' ') ?? [];
   expect(listed.toSorted()).toEqual([...all, 'help'].toSorted());
+  expect(all.length).toBeLessThanOrEqual(38);
   expect(out).toMatch(/\nEveryday\n {2}apply [\s\S]*\nExamples:\n/);
   expect((await cli(['jobs', '--help'])).out).not.toMatch(/^ {2}(?:apply|run|list\|ls)\b/m);
 });

@@ -39,7 +39,7 @@ it('jobs rerun lists failed runs, repeats them with --run, shows the progress, a
   });
   expect(await rerun(...period, '--run', id)).toMatchObject({
     exitCode: 0,
-    error: 'Started rerun 1. To see its progress: carillon jobs rerun 1\n',
+    error: 'Started rerun 1. To see its progress: carillon rerun 1\n',
   });
   harness.state.assignAll();
   expect((await rerun(...period)).out).toMatch(
@@ -52,7 +52,7 @@ it('jobs rerun lists failed runs, repeats them with --run, shows the progress, a
   harness.runToEnd();
   expect(await rerun('1', '--wait')).toMatchObject({
     exitCode: 5,
-    error: 'Error: rerun 1: 0 succeeded, 1 failed, 1 cancelled; to see the results: carillon jobs rerun 1\n',
+    error: 'Error: rerun 1: 0 succeeded, 1 failed, 1 cancelled; to see the results: carillon rerun 1\n',
   });
 });
 

@@ -34,7 +34,7 @@ it('a manual run names the commands for the night that is not done, and the step
   const { world, cli } = await afterBadNight();
   const [, pause] = world.ask('POST', '/v1/schedule-pauses', { selector: { names: ['c'] }, until: '12h' });
   const { error } = await cli('run', 'b', '--detach');
-  expect(error).toContain("carillon jobs rerun --job b --for '2027-03-01 23:00:00'");
+  expect(error).toContain("carillon rerun --job b --for '2027-03-01 23:00:00'");
   expect(error).toContain('c is paused');
   expect((await cli('jobs', 'backfill', 'a', '--from', '2027-03-01T00:00:00Z', '--all')).error).toContain(
     'c is paused',

@@ -160,7 +160,7 @@ describe.each([
     const cli = await commandLineOf(api);
     launchWithout(api.state, isPerNode, ['h-0018']);
     run(() => null);
-    expect((await cli('run', 'backup', '--failed-nodes')).error).toContain('jobs rerun --not-done --job backup');
+    expect((await cli('run', 'backup', '--failed-nodes')).error).toContain('rerun --not-done --job backup');
     api.members = hosts.map((name) => memberOf(name, name === 'h-0018' ? 'failed' : 'alive'));
     expect((await cli('members', '--remove', 'h-0018')).error).toContain('h-0018 still owed 1 run');
   });

@@ -129,7 +129,5 @@ it('status does not suggest dismissing all runs if it only lists those that cann
     api.harness.send('POST', `/ping/${uuid}/fail`);
   }
   const { out } = await api.cli(['status']);
-  expect(out).toContain(
-    '\n4 runs not done\nTo repeat the runs that Carillon can start: carillon jobs rerun --not-done',
-  );
+  expect(out).toContain('\n4 runs not done\nTo repeat the runs that Carillon can start: carillon rerun --not-done');
 });

@@ -242,9 +242,7 @@ describe('status of the cluster', () => {
     const cli = await commandLineOf(world);
     world.deliver(1);
     world.end('failed');
-    expect((await cli('status')).out).toContain(
-      '\n1 run not done\nTo repeat this run: carillon jobs rerun --not-done\n',
-    );
+    expect((await cli('status')).out).toContain('\n1 run not done\nTo repeat this run: carillon rerun --not-done\n');
     world.deliver(2);
     world.drain();
     world.save('broken', { schedule: '@every 1m' });
@@ -382,7 +380,7 @@ it("jobs rerun says how to select a blocked run, whose plan shows the dates in i
   world.end('failed', 'extract');
   await cli('jobs', 'dismiss', '--job', 'extract', '--yes');
   const { error } = await cli('jobs', 'rerun', '--not-done');
-  const [suggested = ''] = /jobs rerun --job load --only \S+/.exec(error) ?? [];
+  const [suggested = ''] = /rerun --job load --only \S+/.exec(error) ?? [];
   expect((await cli(...suggested.split(' '))).out).toContain('day=2026-11-21');
 });
 

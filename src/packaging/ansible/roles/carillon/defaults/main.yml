@@ -9,7 +9,7 @@ carillon_command: carillon
 carillon_token_days: 365
 carillon_renew_days: 60
 
-# An agent with one or more URLs is an outbound agent. It needs the token of `carillon members add` for its first start.
+# An agent with one or more URLs is an outbound agent. It needs the token of `carillon nodes add` for its first start.
 carillon_connect: []
 carillon_register: ""
 # After a start, the role fails if such an agent hasn't connected within this number of seconds.
