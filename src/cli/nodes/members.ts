@@ -56,14 +56,14 @@ export function addNodesCommand(program: Command, host: CliHost, name: 'nodes' |
   members.hook('preAction', passOptionsOn);
   addApiOptions(members.command('show <node>'))
     .description('Show what runs on a node, what is due next, what can run nowhere else, and what it owes')
-    .action((node: string, _, command: Command) => showNode(node, command.optsWithGlobals(), host));
+    .action((node: string, options: ApiOptions) => showNode(node, options, host));
   addApiOptions(members.command('remove <node>'))
     .description('Revoke an outbound agent and stop its runs, or remove an offline node that will not return')
-    .action((node: string, _, command: Command) => removeNodeOrToken(node, command.optsWithGlobals(), host));
+    .action((node: string, options: ApiOptions) => removeNodeOrToken(node, options, host));
   addApiOptions(members.command('prune <duration>'))
     .description('Remove all outbound agents that have been away for this long, such as 7d')
     .option('--yes', 'Remove them without asking for confirmation')
-    .action((duration: string, _, command: Command) => removeAbsentHosts(duration, command.optsWithGlobals(), host));
+    .action((duration: string, options: ApiOptions) => removeAbsentHosts(duration, options, host));
   addOutboundCommands(members, host);
   addMaintenanceCommands(members, host);
 }

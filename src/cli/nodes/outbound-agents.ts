@@ -21,22 +21,20 @@ interface AddOptions extends ApiOptions {
 export function addOutboundCommands(members: Command, host: CliHost): void {
   const add = (name: string, description: string): Command =>
     addApiOptions(members.command(name).description(description));
-  // `members` has the same options as its subcommands, and reads them first.
-  const optionsOf = <Options>(command: Command): Options => command.optsWithGlobals() as Options;
   add('add <name>', 'Print the command that adds a host as an outbound agent')
     .option('--tag <key=value>', 'Tag of the host; can be repeated', addTag)
     .option('--count <number>', 'Let this many hosts register. Their names then begin with <name>', parseCount)
     .option('--short-lived', 'Remove each of these hosts when it has been away for a day')
     .option('--expires <time>', 'Time until the token expires, such as 90d or 12h', '24h')
-    .action((name: string, _, command: Command) => addHosts(name, optionsOf(command), host));
+    .action((name: string, options: AddOptions) => addHosts(name, options, host));
   add('tag <node> <tags...>', 'Replace the tags of an outbound agent, each as key=value').action(
-    (node: string, pairs: readonly string[], _, command: Command) => setTags(node, pairs, optionsOf(command), host),
+    (node: string, pairs: readonly string[], options: ApiOptions) => setTags(node, pairs, options, host),
   );
-  add('tokens', 'List the tokens with which hosts can still register').action((_, command: Command) =>
-    showList({ path: 'v1/registration-tokens', about: 'the tokens', columns, rowOf }, optionsOf(command), host),
+  add('tokens', 'List the tokens with which hosts can still register').action((options: ApiOptions) =>
+    showList({ path: 'v1/registration-tokens', about: 'the tokens', columns, rowOf }, options, host),
   );
   add('revoke <id>', 'Revoke a token. Hosts that have already registered with it stay').action(
-    (id: string, _, command: Command) => revoke(id, optionsOf(command), host),
+    (id: string, options: ApiOptions) => revoke(id, options, host),
   );
 }
 

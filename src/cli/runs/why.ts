@@ -10,6 +10,7 @@ import type { CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { timesIn } from '../show/time-zone.ts';
 import { jobPath } from './execution-requests.ts';
+import { readPlanLines } from './planned-runs.ts';
 import { readUnrepeatedText } from './unrepeated.ts';
 
 const columns: readonly Column[] = ['WHEN', 'WHAT', 'DETAILS'];
@@ -41,6 +42,7 @@ async function explain(job: string, time: string | undefined, options: ApiOption
       host.output.out(await readUnrepeatedText(client, { job }, timesIn(textOf(explanation, 'timezone')), host));
     host.output.out(await readUndeliveredText(client, job));
     if (time !== undefined) return;
+    for (const line of await readPlanLines(client, job)) host.output.out(`\n${line}\n`);
     const current = await client.send({ method: 'GET', path: jobPath(job), about: `job ${visible(job)}` });
     if (current.status === 200)
       host.output.out(await incidentText(client, objectIn(current), textOf(explanation, 'timezone'), host));

@@ -287,6 +287,7 @@ export class JobTimes {
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
       hold: waiting[0] && holdOf(state, waiting[0], this.#nowMs),
       poolRate: state.get('pools', definition?.job.pool ?? '')?.rate,
+      onNodeSinceMs: isInstanceName(this.#name) ? state.job(this.#name)?.effectiveFromMs : undefined,
       leaderlessSinceMs: cluster.leaderlessSince(),
     };
   }

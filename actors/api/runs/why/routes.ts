@@ -143,7 +143,9 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     const problem = problemOf(services, name, situation);
     const explained = explain({ ...situation, outage: problem?.outage }, earlier[0], later[0]);
     const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
-    const afterPauseMs = findNextAfterPause(services, name, situation.nowMs);
+    const afterPauseOf = (one: JobName) => findNextAfterPause(services, one, situation.nowMs);
+    const runsElsewhere = nodes.some(({ row }) => afterPauseOf(instanceName(path.job, row.node)) === undefined);
+    const afterPauseMs = runsElsewhere ? undefined : afterPauseOf(name);
     const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
       job: name,
       at: timeOf(situation.atMs),

@@ -128,6 +128,8 @@ export interface Situation {
   readonly hold?: HostHold | undefined;
   readonly poolRate?: string | undefined;
   readonly leaderlessSinceMs: WallMs | null;
+  /** Only for an instance, which can be younger than its job. */
+  readonly onNodeSinceMs?: WallMs | undefined;
   /** Undefined if the job was deleted. */
   readonly pings: Pings | undefined;
 }

@@ -317,7 +317,10 @@ function verdictOnFuture(situation: Situation): Verdict {
 }
 
 /** Returns the answer for a due time about which nothing is stored. */
-function verdictOnUnknown({ atMs, nowMs, times, leaderlessSinceMs, nodeProblem }: Situation): Verdict {
+function verdictOnUnknown(situation: Situation): Verdict {
+  const { atMs, nowMs, times, leaderlessSinceMs, nodeProblem, onNodeSinceMs } = situation;
+  if (onNodeSinceMs !== undefined && atMs < onNodeSinceMs)
+    return notStored(`No run is stored: this node has had the current schedule since ${times.at(onNodeSinceMs)}`);
   if (leaderlessSinceMs !== null && atMs >= leaderlessSinceMs - LATE_MS) {
     const answer = `Not started yet: there has been no leader since ${times.at(leaderlessSinceMs)}`;
     return { outcome: 'waiting', answer, decidedBy: 'leader' };

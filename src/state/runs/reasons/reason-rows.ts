@@ -1,3 +1,4 @@
+import { isInstanceName } from '../../jobs/instances/names.ts';
 import { describeMissingParameter, describeParameterProblem } from '../../jobs/params.ts';
 import { missingVariableReason } from '../../variables/variables.ts';
 import { runLimits } from '../limits.ts';
@@ -214,7 +215,8 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     notification: 'not_run',
     subject: 'nodes',
     text: (job) => `no target nodes found to run job ${job}`,
-    explanation: 'no running node had the tags of the job',
+    explanation: (job = '') =>
+      isInstanceName(job) ? 'its node was not available' : 'no running node had the tags of the job',
   },
   job_missing: {
     class: 'refusal',

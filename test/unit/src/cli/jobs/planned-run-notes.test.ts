@@ -30,3 +30,8 @@ it('jobs disable names the pause that holds planned runs, if the job has any', a
   expect((await cli('jobs disable other')).error).toBe('');
   expect((await cli('jobs disable remind')).error).toMatch(/2 planned runs .*carillon pause .*--hold-planned/);
 });
+
+it('why counts the planned runs, because the latest run says nothing about a backlog', async () => {
+  const { cli } = await start();
+  expect((await cli('why remind')).out).toContain('Planned runs: 0 due or waiting for a retry, 2 for later');
+});

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { jobName, nodeName } from '../../../../../src/common/units.ts';
+import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { withUsualForms } from '../../../../../src/state/jobs/spelling/usual-forms.ts';
 import { explainMissingNode, liveTags } from '../../../../../src/state/nodes/live-tags.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
@@ -40,6 +40,30 @@ describe('a job with per_node', () => {
     expect(api.state.job('dump').status).toBe('success');
     expect((await cli('status', 'dump')).out).toMatch(/^dump: partly failed\n/);
     expect((await cli('jobs', 'list')).out).toMatch(/^dump .* partly failed/m);
+  });
+
+  it('only waits for the end of a pause if all its nodes do', async () => {
+    const { cli } = await start();
+    await cli('pause', 'dump@h-0000', '--until', '72h');
+    expect((await cli('status', 'dump')).out).not.toContain('when the pause ends');
+    await cli('pause', 'dump', '--until', '72h');
+    expect((await cli('status', 'dump')).out).toContain('when the pause ends');
+  });
+
+  it('promises no run on a new node for a time before it joined', async () => {
+    const { api, cli } = await start();
+    api.signature = { by: { who: 'local', from: '', atMs: api.state.nowMs }, keepsFormer: true };
+    const job = { name: 'tick', schedule: '@minutely', command: 'work', per_node: true, tags: { role: 'db' } };
+    for (const owner of ['ann', 'bob']) api.send('POST', '/v1/jobs', { body: JSON.stringify({ ...job, owner }) });
+    api.state.nowMs = wallMs(api.state.nowMs + 600_000);
+    matchNodes(api.state, 'tick', { matched: hosts });
+    expect((await cli('why', 'tick@h-0000')).out).toContain('No run is stored: this node has had the current schedule');
+  });
+
+  it('does not blame its tags for a run that one node has missed', async () => {
+    const { api, cli } = await start();
+    api.state.launch('dump@h-0001', 3 * 86_400_000, []);
+    expect((await cli('launches', 'dump@h-0001')).out).toContain('its node was not available');
   });
 
   it('shows on which nodes its parent blocks it', async () => {
