@@ -3,6 +3,7 @@ import { jobName } from '../../src/common/units.ts';
 import { instanceNames } from '../../src/state/jobs/instances/instance-reads.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { rowsOf } from '../../src/state/runs/node-rows/row-reads.ts';
+import { Cluster } from './actions/harness/cluster.ts';
 import { Fleet } from './support/fleet.ts';
 import { storeOf } from './support/upgraded-fleet.ts';
 
@@ -54,3 +55,25 @@ it('nodes that no longer match lose their rows and start nothing, also without p
   expect(reader().job('dump@a1')).toMatchObject({ successCount: before, unrepeated: null });
   expect(successes('dump@a2')).toBeGreaterThan(before + 5);
 }, 120_000);
+
+it('a host that stays away is one problem, which stays acknowledged', { timeout: 300_000 }, async () => {
+  const cluster = await Cluster.start({ agents: 1, outbound: 1 });
+  cluster.admitOutbound();
+  await cluster.apply({
+    name: 'tick',
+    schedule: '@minutely',
+    command: 'true',
+    per_node: true,
+    tags: { kind: 'agent' },
+  });
+  await cluster.runFor(70_000);
+  cluster.stopHost('o1');
+  await cluster.runFor(300_000);
+  const problems = async () => (await cluster.ask<{ causes: { id: string }[] }>('GET', '/v1/problems')).causes;
+  const id = (await problems())[0]?.id;
+  await cluster.must(`problems acknowledge ${id} --until 1h`);
+  for (let seconds = 0; seconds < 120; seconds += 10) {
+    await cluster.runFor(10_000);
+    expect(await problems()).toMatchObject([{ id, acknowledged: expect.anything() }]);
+  }
+});

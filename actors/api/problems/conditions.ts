@@ -24,6 +24,7 @@ import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
 import { workingSinceMs } from '../../../src/state/runs/attempts/outside-progress.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
@@ -93,6 +94,13 @@ export function findConditions(
   );
 }
 
+/** Each further run would open a second problem while it waits, and end it and its acknowledgement when it is missed. */
+function hasProblemOfAbsence(state: StateReads, name: JobName): boolean {
+  if (!isInstanceName(name)) return false;
+  const { absence } = state.get('nodeRows', rowKey(jobOfInstance(name), nodeOfInstance(name))) ?? {};
+  return absence?.kind === 'away' && absence.weight === 'counting';
+}
+
 /** The first condition that is added for a job counts. */
 class ConditionSearch {
   readonly found = new Map<JobName, Found>();
@@ -119,6 +127,7 @@ class ConditionSearch {
       if (job === undefined) continue;
       if (isInstanceName(name) && isAwayAsPlanned(state, nodeOfInstance(name), nowMs())) continue;
       const noNode = explainMissingNode(job, this.#live);
+      if (noNode !== null && hasProblemOfAbsence(state, name)) continue;
       const awaitsItsTurn = awaitsNode !== true && dueAtMs <= launchedUntilMs && nowMs() - dueAtMs < BURST_MS;
       if (noNode === null && awaitsItsTurn) continue;
       const cause =

@@ -13,6 +13,8 @@ interface ClusterOptions {
   readonly seed?: number;
   /** The agents are a1 to aN, and have the tags `kind: agent` and `node: NAME`. The server is s1. */
   readonly agents: number;
+  /** The outbound agents are o1 to oN. */
+  readonly outbound?: number;
   /** See `SimulationOptions`. */
   readonly predictableActors?: readonly string[];
 }
@@ -176,6 +178,11 @@ export class Cluster {
     this.#fleet.node(name).crashMachine();
   }
 
+  /** Registers the outbound agents, with the tag `kind: agent`. */
+  admitOutbound(): void {
+    this.#fleet.admitOutbound({ kind: 'agent' });
+  }
+
   /** Begins an orderly shutdown of a node. */
   stopHost(name: string): void {
     this.#fleet.node(name).stop();
@@ -202,12 +209,13 @@ export class Cluster {
   }
 
   #createFleet(atMs: number): Fleet {
-    const { seed = 1, agents, predictableActors = [] } = this.#options;
+    const { seed = 1, agents, outbound = 0, predictableActors = [] } = this.#options;
     const simulation = { startWallMs: MIDNIGHT_MS + atMs, isTraced: false, predictableActors };
     // The ID of a cluster depends on its seed.
     const fleet = new Fleet(seed + atMs, {
       servers: 1,
       agents,
+      outbound,
       receivers: this.#receivers,
       greetMs: GREET_MS,
       simulation,
