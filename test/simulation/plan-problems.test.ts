@@ -101,3 +101,17 @@ it("held runs aren't overdue, and nobody is told of their own stop", slow, async
   await cluster.runFor(MINUTE_MS);
   expect([await titles(), alerts()]).toEqual([['remind has 1 planned run that is not done'], []]);
 });
+
+it('moving a run that sleeps before its retry is no new failure', slow, async () => {
+  const { cluster, plan, events } = await shop({ retries: 3, retry: { interval: '30m' } });
+  cluster.script = () => ({ fails: true });
+  await plan('ann', '1s');
+  await cluster.runFor(10_000);
+  // This leaves the run without a record in the history.
+  for (const action of ['delete', 'undo']) await cluster.must(`jobs ${action} remind --yes`);
+  cluster.script = () => ({});
+  await plan('ann', '20s');
+  await cluster.runFor(MINUTE_MS);
+  expect(cluster.starts).toHaveLength(2);
+  expect(events()).not.toContain('failure');
+});

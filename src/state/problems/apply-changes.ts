@@ -2,6 +2,7 @@ import { executionId, type JobName, type NodeName, type WallMs, wallMs, wallMsOf
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
+import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isAwayAsPlanned } from '../nodes/planned-absence.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
@@ -207,13 +208,14 @@ function recordFailure(ledger: Ledger, job: JobRecord, run: Run, planKey: string
   else recordTrouble(ledger.problems, job, trouble, nowMs);
 }
 
-/** Whoever stops or cancels the retries of planned runs knows that they have failed, and needs no alert for them. */
-function isStoppedPlan(
-  { runs }: Ledger,
-  { job, runStamp, planKey }: Extract<Change, { type: 'launchEnded' }>,
-): boolean {
+/** Whoever stops, cancels or moves the retries of planned runs knows that they have failed, and needs no alert for them. */
+function isStoppedPlan(ledger: Ledger, { job, runStamp, planKey }: Extract<Change, { type: 'launchEnded' }>): boolean {
+  const { runs } = ledger;
   const run = planKey === undefined ? undefined : (runs.get({ job, runStamp }) ?? findPlan(runs.reads, job, planKey));
-  return run?.runStamp === runStamp && run.stop === 'request';
+  if (run === undefined) return false;
+  if (run.runStamp === runStamp) return run.stop === 'request';
+  // If the run was moved while it slept outside the history, its successor has replaced its only record.
+  return run.result === null && ledger.hasRules(release012Level);
 }
 
 /** A pause can't stop a job that runs elsewhere. Its failures are recorded, and only reported if it fails again after the pause. */
