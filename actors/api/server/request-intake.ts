@@ -237,9 +237,11 @@ export class PendingResponse {
       },
       whenReady: (ready) =>
         ifOpen((open) => {
-          const inOrder = (): void => ifOpen(() => ready());
-          if (open.isBehind) open.onDrained(inOrder);
-          else setImmediate(inOrder);
+          // With a fast client, Node.js reports `drain` without returning to the event loop. A long response would then
+          // block the thread until its end.
+          const inNextTurn = (): void => void setImmediate(() => ifOpen(() => ready()));
+          if (open.isBehind) open.onDrained(inNextTurn);
+          else inNextTurn();
         }),
       end: () => this.#endBody((open) => open.end()),
       cut: () => this.#endBody((open) => open.cut()),

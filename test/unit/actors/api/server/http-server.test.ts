@@ -462,6 +462,21 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
     await alive();
   });
 
+  it('lets the thread do other work between two pieces, even if the client takes them at once', async () => {
+    const answer = send(port, { method: 'GET', path: '/stream' });
+    const body = await stream();
+    const turns: string[] = [];
+    for (let pieces = 0; pieces < 3; pieces += 1) {
+      setImmediate(() => turns.push('other'));
+      body.write(Buffer.alloc(70_000));
+      await new Promise<void>((ready) => body.whenReady(ready));
+      turns.push('piece');
+    }
+    body.end();
+    await answer;
+    expect(turns).toEqual(['other', 'piece', 'other', 'piece', 'other', 'piece']);
+  });
+
   it('reports when the client of a stream stops reading, and continues when it reads again', async () => {
     const socket = connect({ host: '127.0.0.1', port });
     socket.write('GET /stream HTTP/1.1\r\nHost: a\r\n\r\n');
