@@ -265,7 +265,7 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
     expect(await carillon('restore', '--take-over', 'without-agent')).toMatchObject({ code: 0 });
     await agent.boot();
     const advice = async () =>
-      /refuses all jobs.* run: carillon (members \S+ \S+)/.exec((await carillon('problems', 'list')).out)?.[1];
+      /refuses all jobs.* run: carillon (nodes \S+ \S+)/.exec((await carillon('problems', 'list')).out)?.[1];
     const waiting = { deadlineMs: 60_000, intervalMs: 1_000 };
     const command = await waitUntil(advice, { what: 'a problem says what to do', ...waiting });
     expect((await carillon(...command.split(' '))).code).toBe(0);
