@@ -72,7 +72,7 @@ it.each(['bakup', 'bakcup', 'Backup'])('run %s suggests the job that was meant',
 });
 
 it.each(['rerun', 'import'])('%s works without the word jobs', async (word) => {
-  expect((await cli([word, '--help'])).out).toContain(`carillon jobs ${word}`);
+  expect((await cli([word, '--help'])).out).toMatch(new RegExp(`^Usage: carillon (jobs )?${word} `));
 });
 
 it.each([
