@@ -278,7 +278,7 @@ export function decideChangedCycles(
 ): readonly ChildStart[] {
   const cycles = new OpenCycles(ledger, child);
   cycles.regroup();
-  // Retention may have deleted the run of a new leader by the time that the spares expire.
+  // A new leader that has already run won't report, so its cycle is listed without waiting for the deadline.
   cycles.addUnheardLeads(
     cycles.filter((cycle) => cycles.join.canExpire(cycle)),
     nowMs,

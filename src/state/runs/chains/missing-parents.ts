@@ -2,10 +2,13 @@ import { wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { dueDaysOf } from '../../../schedule/yearly-count.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { currentGapMs, isSameWork, purposeOf, wholeOf } from '../launch/purposes.ts';
+import type { OutcomeRange } from '../history/history-records.ts';
+import { isDueOutcome, isOfDueTimes, minutesOfRange } from '../history/outcome-ranges.ts';
+import { readOutcomes } from '../history/stored-outcomes.ts';
+import { currentGapMs, forDueTime, isSameWork, purposeOf, wholeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { isPause } from '../reasons/reasons.ts';
-import { keyOfRunsSince, type Run, type RunPurpose, startedRuns } from '../records.ts';
+import type { RunPurpose } from '../records.ts';
 import { isRunResult } from '../results/run-results.ts';
 import { awaitsAll, isPoll, parentsOf } from './after.ts';
 import type { Join } from './join.ts';
@@ -82,25 +85,27 @@ export function findUnheardLead(join: Join, spare: Cycle, cycles: readonly Cycle
   return { ...wholeOf(work), origin: leading.root.name, gapMs: work.gapMs || currentGapMs(leading.root) };
 }
 
-/** Returns the first due time in a period for which a run of the job has ended. */
+/** Returns the first due time in a period for which a run of the job has ended. Retention may have deleted that run. */
 function endedDueWork(
-  ledger: Ledger,
-  { name }: JobRecord,
+  { runs, reads }: Ledger,
+  job: JobRecord,
   { fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number },
 ): RunPurpose | undefined {
-  let found: RunPurpose | undefined;
-  const check = (_: string, run: Run): boolean => {
-    const work = isRunResult(run.result) ? purposeOf(run) : null;
-    if (work?.type === 'first' && work.id === '' && fromMs < work.forMs && work.forMs <= untilMs) found = work;
-    return found === undefined;
+  const firstMs = wallMs(Math.max(0, Math.floor(fromMs) + 1));
+  const dueTimesIn = (range: OutcomeRange): readonly RunPurpose[] => {
+    if (!isDueOutcome(range.kind) || !isRunResult(range.kind) || !isOfDueTimes(range)) return [];
+    const [dueMs = range.lastMs] = minutesOfRange(range, firstMs, wallMs(range.lastMs + 1));
+    return [forDueTime(dueMs)];
   };
-  ledger.runs.reads.scan(
-    'runs',
-    startedRuns(name),
-    check,
-    keyOfRunsSince(name, wallMs(Math.max(0, Math.floor(fromMs)))),
-  );
-  return found;
+  const begun =
+    parentsOf(job).length > 0
+      ? readSteps(reads, job.name, firstMs).map(({ purpose }) => purpose)
+      : readOutcomes(reads, job.name, firstMs, job).ranges.flatMap(dueTimesIn);
+  const openMs = new Set(runs.openRunsOf(job).map((run) => purposeOf(run)?.forMs));
+  return begun
+    .filter(({ type, id, forMs }) => type === 'first' && id === '' && firstMs <= forMs && forMs <= untilMs)
+    .sort((a, b) => a.forMs - b.forMs)
+    .find(({ forMs }) => !openMs.has(forMs));
 }
 
 /** Later work doesn't count, because a busy job always has some. */
