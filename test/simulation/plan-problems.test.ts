@@ -115,3 +115,24 @@ it('moving a run that sleeps before its retry is no new failure', slow, async ()
   expect(cluster.starts).toHaveLength(2);
   expect(events()).not.toContain('failure');
 });
+
+it(
+  'an outage is still a problem after an undone deletion, and its all-clear counts the retries that wait',
+  slow,
+  async () => {
+    const { cluster, plan, alerts, titles } = await shop({ retries: 3, retry: { interval: '50m' } });
+    cluster.script = () => ({ fails: true });
+    for (const key of ['ann', 'bob', 'cy']) await plan(key, '1s');
+    await cluster.runFor(12 * MINUTE_MS);
+    for (const action of ['delete', 'undo']) await cluster.must(`jobs ${action} remind --yes`);
+    await cluster.runFor(MINUTE_MS);
+    expect(await titles()).toEqual(['remind fails for all its planned runs']);
+    expect(alerts().join()).not.toContain('no more');
+    cluster.script = () => ({});
+    await plan('ann', '20s');
+    await cluster.runFor(2 * MINUTE_MS);
+    expect(alerts().filter((text) => !text?.includes('fails for all'))).toEqual([
+      expect.stringContaining('but 2 still wait for a retry'),
+    ]);
+  },
+);

@@ -43,7 +43,7 @@ export class PlanWatch {
       if (job === undefined || !mayHavePlanProblem(job)) return [];
       const { flow = 'moving', notDone = 0 } = known.get(name) ?? {};
       const found = this.#examine(state, job, flow, nowMs);
-      // After an upgrade or an undo, the list is there without its problem.
+      // An upgrade or an undo can bring runs that are not done, but opens no problem. A finding then does.
       return found.flow === flow && notDone === countOwnUndone(undoneTotalsOf(state, name)) ? [] : found;
     });
   }
@@ -51,10 +51,11 @@ export class PlanWatch {
   #examine(state: StateReads, job: JobRecord, before: PlanFlow, nowMs: WallMs): PlanFinding {
     const { waiting = 0, dueSinceMs = null } = this.#backlogs.get(job.name) ?? {};
     const about = { job: job.name, waiting };
-    const failures = waiting + job.executionsRunning > 0 ? state.get('planFailures', job.name) : undefined;
+    const isActive = waiting + job.executionsRunning > 0;
+    const failures = isActive ? state.get('planFailures', state.get('jobIds', job.name) ?? '') : undefined;
     const streak = failures && currentStreak(failures, job);
     // A streak that has ended long ago says nothing about a run that has just become due.
-    const isCurrent = before === 'failing' || nowMs - (streak?.lastMs ?? 0) <= limits.stuckPlansMs + CONFIRM_MS;
+    const isCurrent = streak?.isOutage === true || nowMs - (streak?.lastMs ?? 0) <= limits.stuckPlansMs + CONFIRM_MS;
     if (streak?.hasOtherKeys === true && isCurrent && nowMs - streak.sinceMs >= limits.stuckPlansMs)
       return { ...about, flow: 'failing', sinceMs: streak.sinceMs };
     const seenMs = this.#overdueSinceMs.get(job.name);

@@ -108,7 +108,14 @@ export function writePlanNews(
     run: null,
     problems: [problem.id],
   });
-  if (news.type === 'allClear') return plain('recovery', 'has no more planned runs that are overdue or not done');
+  if (news.type === 'allClear') {
+    const retries = sources.countPlanRetries(job);
+    const rest =
+      retries === 0
+        ? ''
+        : `, but ${retries.toLocaleString('en')} still ${retries === 1 ? 'waits' : 'wait'} for a retry`;
+    return plain('recovery', `has no more planned runs that are overdue or not done${rest}`);
+  }
   const state = describePlans({ notDone: String(plans.notDone), flow: plans.flow });
   const hint =
     plans.notDone > 0

@@ -25,8 +25,8 @@ import { describeDelay, errorOfRun, titleOfCause, titleOfProblem } from '../../.
 import { instanceName } from '../../../src/state/jobs/instances/names.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { findBlockedJobs, hasStartedDespite } from '../../../src/state/problems/blocked-jobs.ts';
-import { kindOf, namedValuesOf, shorten } from '../../../src/state/problems/causes.ts';
-import type { JobEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
+import { kindOf, namedValuesOf, reasonOfCause, shorten } from '../../../src/state/problems/causes.ts';
+import type { JobEvent, RunEvent, TroubleEvent } from '../../../src/state/problems/job-events.ts';
 import type { JobInProblem } from '../../../src/state/problems/problem-reads.ts';
 import { openDurationMs, openSince } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from '../../../src/state/problems/records.ts';
@@ -37,6 +37,7 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import type { NodeRow } from '../../../src/state/runs/node-rows/records.ts';
 import { groupByError } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../src/state/runs/node-rows/spread.ts';
+import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord, LateStartCause } from '../../../src/state/runs/records.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { missedReason } from '../../../src/state/schedules/catchup.ts';
@@ -52,6 +53,7 @@ export interface TextSources {
   /** Returns the parameters and the idempotency key of a run, such as `day=2026-03-01`. */
   inputOf(job: JobName, runStamp: Stamp): readonly string[];
   rowsOf(job: JobName): readonly NodeRow[];
+  countPlanRetries(job: JobName): number;
   labelOf(job: JobName): JobLabel;
   compareTitles(a: string, b: string): number;
 }
@@ -119,22 +121,13 @@ function writeTrouble(
   if ('alarm' in event)
     return alarmNotification(name, event.alarm, event.type === 'slow' ? slowRun(sources, name, event.alarm) : null);
   const { evidence } = event;
-  const { runStamp, execution, dueMs, atMs, count } = evidence.run;
+  const { runStamp, execution, dueMs, atMs } = evidence.run;
   if (event.type === 'late') {
     const cause = part?.problem.cause ?? evidence.cause;
     const why = cause === undefined ? '' : lateReasonOf(cause, part?.problem, evidence);
     return lateNotification(name, evidence.node, { dueAtMs: dueMs, startedAtMs: atMs }, why);
   }
-  if (evidence.reason !== null) {
-    const { misses = count, sinceMs = dueMs } = part?.affected ?? {};
-    const fromMs = misses === count ? dueMs : wallMs(Math.min(sinceMs, dueMs));
-    const result = event.isSkipped ? 'skipped' : 'missed';
-    const note = { job: name, result, count: misses, reason: evidence.reason, fromMs, toMs: atMs } as const;
-    return missedNotification(
-      note,
-      part && isAboutNodes(part.problem, evidence) ? titleOfProblem(part.problem, null) : undefined,
-    );
-  }
+  if (evidence.reason !== null) return writeMiss(event, evidence.reason, part);
   const stored = isAlone ? sources.run(name, runStamp, execution) : null;
   // After a late success, only the problem still knows what had gone wrong.
   const isCorrected = stored?.outcome === 'success' && evidence.cause?.code !== 'incomplete';
@@ -147,6 +140,24 @@ function writeTrouble(
   return job !== undefined && isPausedByFailures(job) && (part !== undefined || evidence.row?.hasPaused === true)
     ? withPause(failure, job.failuresInRow)
     : failure;
+}
+
+function writeMiss(
+  { job, evidence, isSkipped }: RunEvent,
+  reason: Reason,
+  part: JobInProblem | undefined,
+): Notification {
+  const { dueMs, atMs, count } = evidence.run;
+  // The problem lacks the misses of nodes that didn't count yet. `describeAbsent` has the numbers from their rows.
+  const counted = evidence.absent?.group == null ? part?.affected : undefined;
+  const { misses = count, sinceMs = dueMs } = counted ?? {};
+  const fromMs = misses === count ? dueMs : wallMs(Math.min(sinceMs, dueMs));
+  const result = isSkipped ? 'skipped' : 'missed';
+  const note = { job, result, count: misses, reason, fromMs, toMs: atMs } as const;
+  return missedNotification(
+    note,
+    part && isAboutNodes(part.problem, evidence) ? titleOfProblem(part.problem, null) : undefined,
+  );
 }
 
 const isAboutNodes = ({ cause }: Problem, { absent }: RunEvidence): boolean =>
@@ -292,8 +303,18 @@ function describeAbsent(sources: TextSources, items: readonly NewsItem[]): reado
     const count = absent.group === null ? Number(reason?.values[0]) : nodes.length;
     const more = count > NAMED_NODES ? ` and ${count - NAMED_NODES} more` : '';
     const isKnown = count === 0 || (count === 1 && absent.group === null);
-    return isKnown ? [] : `${event.job} did not start on ${nodes.slice(0, NAMED_NODES).join(', ')}${more}.`;
+    const names = `${nodes.slice(0, NAMED_NODES).join(', ')}${more}`;
+    return isKnown ? [] : `${event.job} did not start on ${names}.${describeMisses(rows)}`;
   });
+}
+
+function describeMisses(rows: readonly NodeRow[]): string {
+  const absences = rows.flatMap(({ absence }) => absence ?? []);
+  const misses = absences.reduce((sum, { missesInRow }) => sum + missesInRow, 0);
+  const planned = absences.filter(({ weight }) => weight === 'planned').length;
+  const isMixed = planned > 0 && planned < absences.length;
+  const aboutPlanned = isMixed ? ` ${planned} of them ${planned === 1 ? 'is' : 'are'} away as planned.` : '';
+  return `${aboutPlanned}${misses > absences.length ? ` ${misses} runs were missed there so far.` : ''}`;
 }
 
 /** People don't hear of each failure, so they get the number. */
@@ -416,7 +437,10 @@ export function writeAllClear(
     return { job, event: 'recovery', verb: 'succeeded again', title, line: title && `${title} succeeded again` };
   });
   const sorted = sortedByTitle(news, sources.compareTitles);
-  const cause = titleOfProblem(problem, first === undefined ? null : sources.labelOf(first.job).times);
+  const title = titleOfProblem(problem, first === undefined ? null : sources.labelOf(first.job).times);
+  // The title names the node of the latest miss, which needn't be one of those in the alert.
+  const isAboutAway = problem.resolvedMs !== null && reasonOfCause(problem.cause)?.code === 'nodes_away';
+  const cause = isAboutAway ? 'Not started on nodes that were away' : title;
   const texts =
     problem.resolvedMs === null
       ? {

@@ -26,6 +26,7 @@ import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { neededTags } from '../nodes/targets.ts';
+import { keepPlanFailures } from '../problems/plan-problems.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
 import { childrenOf, findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after.ts';
 import { keepRemainingResults } from '../runs/chains/changed-parents.ts';
@@ -385,6 +386,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   }
   deleteInstances(ledger, job, running, out);
   parkPlans(ledger, job, out);
+  keepPlanFailures(ledger, job);
   rememberJobOfRuns(ledger, job);
   keepWorkOfDeleted(ledger, job);
   const kept = new Map<Stamp, number>();

@@ -28,13 +28,7 @@ import type { Recovery } from './job-events.ts';
 import { recoveryIn, runEventOf } from './job-events.ts';
 import { needsProblem, withAbsentNodes } from './missed-nodes.ts';
 import { recordPastTroubles } from './past-troubles.ts';
-import {
-  collectsPlans,
-  movePlanFailures,
-  noteFailedAttempt,
-  recordPlanTrouble,
-  reviewPlanProblem,
-} from './plan-problems.ts';
+import { collectsPlans, noteFailedAttempt, recordPlanTrouble, reviewPlanProblem } from './plan-problems.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
 import type { JobInProblem } from './problem-reads.ts';
 import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
@@ -90,13 +84,8 @@ function recordChange(ledger: Ledger, change: Change, nowMs: WallMs): void {
     recordLateStart(ledger, ledger.runs.get(change.start), nowMs);
   else if (change.type === 'executionEnded' && change.outcome !== 'success') noteFailedAttempt(ledger, change, nowMs);
   else if (change.type === 'jobSet') jobChanged(ledger, change, nowMs);
-  else if (change.type === 'jobRenamed') {
-    ledger.problems.rename(change.name, change.to, nowMs);
-    movePlanFailures(ledger, change.name, change.to);
-  } else if (change.type === 'jobDeleted') {
-    relieveAll(ledger, change.name, clearedAt(nowMs, 'deleted'));
-    movePlanFailures(ledger, change.name, null);
-  }
+  else if (change.type === 'jobRenamed') ledger.problems.rename(change.name, change.to, nowMs);
+  else if (change.type === 'jobDeleted') relieveAll(ledger, change.name, clearedAt(nowMs, 'deleted'));
 }
 
 /** Adds the problem to the end of the execution with which the run at position `at` has succeeded. */

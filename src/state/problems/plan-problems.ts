@@ -44,15 +44,15 @@ export const causeOfPlans = (job: JobName, { notDone, flow }: PlanTrouble = noTr
 export function recordPlanTrouble(ledger: Ledger, job: JobRecord, trouble: Trouble, nowMs: WallMs): void {
   const known = planProblemOf(ledger.problems.reads, job.name)?.affected.plans;
   recordTrouble(ledger.problems, job, { ...trouble, cause: causeOfPlans(job.name, known) }, nowMs);
-  const hasGrown = countFailure(ledger, job.name, nowMs);
+  const hasGrown = countFailure(ledger, ledger.idOf(job.name), nowMs);
   const isUntold = (known?.worseRevision ?? 0) === 0;
   const hasPaused = trouble.evidence.run.state !== 'missed' && job.failuresInRow === job.pauseAfterFailures;
   update(ledger, job, {}, hasGrown || isUntold || hasPaused, nowMs);
 }
 
 /** Returns whether it is the first failure for a day, or the failures of a day have grown as those of a fleet must. */
-function countFailure({ overlay }: Ledger, job: JobName, nowMs: WallMs): boolean {
-  const before = overlay.table('planFailures').get(job) ?? noFailures;
+function countFailure({ overlay }: Ledger, jobId: string, nowMs: WallMs): boolean {
+  const before = overlay.table('planFailures').get(jobId) ?? noFailures;
   const hour = Math.floor(nowMs / HOUR_MS);
   const recent = before.hours.filter((one) => one.hour <= hour && one.hour >= hour - 24);
   const earlier = recent.reduce((sum, { runs }) => sum + runs, 0);
@@ -61,7 +61,7 @@ function countFailure({ overlay }: Ledger, job: JobName, nowMs: WallMs): boolean
   const hasGrown = earlier === 0 || failures >= Math.max(2 * lowest, lowest + spreadLimits.minAddedNodes);
   const runs = 1 + (recent.find((one) => one.hour === hour)?.runs ?? 0);
   const hours = [...recent.filter((one) => one.hour < hour), { hour, runs }];
-  overlay.table('planFailures').put(job, { ...before, hours, baseline: hasGrown ? failures : lowest });
+  overlay.table('planFailures').put(jobId, { ...before, hours, baseline: hasGrown ? failures : lowest });
   return hasGrown;
 }
 
@@ -80,25 +80,30 @@ export function noteFailedAttempt(ledger: Ledger, ref: RunRef, nowMs: WallMs): v
   const job = key === undefined ? undefined : ledger.job(ref.job);
   if (key === undefined || job === undefined || !collectsPlans(ledger, job)) return;
   const table = ledger.overlay.table('planFailures');
-  const before = table.get(job.name) ?? noFailures;
+  const jobId = ledger.idOf(job.name);
+  const before = table.get(jobId) ?? noFailures;
   const known = currentStreak(before, job);
+
   // The pauses between retries grow. Once the outage is known, a long one doesn't end it.
-  const isKnownOutage = (): boolean =>
-    planProblemOf(ledger.problems.reads, job.name)?.affected.plans?.flow === 'failing';
-  const goesOn = known !== null && (nowMs - known.lastMs <= limits.stuckPlansMs || isKnownOutage());
+  const goesOn = known !== null && (nowMs - known.lastMs <= limits.stuckPlansMs || known.isOutage === true);
   const streak = goesOn
     ? { ...known, lastMs: nowMs, hasOtherKeys: known.hasOtherKeys || key !== known.key }
     : { sinceMs: nowMs, lastMs: nowMs, key, hasOtherKeys: false };
-  table.put(job.name, { ...before, streak });
+  table.put(jobId, { ...before, streak });
 }
 
-/** Called when a job was renamed, or deleted if `to` is null. */
-export function movePlanFailures({ overlay }: Ledger, from: JobName, to: JobName | null): void {
-  const table = overlay.table('planFailures');
-  const failures = table.get(from);
-  if (failures === undefined) return;
-  table.delete(from);
-  if (to !== null) table.put(to, failures);
+/** Keeps with the streak whether the leader has found it to be an outage, so that this outlasts a deletion that is undone. */
+function markOutage(ledger: Ledger, job: JobName, isOutage: boolean): void {
+  const table = ledger.overlay.table('planFailures');
+  const failures = table.get(ledger.idOf(job));
+  if (failures?.streak != null) table.put(ledger.idOf(job), { ...failures, streak: { ...failures.streak, isOutage } });
+}
+
+/** Called before a job is deleted. It then loses the time of its last success, which may have ended the streak. */
+export function keepPlanFailures(ledger: Ledger, job: JobRecord): void {
+  const table = ledger.overlay.table('planFailures');
+  const failures = table.get(ledger.idOf(job.name));
+  if (failures !== undefined) table.put(ledger.idOf(job.name), { ...failures, streak: currentStreak(failures, job) });
 }
 
 export function applyPlanFinding(ledger: Ledger, { job: name, ...found }: PlanFinding, nowMs: WallMs): void {
@@ -107,6 +112,7 @@ export function applyPlanFinding(ledger: Ledger, { job: name, ...found }: PlanFi
   const before = planProblemOf(ledger.problems.reads, name)?.affected.plans?.flow ?? 'moving';
   // The backlog that remains of an outage is no news.
   const isWorse = found.flow !== 'moving' && found.flow !== before && before !== 'failing';
+  markOutage(ledger, name, found.flow === 'failing');
   update(ledger, job, found, isWorse, nowMs);
 }
 

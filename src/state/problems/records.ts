@@ -244,14 +244,22 @@ const planTrouble = record({
 });
 export type PlanTrouble = Static<typeof planTrouble>;
 
-/** The recent failures of a job's planned runs. They outlast its problem. */
+/** The recent failures of a job's planned runs, by its permanent ID. They outlast its problem. */
 export const planFailures = record({
   /** The runs that ended without their work, for each hour of the last day. */
   hours: listOf(record({ hour: count(), runs: count() })),
   /** Their lowest sum since the problem last got worse. */
   baseline: count(),
   /** The attempts that have failed without a success in between. */
-  streak: nullable(record({ sinceMs: amount<WallMs>(), lastMs: amount<WallMs>(), key: text(), hasOtherKeys: flag })),
+  streak: nullable(
+    record({
+      sinceMs: amount<WallMs>(),
+      lastMs: amount<WallMs>(),
+      key: text(),
+      hasOtherKeys: flag,
+      isOutage: later(flag),
+    }),
+  ),
 });
 export type PlanFailures = Static<typeof planFailures>;
 

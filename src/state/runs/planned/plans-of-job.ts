@@ -88,6 +88,9 @@ export function listedOrphansOf(
 /** Begins to erase the runs of a job, unless it exists or its deletion can still be undone. */
 export function erasePlans(ledger: Ledger, job: JobName, jobId: string, canUndo: () => boolean): void {
   const hasOrphans = orphansOf(ledger, jobId, 1).length + listedOrphansOf(ledger, jobId, 1).length > 0;
-  if (!hasOrphans || !ledger.hasRules(release012Level) || canUndo()) return;
-  ledger.overlay.table('planSweeps').put(jobId, { job, action: 'erase', steps: 0 });
+  const { reads } = ledger.runs;
+  const hasFailures = reads.get('jobIds', job) !== jobId && reads.get('planFailures', jobId) !== undefined;
+  if (!(hasOrphans || hasFailures) || !ledger.hasRules(release012Level) || canUndo()) return;
+  if (hasFailures) ledger.overlay.table('planFailures').delete(jobId);
+  if (hasOrphans) ledger.overlay.table('planSweeps').put(jobId, { job, action: 'erase', steps: 0 });
 }

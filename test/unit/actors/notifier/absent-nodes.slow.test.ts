@@ -74,3 +74,25 @@ it.each([
   fleet.shutDown(['web-0']);
   expect(await hours(fleet, 1)).toHaveLength(alerts);
 });
+
+it('an alert counts the misses from before it, and those of cordoned hosts', async () => {
+  const fleet = await fleetOf(10, { perNode: true });
+  fleet.setCordon(['web-1', 'web-2'], true);
+  fleet.shutDown(['web-0']);
+  expect(await hours(fleet, 3)).toEqual([
+    expect.stringContaining('web-0, web-1, web-2. 2 of them are away as planned. 9 runs were missed there so far.'),
+  ]);
+});
+
+it('an all-clear for several jobs names no single host', async () => {
+  const fleet = await fleetOf(2, { perNode: true });
+  fleet.addJob('sync-too', { perNode: true });
+  const bothAreDue = () => {
+    fleet.due('sync-too');
+    return hours(fleet, 1);
+  };
+  fleet.setCordon(webHosts('', 2), true);
+  expect(await bothAreDue()).toHaveLength(1);
+  fleet.setCordon(webHosts('', 2), false);
+  expect(await bothAreDue()).toEqual([expect.stringContaining('Not started on nodes that were away (2 jobs)')]);
+});
