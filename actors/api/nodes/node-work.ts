@@ -269,7 +269,7 @@ const getNodeWork = route('GET /v1/members/:node/work', {
     const isListed = (job: JobName): boolean => job.startsWith(prefix) && job.toLowerCase().includes(searched);
     return ({ answer }) =>
       activeWork.executions(null, (executions) =>
-        activeWork.waiting(null, (waiting) =>
+        activeWork.waitingAndNextRetries(limits.listedRows, (waiting) =>
           jobIndex((index) => {
             const all = index.enabledWhere(runsOnlyOn(cluster.regionMembers(), member.name));
             const onlyHere = all.filter((job) => job.startsWith(prefix));

@@ -119,7 +119,7 @@ function dueTimesJson(services: Reads, job: JobRecord, range: Range) {
   const dueTimes = dueTimesOf(services, job, range);
   const results = statesOf(services, job, dueTimes);
   const repetitionOf = repetitionsOf(services, job.name);
-  const waiting = new Map(services.state.waitingWork(job.name).map((work) => [work.scheduledAtMs, work]));
+  const waiting = new Map(services.state.openWork(job.name).map((work) => [work.scheduledAtMs, work]));
   return dueTimes.map(({ instant, offsetSeconds }) => {
     const dueMs = wallMsOfInstant(instant);
     const work = waiting.get(dueMs);

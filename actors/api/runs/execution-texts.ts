@@ -12,6 +12,7 @@ import { endingCodes } from '../../../src/state/runs/attempts/endings.ts';
 import { STATUS_VALUE } from '../../../src/state/runs/chains/after.ts';
 import { isNextAttempt } from '../../../src/state/runs/explanations/next-attempt.ts';
 import { UNEXPECTED_STATUS } from '../../../src/state/runs/explanations/shown-failure.ts';
+import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
 import { isBlocked } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { knownResultOf } from '../../../src/state/runs/results/run-results.ts';
@@ -76,7 +77,7 @@ export const usualDurations = (state: Pick<StateReads, 'latestExecutions'>): ((j
 
 /** The latest `count` executions of a job with the most recent one first, its missed runs, and its usual duration. */
 export function latestRunsJson(
-  state: Pick<StateReads, 'latestExecutions' | 'waitingWork' | 'recentNotes'>,
+  state: Pick<StateReads, 'latestExecutions' | 'get' | 'scan' | 'recentNotes'>,
   job: JobName,
   count: number,
 ): Pick<ValueOf<typeof listedJobSchema>, 'runs' | 'missed_runs' | 'usual_ms'> {
@@ -90,7 +91,7 @@ export function latestRunsJson(
     awaits_retry:
       (at === 0 &&
         record.state.result === 'failed' &&
-        state.waitingWork(job).some((work) => isNextAttempt(work, record))) ||
+        waitingAttemptsOfRun(state, record).some((work) => isNextAttempt(work, record))) ||
       undefined,
   }));
   const missed = state.recentNotes('missed', { job, start: 0, end: count }).records.map((note) => ({

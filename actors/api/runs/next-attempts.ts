@@ -6,6 +6,7 @@ import {
   isNextAttempt,
   nextAttemptOf,
 } from '../../../src/state/runs/explanations/next-attempt.ts';
+import { findSleepingAttempt } from '../../../src/state/runs/planned/find-plan.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { timeOf } from '../server/answers.ts';
@@ -40,10 +41,13 @@ export function shownAttempt({ state, rules, nowMs }: Sources, work: UnplacedWor
 
 /** Returns a function that finds the retry of an execution. Its result is undefined if the execution isn't retried. */
 export function nextAttempts(sources: Sources): (execution: ExecutionRecord) => ShownAttempt | undefined {
-  const waitingWork = oncePerKey((job: JobName) => sources.state.waitingWork(job));
+  const openWork = oncePerKey((job: JobName) => sources.state.openWork(job));
   return (execution) => {
     if (execution.state.result !== 'failed') return undefined;
-    const work = waitingWork(execution.job).find((one) => isNextAttempt(one, execution));
+    const sleeping = findSleepingAttempt(sources.state, execution);
+    const work = (sleeping === undefined ? openWork(execution.job) : [sleeping]).find((one) =>
+      isNextAttempt(one, execution),
+    );
     return work && shownAttempt(sources, work);
   };
 }

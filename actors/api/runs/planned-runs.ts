@@ -385,7 +385,7 @@ const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
     const { state, after, nowMs } = services;
     const job = findJobOrInstance(services, path.job);
     const held = state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
-    const waitingRuns = new Set(state.waitingWork(job.name).map(({ runStamp }) => runStamp));
+    const waitingRuns = new Set(state.openWork(job.name).map(({ runStamp }) => runStamp));
     const open = [...waitingRuns].filter((runStamp) => isPlanned(state.get('runs', keyOfRun(job.name, runStamp))));
     return ({ answer }) =>
       runInSlices(countPlans(state, job.name, nowMs()), after, ({ waiting, later }) =>

@@ -43,7 +43,7 @@ export function* readRemainingWork(
     const job = state.job(name);
     if (job === undefined || job.perNode === true) continue;
     const plans = yield* countPlans(state, name, nowMs());
-    const waitingRuns = new Set(state.waitingWork(name).map(({ runStamp }) => runStamp));
+    const waitingRuns = new Set(state.openWork(name).map(({ runStamp }) => runStamp));
     totals.running += state.openExecutions(name).filter(({ stop }) => stop === null).length;
     totals.waiting +=
       waitingRuns.size + plans.waiting + job.heldDeliveries + Number(runsAfterPause(state, pauses, name));

@@ -1,4 +1,4 @@
-import { runToCompletion } from '../../../src/common/time-slices.ts';
+import { runInSlices, runToCompletion } from '../../../src/common/time-slices.ts';
 import { compareInstants, type JobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
@@ -11,6 +11,7 @@ import {
   readBusyJobs,
   readRunning,
   readWaiting,
+  withNextRetries,
 } from '../../../src/state/runs/storage/active-runs.ts';
 import { type HeldRun, readHeldRuns, unstartedRuns } from '../../../src/state/runs/waiting/held-runs.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
@@ -75,7 +76,13 @@ export class ActiveWork {
   waiting(job: JobName | null, done: (work: readonly UnplacedWork[]) => void): void {
     if (job === null) this.#waiting.get(done);
     else if (this.#isPerNode(job)) this.#waiting.get((work) => done(ofInstances(work, job)));
-    else done(inOrder(this.#sources.state.waitingWork(job)));
+    else done(inOrder(this.#sources.state.openWork(job)));
+  }
+
+  /** The same for all jobs, followed by the first sleeping retries of each job's planned runs. */
+  waitingAndNextRetries(perJob: number, done: (work: readonly UnplacedWork[]) => void): void {
+    const { state, after } = this.#sources;
+    this.#waiting.get((work) => runInSlices(withNextRetries(state, work, perJob), after, done));
   }
 
   /** Launches that are due but have not begun, and those that wait for a node that is offline. */

@@ -83,7 +83,7 @@ function* select({ state, nowMs }: Stopping, job: JobName, { run, all, waiting }
     return { item: { job, scope: 'given', runStamps: [...running] }, attempts, waiting: [] };
   const work =
     runStamp === null
-      ? yield* withSleepingRetries(state, [job], state.waitingWork(job))
+      ? yield* withSleepingRetries(state, [job], state.openWork(job))
       : waitingAttemptsOfRun(state, { job, runStamp });
   const byRun = new Map(work.filter((one) => !running.has(one.runStamp)).map((one) => [one.runStamp, one]));
   const found = { attempts, waiting: [...byRun.values()] };

@@ -46,7 +46,7 @@ function findActiveJobs(
   done: (active: ReadonlyMap<JobName, WallMs | null>) => void,
 ): void {
   activeWork.running(({ executions }) => {
-    activeWork.waiting(null, (waiting) => {
+    activeWork.waitingAndNextRetries(1, (waiting) => {
       activeWork.held(null, (held) => {
         const known = [...executions, ...waiting].map(({ job }) => [job, null] as const);
         done(new Map([...known, ...held.map(({ job, dueAtMs }) => [job, dueAtMs] as const)]));

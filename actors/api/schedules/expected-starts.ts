@@ -10,6 +10,8 @@ import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { nextAttemptOf } from '../../../src/state/runs/explanations/next-attempt.ts';
 import { findPeriodReason } from '../../../src/state/runs/launch/launch-rules.ts';
+import { runLimits } from '../../../src/state/runs/limits.ts';
+import { nextRetries } from '../../../src/state/runs/planned/plan-lists.ts';
 import { firstPlannedTimes } from '../../../src/state/runs/planned/plan-minutes.ts';
 import { startOf, usualDurations } from '../runs/execution-texts.ts';
 import { runningOf } from '../runs/why/verdict.ts';
@@ -167,7 +169,7 @@ export class ExpectedStarts {
   *#open(job: JobRecord): Generator<ExpectedStart> {
     if (job.openRuns === 0) return;
     const { state } = this.#sources;
-    const retries = state.waitingWork(job.name).filter((work) => nextAttemptOf(work, job, this.#period.nowMs) !== null);
+    const retries = state.openWork(job.name).filter((work) => nextAttemptOf(work, job, this.#period.nowMs) !== null);
     const keepsNode = job.retry?.elsewhere !== true;
     for (const run of state.openRuns(job.name)) {
       const ofRun = { runStamp: run.runStamp, ignoresPauses: ignoresPauses(run), runnable: run.runnable };
@@ -178,11 +180,20 @@ export class ExpectedStarts {
     }
   }
 
-  #planned({ name }: JobRecord, limit: number): readonly ExpectedStart[] {
+  #planned({ name, retry }: JobRecord, limit: number): readonly ExpectedStart[] {
     const { state } = this.#sources;
     const period = { fromMs: this.#period.nowMs, toMs: this.#period.toMs };
     const times = firstPlannedTimes(state, state.get('jobIds', name) ?? '', period, limit);
-    return times.map((atMs) => ({ atMs, cause: 'plan', ignoresPauses: true }));
+    const retries = nextRetries(state, name, Math.min(limit, runLimits.executionsPerJob)).map(
+      ({ runStamp, dueAtMs, node }): ExpectedStart => ({
+        runStamp,
+        atMs: dueAtMs,
+        cause: 'retry',
+        node: retry?.elsewhere === true ? null : node,
+        ignoresPauses: true,
+      }),
+    );
+    return [...retries, ...times.map((atMs): ExpectedStart => ({ atMs, cause: 'plan', ignoresPauses: true }))];
   }
 
   /** Returns the run that makes up for paused times, or the first of the held deliveries. `pauses` select the job. */

@@ -117,9 +117,14 @@ function isRepeatedFailure(event: RunEvent, listener: Listener, told: Knowledge)
   return listener.repeatMs > 0 && run.atMs - Math.max(told.failedMs, told.untilMs) < listener.repeatMs;
 }
 
-function endsKnownTrouble(recovery: Recovery, { ends, topics, afterFailures }: Listener, told: Knowledge): boolean {
+function endsKnownTrouble(
+  recovery: Recovery,
+  { ends, topics, afterFailures, isPerson }: Listener,
+  told: Knowledge,
+): boolean {
   const { failures, ended, sinceMs, order } = recovery;
   if (told.orders.failure > order) return false;
+  if (isPerson && recovery.isOfPlan === true && !awaitsEnd(told, 'failure')) return false;
   // Monitors have one URL for failures and another one for recoveries, so the recipient needn't know the failure.
   const endsLongRow =
     recovery.followsLongRow === true || (failures.count > 0 && hasFailedEnough(failures, afterFailures));

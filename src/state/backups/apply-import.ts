@@ -229,7 +229,7 @@ function leadsTo(formerNames: OverlayTable<FormerName>, from: JobName, to: JobNa
 function importExecution(ledger: Ledger, { record, output }: Item<'execution'>): boolean {
   const { runs } = ledger;
   const job = ledger.job(record.job);
-  if (job === undefined || record.state.result === 'running' || runs.open(record) !== undefined) return false;
+  if (job === undefined || record.state.result === 'running' || runs.get(record)?.result === null) return false;
   if (runs.execution(record.job, record.stamp, record.node) !== undefined) return false;
   ledger.raiseLastStamp(record.stamp);
   const {

@@ -31,6 +31,7 @@ import type { Acknowledgement } from '../problems/records.ts';
 import { parentsOf } from '../runs/chains/after.ts';
 import { isRunKey } from '../runs/launch/run-keys.ts';
 import { savedPlansOf } from '../runs/planned/plan-lists.ts';
+import { withoutSleepingPlan } from '../runs/planned/restore-plans.ts';
 import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } from '../runs/records.ts';
 import { decodeRun, encodeRun, executionCodec } from '../runs/storage/run-codec.ts';
 import { isEarlier } from '../runs/storage/run-ledger.ts';
@@ -608,5 +609,6 @@ function* historyFrames(
     yield writer.frame(frameKinds.execution, [record, output ?? new Uint8Array(0)]);
   }
   const absences = notesKept === 0 ? [] : snapshot.list('runs', absentRuns(name));
-  for (const run of [...runs, ...absences]) yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
+  for (const run of [...runs.map(withoutSleepingPlan), ...absences])
+    yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
 }

@@ -3,6 +3,7 @@ import type { Stamp } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import { isEarlierWork, purposeOf } from '../runs/launch/purposes.ts';
+import { isOpenRun } from '../runs/planned/planned-record.ts';
 import { keyOfRun, type Run, startedRuns, type WorkRef } from '../runs/records.ts';
 import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
@@ -68,7 +69,7 @@ function hasLaterOpenRun(reads: Reads, job: JobRecord, work: WorkRef): boolean {
   let left = job.openRuns;
   let isFound = false;
   const visit = (_: string, run: Run): boolean => {
-    if (run.result !== null) return true;
+    if (!isOpenRun(run)) return true;
     const purpose = purposeOf(run);
     isFound = purpose !== null && isEarlierWork(work, purpose);
     left -= 1;

@@ -42,7 +42,8 @@ const internalChanges = [
 ] as const;
 type ObservedChange = Exclude<Change, { type: (typeof internalChanges)[number] }>;
 
-const isObserved = (change: Change): change is ObservedChange => !internalChanges.some((type) => type === change.type);
+const isObserved = (change: Change): change is ObservedChange =>
+  change.type === 'workOpened' ? change.isAnnounced !== true : !internalChanges.some((type) => type === change.type);
 
 /**
  * Marks where the changes of one log entry end, in a list that contains the changes of several entries. `end` is the

@@ -219,6 +219,8 @@ export type Change =
   /** An attempt that hasn't been assigned to nodes yet. The dispatcher assigns it when it is due. */
   | (PlacementWish & {
       readonly type: 'workOpened';
+      /** Set for a retry that has slept in the record of a planned run. Its event was sent when it began to sleep. */
+      readonly isAnnounced?: boolean;
       readonly work: UnplacedWork;
       readonly tags: StringMap | null;
       readonly retry: RetryPauses | null;

@@ -29,6 +29,8 @@ import type { MinuteStats } from '../runs/history/stats-records.ts';
 import { latestEntries } from '../runs/history/timeline.ts';
 import { runLimits } from '../runs/limits.ts';
 import { findSleepingRun } from '../runs/planned/find-plan.ts';
+import { countSleepers } from '../runs/planned/plan-counts.ts';
+import { isOpenRun, isPlanned, sleepingAttemptOf } from '../runs/planned/planned-record.ts';
 import {
   absentRuns,
   type ExecutionRecord,
@@ -308,7 +310,7 @@ export class StateReader extends StoredTables {
   openRuns(job: JobName): readonly StoredRun[] {
     // The running executions of a deleted job are still stored.
     const most = this.get('progress', job)?.openRuns ?? Number.POSITIVE_INFINITY;
-    return this.#latestRuns(job, most, ({ result }) => result === null).map((run) => this.#withAttempts(run));
+    return this.#latestRuns(job, most, isOpenRun).map((run) => this.#withAttempts(run));
   }
 
   #latestRuns(job: JobName, limit: number, isWanted: (run: Run) => boolean): readonly Run[] {
@@ -417,9 +419,16 @@ export class StateReader extends StoredTables {
     return cutNewestFirst(ofKind, query, ({ toMs }) => toMs);
   }
 
-  /** Returns the job's attempts that have no node yet. */
-  waitingWork(job: JobName): readonly UnplacedWork[] {
+  /** Returns the attempts of the job's open runs that have no node yet. */
+  openWork(job: JobName): readonly UnplacedWork[] {
     return this.list('work', `${job}\0`);
+  }
+
+  /** The same, with the retries of those of its latest runs that sleep in their own records. */
+  waitingWork(job: JobName): readonly UnplacedWork[] {
+    const latest = countSleepers(this, job) === 0 ? [] : this.#latestRuns(job, runLimits.executionsPerJob, () => true);
+    const retries = latest.filter(isPlanned).flatMap((run) => sleepingAttemptOf(run) ?? []);
+    return [...this.openWork(job), ...retries];
   }
 
   /** Returns executions that were recorded as lost. */

@@ -182,6 +182,7 @@ function recordEnd(
       sinceMs: nowMs,
       failures,
       ended: [],
+      ...(change.planKey !== undefined && ledger.hasRules(release012Level) && { isOfPlan: true }),
     });
   }
   const job = isNewFailure && !isTrialRun(run) ? ledger.job(name) : undefined;

@@ -30,6 +30,8 @@ export interface AlarmEvent extends Event {
 
 export interface Recovery extends Event {
   readonly type: 'recovery';
+  /** Set if a planned run has succeeded outside a problem. For people, that repairs nothing. */
+  readonly isOfPlan?: boolean;
   readonly runStamp: Stamp;
   readonly atMs: WallMs;
   /** When the trouble began. */

@@ -5,6 +5,7 @@ import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { countActiveRuns } from '../runs/planned/sleeping-retries.ts';
 
 /**
  * Called when a run of a job has begun or ended. If the job's interval begins after the last run, the job isn't due while
@@ -13,9 +14,10 @@ import type { Ledger } from '../machine/ledger.ts';
 export function restartInterval(ledger: Ledger, job: JobRecord, nowMs: WallMs, out: Change[]): void {
   const seconds = intervalAfterEndSeconds(job.schedule);
   if (seconds === null) return;
+  const isActive = countActiveRuns(ledger, job) > 0;
   // Due times are whole seconds, and the pause must not be shorter than the interval.
-  const anchorMs = job.openRuns > 0 ? openAnchorMs : wallMs(Math.ceil(nowMs / 1_000) * 1_000);
-  const next = job.openRuns > 0 ? ZERO_INSTANT : instantOfMs(wallMs(anchorMs + seconds * 1_000));
+  const anchorMs = isActive ? openAnchorMs : wallMs(Math.ceil(nowMs / 1_000) * 1_000);
+  const next = isActive ? ZERO_INSTANT : instantOfMs(wallMs(anchorMs + seconds * 1_000));
   if (anchorMs !== job.anchorMs) putAndNotify(ledger, { ...job, anchorMs, next }, 'rescheduled', out);
 }
 

@@ -8,7 +8,7 @@ import { recordDroppedWork } from '../absences/absences.ts';
 import type { Stop, StopRun } from '../command-fields.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
-import { wakeRun } from '../planned/plan-queue.ts';
+import { wakeRun } from '../planned/sleeping-retries.ts';
 import { because } from '../reasons/reasons.ts';
 import type { ExecutionRecord, Run, UnplacedWork } from '../records.ts';
 import { isStoppable, withStop } from '../results/run-results.ts';

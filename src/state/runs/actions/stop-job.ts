@@ -10,7 +10,7 @@ import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { stopStepsOf } from '../../reruns/apply-rerun.ts';
 import { forDueTime, withoutRepair } from '../launch/purposes.ts';
 import { stopDuePlans } from '../planned/plan-holds.ts';
-import { wakeRun } from '../planned/plan-queue.ts';
+import { wakeRun } from '../planned/sleeping-retries.ts';
 import { owed } from '../reasons/reason-rows.ts';
 import { because } from '../reasons/reasons.ts';
 import type { UnplacedWork } from '../records.ts';

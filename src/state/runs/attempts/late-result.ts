@@ -11,6 +11,7 @@ import type { AttemptReport, NoteRunning } from '../command-fields.ts';
 import { enterRun, settleRun } from '../entrance/enter-run.ts';
 import { purposeOf } from '../launch/purposes.ts';
 import { noteNodeResult } from '../node-rows/node-results.ts';
+import { wakeRun } from '../planned/sleeping-retries.ts';
 import type { ExecutionRecord, Run, UnplacedWork } from '../records.ts';
 import { announceResult } from '../results/close-run.ts';
 import { endRun } from '../results/end-run.ts';
@@ -37,6 +38,7 @@ export function recordLateResult(
   out: Change[],
 ): void {
   const { outcome } = item;
+  wakeRun(ledger, before, out);
   const job = ledger.job(before.job);
   assert(job !== undefined, 'the attempts that have ended are deleted with their job');
   const reported = withLateResult(ledger, before, item);

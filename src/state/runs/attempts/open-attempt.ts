@@ -96,7 +96,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   };
   const drops =
     hasSurplusExecutions({ name: job.name, executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
-  const dropped = drops && isTurnToSearch(job, run) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
+  const dropped = drops && isTurnToSearch(ledger, job, run) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
   ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
   const start = executionStart(job, record, pool, ledger.runs);
   if (run.plan !== undefined) Object.assign(start, { planKey: run.plan.id });

@@ -9,6 +9,7 @@ import { skipWaitingRuns } from '../../pauses/waiting-runs.ts';
 import { findIdleRuns, giveUpPart } from '../absences/absent-parts.ts';
 import { isExclusive, isFirstAttempt } from '../launch/launch-rules.ts';
 import { forDueTime, isBelated } from '../launch/purposes.ts';
+import { wakeReplacedRuns } from '../planned/sleeping-retries.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run, RunRef, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
@@ -29,6 +30,7 @@ export function* makeRoom(ledger: Ledger, job: JobRecord, request: StartRequest,
   if (job.openRuns > 0 && isExclusive(job) && appliesTo(startRules.forbid, origin.type))
     yield* endIdleRuns(ledger, job, run.nowNs, out);
   const replaces = job.concurrency === 'replace' && appliesTo(roomRules.replace, origin.type) && !takesTurns(job, run);
+  if (replaces) wakeReplacedRuns(ledger, job);
   const current = replaces ? ledger.job(job.name) : undefined;
   if (current !== undefined && current.openRuns > 0) yield* replaceOpenRuns(ledger, current, run.nowNs, out);
 }

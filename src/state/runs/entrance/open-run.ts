@@ -15,6 +15,7 @@ import { defaultInput, isExclusive } from '../launch/launch-rules.ts';
 import { forPlan, forRequest, isPart, partOf, planKeyOf, wholeOf } from '../launch/purposes.ts';
 import { planOpened } from '../planned/plan-events.ts';
 import { isPlanned } from '../planned/planned-record.ts';
+import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { awaitsPool } from '../waiting/capacity.ts';
@@ -37,7 +38,7 @@ export function openRun(
     openDone(ledger, job, run, runStamp, out);
     return { type: 'starts', runStamp };
   }
-  const waitsFor = waitForOtherRuns(job, request);
+  const waitsFor = waitForOtherRuns(ledger, job, request);
   if (waitsFor !== null) {
     openWithoutNode(ledger, job, run, runStamp, waitsFor, out);
     return { type: 'queued', runStamp };
@@ -73,11 +74,11 @@ function missingPartOf(ledger: Ledger, job: JobRecord, run: NewRun): RunPurpose 
   return nodes && run.purpose && partOf(wholeOf(run.purpose), nodes);
 }
 
-function waitForOtherRuns(job: JobRecord, { origin, run }: StartRequest): WaitCause | null {
-  if (job.openRuns === 0 || !isExclusive(job) || !appliesTo(roomRules.queue, origin.type)) return null;
+function waitForOtherRuns(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): WaitCause | null {
+  if (!isExclusive(job) || !appliesTo(roomRules.queue, origin.type) || countActiveRuns(ledger, job) === 0) return null;
   if (job.concurrency === 'queue' || takesTurns(job, run)) return 'queue';
   assert(job.concurrency === 'replace', 'with forbid, no run may overlap another one');
-  return 'replace';
+  return job.openRuns > 0 ? 'replace' : null;
 }
 
 interface Nodes {

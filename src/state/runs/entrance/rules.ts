@@ -14,6 +14,7 @@ import { findParentNodes, followsParentNodes, unknownParentNode } from '../chain
 import { checkRequestedRun, checkRun } from '../launch/check-run.ts';
 import { findPeriodReason, hasTooManyRuns, isExclusive, missingNodeReason } from '../launch/launch-rules.ts';
 import { isBelated, isPart, isRepair } from '../launch/purposes.ts';
+import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import { findOutdatedReason } from '../unrepeated/latest-only.ts';
 import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
@@ -262,8 +263,9 @@ function checkOrder(ledger: Ledger, job: JobRecord, request: StartRequest): Obst
 }
 
 function checkForbid(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
-  if (job.concurrency !== 'forbid' || job.openRuns === 0 || takesTurns(job, run)) return null;
-  const overlaps = job.openRuns > findIdleRuns(ledger, job, wallMsOf(run.nowNs)).length;
+  if (job.concurrency !== 'forbid' || takesTurns(job, run)) return null;
+  const active = countActiveRuns(ledger, job);
+  const overlaps = active > 0 && active > findIdleRuns(ledger, job, wallMsOf(run.nowNs)).length;
   return overlaps ? stoppedBy(because('overlap')) : null;
 }
 
@@ -272,7 +274,7 @@ function checkTurn(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
   // These steps are manual runs, to which `concurrency` doesn't apply.
   if (origin.type === 'rerun' && origin.kind === 'nodes' && ledger.hasRules(release012Level)) return null;
   const runsAfterPause = ledger.pauses.endedFor(job.name, wallMsOf(run.nowNs)).length > 0;
-  return job.openRuns > 0 || runsAfterPause ? { type: 'turn' } : null;
+  return countActiveRuns(ledger, job) > 0 || runsAfterPause ? { type: 'turn' } : null;
 }
 
 function checkParameters(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
@@ -306,8 +308,8 @@ function checkHeartbeat(_: Ledger, job: JobRecord): Obstacle | null {
   return job.heartbeat === null ? null : { type: 'ping' };
 }
 
-function checkQueue(_: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
-  if (job.concurrency !== 'queue' || job.openRuns === 0) return null;
+function checkQueue(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+  if (job.concurrency !== 'queue' || countActiveRuns(ledger, job) === 0) return null;
   const most = job.queueLimit ?? 1;
   const hasPlace = job.runsWaiting < most || takesTurns(job, run) || alwaysGetsPlace(run);
   return hasPlace ? null : stoppedBy(because('queue_limit', most));
@@ -317,7 +319,8 @@ function checkCapacity(ledger: Ledger, job: JobRecord, { origin }: StartRequest)
   if (origin.type === 'manual') return stoppedBy(queueFull(ledger, job, origin.command.targets));
   assert(origin.type === 'schedule', 'other runs get their nodes later');
   const { targets, absentNodes = [], isOverloaded } = origin.launch;
-  const getsNodesLater = targets.length + absentNodes.length === 0 || (isExclusive(job) && job.openRuns > 0);
+  const getsNodesLater =
+    targets.length + absentNodes.length === 0 || (isExclusive(job) && countActiveRuns(ledger, job) > 0);
   if (getsNodesLater) return null;
   return stoppedBy(isOverloaded === true ? overloadOf(ledger, job, targets) : queueFull(ledger, job, targets));
 }

@@ -5,6 +5,7 @@ import { goDurationMs } from '../../../encoding/go-text.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -18,6 +19,8 @@ import type { Prune } from '../command-fields.ts';
 import { isBelated, purposeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { rowKey } from '../node-rows/records.ts';
+import { countSleepers } from '../planned/plan-counts.ts';
+import { isOpenRun } from '../planned/planned-record.ts';
 import type { ExecutionRecord, ParentEnd, Run } from '../records.ts';
 import { keyOfRun, startedRuns } from '../records.ts';
 import { isFailedResult } from '../results/run-results.ts';
@@ -38,6 +41,8 @@ export const limits = {
   /** Number of failed attempts that a job without `retention` keeps beside its latest attempts, and for how many days. */
   keptFailures: 10,
   keptFailureDays: 30,
+  /** While more planned runs of a job sleep before a retry, retention also deletes their attempts. */
+  protectedSleepers: 1_000,
 } as const;
 
 type Kept = Pick<JobRecord, 'name' | 'executionsKept' | 'executionsRunning' | 'retention'>;
@@ -59,6 +64,9 @@ function countSurplusExecutions(kept: Kept): number {
 export const maxExecutions = ({ name, retention }: Pick<Kept, 'name' | 'retention'>): number =>
   retention?.count ?? (isInstanceName(name) ? retentionLimits.attemptsPerInstance : runLimits.executionsPerJob);
 
+export const maxProtectedSleepers = (job: Pick<Kept, 'name' | 'retention'>): number =>
+  Math.min(maxExecutions(job), limits.protectedSleepers);
+
 /** Executions are deleted in groups, because finding the oldest one takes a tenth of the time for a launch and its end. */
 const groupSize = (kept: Pick<Kept, 'name' | 'retention'>): number => Math.ceil(maxExecutions(kept) / 10);
 
@@ -77,14 +85,21 @@ export function isTurnToDrop({ name, retention, successCount, errorCount }: JobR
  * A paused child can need thousands of its parent's runs, and each search for surplus executions reads them all. So the more
  * of them there are, the more rarely it takes place. Otherwise, the time would grow with the square of their number.
  */
-export function isTurnToSearch(job: JobRecord, run: Run): boolean {
+export function isTurnToSearch(ledger: Ledger, job: JobRecord, run: Run): boolean {
   // The attempts of an open run can't be deleted, so a search for each of its thousand nodes would only read them again.
   if (run.more !== undefined && !isPowerOfTwo(run.more.count)) return false;
   // The same goes for the attempts of many runs that wait for their retries.
-  if (job.openRuns - job.executionsRunning > MANY_OPEN_RUNS) return job.executionsKept % MANY_OPEN_RUNS === 0;
+  const sleepers = ledger.hasRules(release012Level) ? countProtectedSleepers(ledger.runs.reads, job) : 0;
+  const waiting = job.openRuns - job.executionsRunning + sleepers;
+  if (waiting > MANY_OPEN_RUNS) return job.executionsKept % MANY_OPEN_RUNS === 0;
   if (job.dependentJobs === null) return true;
   const rarity = 2 ** (32 - Math.clz32(Math.floor(countSurplusExecutions(job) / runLimits.executionsPerJob)));
   return job.executionsKept % rarity === 0;
+}
+
+function countProtectedSleepers(reads: Pick<TableReader, 'get'>, job: JobRecord): number {
+  const sleepers = job.retries === 0 ? 0 : countSleepers(reads, job.name);
+  return sleepers <= maxProtectedSleepers(job) ? sleepers : 0;
 }
 
 const MANY_OPEN_RUNS = 64;
@@ -157,8 +172,9 @@ export function findExpired(
   const failures: typeof expired = [];
   const room = roomForFailures(job);
   const keepsRows = job.retention === null && reads.get('nodeTotals', job.name) !== undefined;
+  const isUnfinished = countProtectedSleepers(reads, job) > 0 ? (run: Run) => run.result === null : isOpenRun;
   const isUnexamined = (run: Run | undefined): boolean =>
-    run !== undefined && (run.result === null || (isFailedResult(run.result) && run.endedAtMs >= keptSinceMs));
+    run !== undefined && (isUnfinished(run) || (isFailedResult(run.result) && run.endedAtMs >= keptSinceMs));
   const isCurrent = ({ runStamp }: ExecutionRecord, run: Run | undefined): boolean =>
     runStamp === job.latestRun ||
     (runStamp === job.latestOtherRun && runStamp > job.latestRun) ||
@@ -229,9 +245,10 @@ function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySe
     for (const { cycle } of heldDeliveriesOf(reads, child)) add(cycle?.follows);
     add(resultsForEndOfPause(reads, child));
     let open = child.openRuns;
-    const addOpen = (_: string, { result, startedBy }: Run): boolean => {
-      if (result === null) add(startedBy?.parents);
-      open -= Number(result === null);
+    const addOpen = (_: string, run: Run): boolean => {
+      if (!isOpenRun(run)) return true;
+      add(run.startedBy?.parents);
+      open -= 1;
       return open > 0;
     };
     if (open > 0) reads.scan('runs', startedRuns(child.name), addOpen, keyOfRun(child.name, child.oldestOpenRun));

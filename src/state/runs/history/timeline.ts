@@ -4,6 +4,7 @@ import { keyText, tableKey } from '../../machine/keys.ts';
 import type { Overlay } from '../../machine/overlay.ts';
 import { type EntryQuery, isLateExecution, type RunEntry, type RunList } from '../../machine/reads.ts';
 import { textList } from '../../machine/table-row.ts';
+import { isOpenRun } from '../planned/planned-record.ts';
 import { type ExecutionRecord, noteOf, type Run, type RunRef } from '../records.ts';
 import { endStateOf } from '../results/run-results.ts';
 
@@ -68,9 +69,9 @@ class TimelineChanges {
 
   /** `other`: the record before or after the change. What both have in common isn't counted. */
   run(by: number, run: Run, other: Run | null | undefined): void {
-    const { runStamp, result, absence, attempts } = run;
+    const { runStamp, absence, attempts } = run;
     if (other == null) this.count(by, 'all', runStamp, run);
-    if (result === null && other?.result !== null) this.count(by, 'open', runStamp, run);
+    if (isOpenRun(run) && (other == null || !isOpenRun(other))) this.count(by, 'open', runStamp, run);
     if (absence !== undefined) this.count(by, noteOf(run).result, wallNsOf(absence.toMs), run);
     for (const attempt of attempts) if (other?.attempts.includes(attempt) !== true) this.execution(by, attempt);
   }

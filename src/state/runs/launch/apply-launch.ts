@@ -22,6 +22,7 @@ import { undoRewind } from '../../schedules/long-rewinds.ts';
 import { currentSchedule } from '../../schedules/past-schedules.ts';
 import { type Launch, type LaunchItem, type Missed, type MissedItem, rolledBackMark } from '../command-fields.ts';
 import { enterRun } from '../entrance/enter-run.ts';
+import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { because } from '../reasons/reasons.ts';
 import type { LateStartCause, RunPurpose } from '../records.ts';
 import { isExclusive, isStartedLate } from './launch-rules.ts';
@@ -39,7 +40,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
   const stored = plannedJob(ledger, item, scheduledAtMs);
   if (stored === null || scheduledAtMs <= (ledger.rollback?.untilMs ?? 0)) return;
   // Whether this launch can start is only known when it is due. Its leader will then propose it again.
-  if (isExclusive(stored) && stored.openRuns > 0 && scheduledAtMs > wallMsOf(nowNs)) return;
+  if (isExclusive(stored) && scheduledAtMs > wallMsOf(nowNs) && countActiveRuns(ledger, stored) > 0) return;
   const job = ledger.changeProgress(stored, {
     highWaterMs: raiseHighWater(stored, scheduledAtMs),
     next: item.next ?? ZERO_INSTANT,

@@ -15,7 +15,6 @@ import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork, markRetryCancelled, repeatedBy } from '../waiting/drop-work.ts';
 import { findDue, hasJob, planOfKey, readOwn } from './find-plan.ts';
 import { redateCancellation, settlingMs } from './plan-expiry.ts';
-import { reopenSleeper } from './plan-queue.ts';
 import { isEndedState, planTransitions } from './plan-state.ts';
 import {
   asOwnRecord,
@@ -26,6 +25,7 @@ import {
   withoutStart,
   workOfPlan,
 } from './planned-record.ts';
+import { reopenSleeper } from './sleeping-retries.ts';
 
 export function applyCancelPlannedRun(
   ledger: Ledger,

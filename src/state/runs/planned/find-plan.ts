@@ -6,6 +6,7 @@ import { begunKey, parseBegun, parseListKey, planKey, planLists, renamedKey, sle
 import { isEndedState } from './plan-state.ts';
 import {
   isApart,
+  isOpenRun,
   isPlanned,
   type Plan,
   type PlannedRecord,
@@ -53,10 +54,10 @@ export function findPlan(reads: Reads, job: JobName, id: string): PlannedRecord 
   const run = planOfKey(reads, job, id)?.run;
   // A failure that is reported late can open a run again.
   const reopened = run !== undefined && isApart(run) ? reads.get('runs', keyOfRun(job, run.runStamp)) : undefined;
-  return isPlanned(reopened) && reopened.result === null ? reopened : run;
+  return isPlanned(reopened) && isOpenRun(reopened) ? reopened : run;
 }
 
-/** Returns the run with this ID if it sleeps before a retry, and isn't among the runs of its job. */
+/** Returns the run with this ID if it sleeps before a retry. */
 export function findSleeper(reads: Reads, runStamp: Stamp): Plan | undefined {
   const entry = reads.get('planIndex', sleeperKey(runStamp));
   const found = entry === undefined ? undefined : readOwn(reads, parseListKey(entry));
@@ -65,13 +66,17 @@ export function findSleeper(reads: Reads, runStamp: Stamp): Plan | undefined {
 
 export const findSleepingRun = (reads: Reads, runStamp: Stamp): Run | undefined => findSleeper(reads, runStamp)?.run;
 
+export function findSleepingAttempt(reads: Reads, { job, runStamp }: RunRef): UnplacedWork | undefined {
+  const sleeper = findSleeper(reads, runStamp)?.run;
+  return sleeper?.job === job ? sleepingAttemptOf(sleeper) : undefined;
+}
+
 /** Returns the waiting attempts of a run of any kind. */
 export function waitingAttemptsOfRun(
   reads: Pick<TableReader, 'get' | 'scan'>,
   { job, runStamp }: RunRef,
 ): readonly UnplacedWork[] {
-  const sleeper = findSleeper(reads, runStamp)?.run;
-  const sleeping = sleeper?.job === job ? sleepingAttemptOf(sleeper) : undefined;
+  const sleeping = findSleepingAttempt(reads, { job, runStamp });
   if (sleeping !== undefined) return [sleeping];
   const waiting: UnplacedWork[] = [];
   reads.scan('work', `${job}\0`, (_, work) => {

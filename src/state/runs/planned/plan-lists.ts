@@ -66,7 +66,11 @@ export function* keysOf(state: Reads, list: string, first: string): Generator<st
   let length = FIRST_KEYS;
   for (let from: string | null = first; from !== null; length = Math.min(2 * length, KEYS_PER_READ)) {
     const keys: string[] = [];
-    state.scan('planIndex', list, (key) => keys.push(key) <= length, from);
+    const add = (key: string): boolean => {
+      keys.push(key);
+      return keys.length <= length;
+    };
+    state.scan('planIndex', list, add, from);
     yield* keys.slice(0, length);
     from = keys[length] ?? null;
   }
@@ -121,9 +125,8 @@ export function jobsWithDuePlans(state: Reads, fromMs: number, untilMs: number):
 
 /** Returns one of the runs of a job that aren't open and haven't ended. It leads to the job's name. */
 export function anyPlanOf(state: Reads, jobId: string): PlannedRecord | undefined {
-  const [key] = [planLists.dueOf(jobId), planLists.asleepOf(jobId)].flatMap((list) =>
-    firstKeys(state, 'planIndex', list, 1),
-  );
+  const lists = [planLists.dueOf(jobId), planLists.asleepOf(jobId)];
+  const [key] = lists.flatMap((list) => firstKeys(state, 'planIndex', list, 1));
   return key === undefined ? undefined : readPlan(state, parseListKey(key));
 }
 
@@ -146,6 +149,16 @@ export function* sleepingAttempts(state: Reads, job: JobName | null, skipped = 0
     const work = run !== undefined && hasJob(state, run) ? sleepingAttemptOf(run) : undefined;
     if (work !== undefined) yield work;
   }
+}
+
+/** Returns the first of these retries of a job. */
+export function nextRetries(state: Reads, job: JobName, limit: number): readonly UnplacedWork[] {
+  const retries: UnplacedWork[] = [];
+  for (const retry of sleepingAttempts(state, job)) {
+    if (retries.length === limit) break;
+    retries.push(retry);
+  }
+  return retries;
 }
 
 /** Whether a run of the job that isn't open is due, or sleeps before a retry. */

@@ -24,6 +24,12 @@ export const hasBegun = ({ runStamp }: Run): boolean => runStamp !== 0n;
 /** Whether this is the own record of a run that has begun. */
 export const isApart = ({ plan }: Run): boolean => plan?.isApart === true;
 
+/** Whether a run sleeps before a retry. Among the runs of its job, such a record only holds the failed attempts. */
+export const isAsleep = ({ result, plan }: Pick<Run, 'result' | 'plan'>): boolean =>
+  result === null && plan?.retry !== undefined;
+
+export const isOpenRun = (run: Pick<Run, 'result' | 'plan'>): boolean => run.result === null && !isAsleep(run);
+
 export const isCancelled = ({ reason }: Run): boolean => reason?.code === 'cancelled';
 
 /** Whether a planned run could not start, and nobody has cancelled it. */

@@ -11,9 +11,9 @@ import { renameUndonePlans, undoneListOf } from '../unrepeated/undone-plans.ts';
 import { firstKeys, hasJob, readOwn } from './find-plan.ts';
 import { releasePlans } from './plan-holds.ts';
 import { allOwnRecords, plansOfJob, renamedKey } from './plan-keys.ts';
-import { planOnlyAwaiting, setAside } from './plan-queue.ts';
 import type { Plan } from './planned-record.ts';
 import { handBackToScheduler } from './previous-rules/listed-plans.ts';
+import { planOnlyAwaiting, setAside } from './sleeping-retries.ts';
 
 /* What becomes of the planned runs of a job that is renamed or deleted, or whose deletion is undone or becomes final. */
 

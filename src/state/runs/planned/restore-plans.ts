@@ -9,13 +9,28 @@ import type { Run } from '../records.ts';
 import { planOfKey } from './find-plan.ts';
 import { planListChanged, planTurnedAway } from './plan-events.ts';
 import { redateCancellation } from './plan-expiry.ts';
-import { hasBegun, isApart, isCancelled, isPlanned, type PlannedRecord, workOfPlan } from './planned-record.ts';
+import {
+  hasBegun,
+  isApart,
+  isAsleep,
+  isCancelled,
+  isPlanned,
+  type PlannedRecord,
+  workOfPlan,
+} from './planned-record.ts';
 
 /* Planned runs in backups. */
 
 /** Whether a saved run hasn't ended, but must not start, because the old cluster may have started it after the backup. */
 export const hasPassedSinceBackup = (run: Run, nowMs: WallMs): boolean =>
   isPlanned(run) && run.result === null && (hasBegun(run) || run.scheduledAtMs <= nowMs);
+
+/** Returns a record from the history of a job. If its run sleeps, only the run's own record may restore the key. */
+export function withoutSleepingPlan(run: Run): Run {
+  if (!isAsleep(run)) return run;
+  const { plan: _, ...rest } = run;
+  return rest;
+}
 
 /** Whether a restore has listed this saved run. Those that were open are part of the saved list instead. */
 export function isListedByRestore(reads: Pick<TableReader, 'get'>, saved: Run): boolean {

@@ -8,8 +8,9 @@ import type { PlanLaunch } from '../command-fields.ts';
 import { enterRun } from '../entrance/enter-run.ts';
 import { findDue, hasJob } from './find-plan.ts';
 import { checkDeletion, holdPlans } from './plan-holds.ts';
-import { isQueueFull, reopenSleeper } from './plan-queue.ts';
+import { isQueueFull } from './plan-queue.ts';
 import { hasBegun, type Plan } from './planned-record.ts';
+import { reopenSleeper } from './sleeping-retries.ts';
 
 export interface DuePlans {
   readonly nowNs: WallNs;

@@ -20,11 +20,11 @@ import { removeExpiredPlans } from './plan-expiry.ts';
 import { canHoldAttempt, holdPlans } from './plan-holds.ts';
 import { expiryKeyOf, parseListKey, planLists, renamedKey } from './plan-keys.ts';
 import { activeSweeps } from './plan-lists.ts';
-import { reopenSleeper } from './plan-queue.ts';
 import { isEndedState } from './plan-state.ts';
 import { hasBegun } from './planned-record.ts';
 import { listedOrphansOf, orphansOf } from './plans-of-job.ts';
 import type { PlanSweep } from './records.ts';
+import { reopenSleeper } from './sleeping-retries.ts';
 
 const limits = {
   /** Number of planned runs that one command ends, erases or lets expire, so that it takes only some milliseconds. */

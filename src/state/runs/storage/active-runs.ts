@@ -1,4 +1,5 @@
 import type { TimeSliced } from '../../../common/time-slices.ts';
+import { mapInSlices } from '../../../common/time-slices.ts';
 import type { JobName, NodeName } from '../../../common/units.ts';
 import type { RunEntry } from '../../machine/reads.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
@@ -7,7 +8,7 @@ import type { RerunStep } from '../../reruns/records.ts';
 import { isRerunActive } from '../../reruns/reruns.ts';
 import { stepsPrefix } from '../../reruns/step-keys.ts';
 import { runLimits } from '../limits.ts';
-import { sleepingAttempts } from '../planned/plan-lists.ts';
+import { jobsWithSleepers, nextRetries, sleepingAttempts } from '../planned/plan-lists.ts';
 import type { ExecutionRecord, RunRef, UnplacedWork } from '../records.ts';
 
 /** Number of jobs whose running and waiting executions are read in one slice, which takes a few milliseconds. */
@@ -91,6 +92,17 @@ export function* withSleepingRetries(
   return work.size === open.length ? open : inOrder([...work.values()]);
 }
 
+/** Like `withSleepingRetries` for all jobs, but only adds the first retries of each. */
+export function* withNextRetries(
+  state: Pick<StateReads, 'get' | 'scan'>,
+  open: readonly UnplacedWork[],
+  perJob: number,
+): TimeSliced<readonly UnplacedWork[]> {
+  const jobsPerSlice = Math.ceil(JOBS_PER_SLICE / perJob);
+  const retries = yield* mapInSlices(jobsWithSleepers(state), jobsPerSlice, (job) => nextRetries(state, job, perJob));
+  return [...open, ...retries.flat()];
+}
+
 /** Returns the jobs for which active reruns have steps in one of these states. */
 export function* readJobsOfReruns(
   state: Pick<StateReads, 'list' | 'scan'>,
@@ -108,6 +120,10 @@ export function* readJobsOfReruns(
 /** Returns the jobs that have an open run, or will be started by a rerun. */
 export function* readBusyJobs(state: StateReads): TimeSliced<ReadonlySet<JobName>> {
   const jobs = yield* readJobsOfReruns(state, ['waiting']);
+  for (const job of jobsWithSleepers(state)) {
+    jobs.add(job);
+    if (jobs.size % JOBS_PER_SLICE === 0) yield;
+  }
   for (const runs of openRunsInSlices(state, WORK_PER_SLICE)) {
     if (runs === null) yield;
     else for (const { job } of runs) jobs.add(job);

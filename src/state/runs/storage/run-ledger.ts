@@ -12,7 +12,7 @@ import { type StatsLedger, statsOfExecution, statsOfRun } from '../history/minut
 import { replacesResult } from '../history/outcome-ranges.ts';
 import { planLeftJob } from '../planned/plan-events.ts';
 import { PlanLedger } from '../planned/plan-ledger.ts';
-import { hasBegun, isApart } from '../planned/planned-record.ts';
+import { hasBegun, isApart, isOpenRun } from '../planned/planned-record.ts';
 import {
   absentRuns,
   type ExecutionRecord,
@@ -150,10 +150,10 @@ export class RunLedger {
     return this.#runs.get(keyOfRun(job, runStamp));
   }
 
-  /** Returns the run unless it has ended. */
+  /** Returns the run unless it has ended, or sleeps in a record of its own. */
   open(ref: RunRef): Run | undefined {
     const run = this.get(ref);
-    return run?.result === null ? run : undefined;
+    return run !== undefined && isOpenRun(run) ? run : undefined;
   }
 
   /** Stores a run that begins. Its stamp must be new. */
@@ -163,7 +163,7 @@ export class RunLedger {
 
   /** Replaces a run that `get` has returned since the last change of its attempts, or stores one that was restored. */
   put(run: Run): void {
-    if (run.result !== null && run.attempts.length === 0 && run.more === undefined) this.remove(run);
+    if (!isOpenRun(run) && run.attempts.length === 0 && run.more === undefined) this.remove(run);
     else this.#runs.put(keyOfRun(run.job, run.runStamp), run);
   }
 
@@ -207,7 +207,7 @@ export class RunLedger {
   /** Returns the unfinished runs of a job. `most`: their number, if it is known. */
   openRuns(job: JobName, most = Number.POSITIVE_INFINITY, from?: Stamp): readonly Run[] {
     const open: Run[] = [];
-    if (most > 0) this.visit(job, (run) => run.result !== null || open.push(run) < most, from);
+    if (most > 0) this.visit(job, (run) => !isOpenRun(run) || open.push(run) < most, from);
     // `put` needs runs from `get`, because the timeline must know what they replace.
     return open.map((run) => this.get(run) ?? run);
   }

@@ -14,7 +14,7 @@ import { readCycles } from '../chains/stored-cycles.ts';
 import { isPart, planKeyOf, purposeOf } from '../launch/purposes.ts';
 import { rowsOf } from '../node-rows/row-reads.ts';
 import { findPlan } from '../planned/find-plan.ts';
-import { isCancelled } from '../planned/planned-record.ts';
+import { isCancelled, isOpenRun } from '../planned/planned-record.ts';
 import { type ExecutionRecord, type Run, startedRuns, type UnplacedWork } from '../records.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/run-ledger.ts';
@@ -91,7 +91,7 @@ function openWork(reads: Reads, job: JobRecord, nowMs: WallMs, interrupted: Inte
   if (job.openRuns === 0) return [];
   const open: Run[] = [];
   const waiting: UnplacedWork[] = [];
-  reads.scan('runs', startedRuns(job.name), (_, run) => run.result !== null || open.push(run) > 0);
+  reads.scan('runs', startedRuns(job.name), (_, run) => !isOpenRun(run) || open.push(run) > 0);
   reads.scan('work', `${job.name}\0`, (_, work) => waiting.push(work) > 0);
   return open.flatMap((run) => {
     const purpose = purposeOf(run);

@@ -23,6 +23,7 @@ import {
 } from '../launch/launch-rules.ts';
 import { planKeyOf } from '../launch/purposes.ts';
 import { holdPlannedAttempt } from '../planned/plan-holds.ts';
+import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { ExecutionRecord, Target, UnplacedWork, WorkWait } from '../records.ts';
 import { queueFull, waitOf } from './capacity.ts';
@@ -107,7 +108,7 @@ function bindToParentNodes(ledger: Ledger, work: UnplacedWork, job: JobRecord, n
     ledger.deleteWork(work);
     return;
   }
-  if (work.waits !== null && !isItsTurn(job, work.waits)) {
+  if (work.waits !== null && !isItsTurn(ledger, job, work.waits)) {
     openUnplacedWork(ledger, work, job, out);
     return;
   }
@@ -181,7 +182,7 @@ function place(
     return;
   }
   const { waits } = work;
-  if (waits !== null && !isItsTurn(job, waits)) {
+  if (waits !== null && !isItsTurn(ledger, job, waits)) {
     openUnplacedWork(ledger, work, job, out);
     return;
   }
@@ -236,9 +237,10 @@ function placeOne(ledger: Ledger, work: UnplacedWork, target: Target, nowNs: Wal
  * Whether a waiting attempt may be able to start now. If it waits for other runs of the job, it can start if all
  * unfinished runs are waiting, or if the job's `concurrency` was changed to `allow`.
  */
-function isItsTurn(job: JobRecord, waits: WorkWait): boolean {
+function isItsTurn(ledger: Ledger, job: JobRecord, waits: WorkWait): boolean {
   if (isCapacityWait(waits.for)) return true;
-  return job.concurrency === 'allow' || job.concurrency === '' || job.openRuns === job.runsWaiting;
+  const active = waits.for === 'replace' ? job.openRuns : countActiveRuns(ledger, job);
+  return job.concurrency === 'allow' || job.concurrency === '' || active === job.runsWaiting;
 }
 
 /** If a node was restarted before it began an execution, the execution is assigned to the node's new epoch. */

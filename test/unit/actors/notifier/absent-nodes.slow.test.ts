@@ -85,8 +85,10 @@ it('an alert counts the misses from before it, and those of cordoned hosts', asy
 });
 
 it('an all-clear for several jobs names no single host', async () => {
-  const fleet = await fleetOf(2, { perNode: true });
-  fleet.addJob('sync-too', { perNode: true });
+  const fleet = new AbsentFleet();
+  for (const name of ['sync', 'sync-too']) fleet.addJob(name, { perNode: true });
+  fleet.register(webHosts('', 2));
+  await fleet.pass(HOUR_MS);
   const bothAreDue = () => {
     fleet.due('sync-too');
     return hours(fleet, 1);

@@ -35,7 +35,7 @@ describe('a stop', () => {
     world.pass(MINUTE_MS);
     world.put('k3');
     world.pass(MINUTE_MS);
-    expect(world.state.job(job).openRuns).toBe(1);
+    expect(world.state.job(job).openRuns).toBe(0);
     expect(world.ask('GET', '/v1/executions?state=waiting&job=remind')[1]).toHaveLength(4);
     const { run } = world.read('k0');
     expect(world.ask('GET', `/v1/runs/${run}`)).toMatchObject([

@@ -1,7 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { wallMs } from '../../../../../src/common/units.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
-import { limits as queueLimits } from '../../../../../src/state/runs/planned/plan-queue.ts';
 import { limits as undoneLimits } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
 import { header } from '../../../../support/api/api-harness.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
@@ -66,11 +65,10 @@ describe("planned runs that wait, but aren't open", () => {
   });
 
   it('are counted and listed page by page while they sleep before a retry', () => {
-    lower(queueLimits, { openSleepingRuns: 3 });
     const { world, totalOf } = withPlans(30, { retries: 1 });
     world.fails = () => true;
     for (let step = 0; step < 30; step += 1) world.pass(10_000);
-    expect(world.state.reader.list('work').length).toBeLessThan(5);
+    expect(world.state.reader.list('work')).toEqual([]);
     expect(world.ask('GET', '/v1/queues')[1]).toMatchObject({ total: 30, queues: [{ waits_for: 'retry', runs: 30 }] });
     const list = '/v1/executions?state=waiting';
     const pages = [0, 7, 14, 21, 28].flatMap(

@@ -73,7 +73,7 @@ describe('a run that sleeps as its own record', () => {
   it('keeps its ID and the number of its attempts, also if the job is renamed and back', () => {
     const world = afterFailure(['a', 'b'], sleeping);
     const before = world.read('a');
-    expect([before.state, before.result, world.state.job('remind').openRuns]).toEqual(['started', undefined, 1]);
+    expect([before.state, before.result, world.state.job('remind').openRuns]).toEqual(['started', undefined, 0]);
     for (const [name, to] of [
       ['remind', 'x'],
       ['x', 'remind'],

@@ -55,7 +55,7 @@ describe('a cycle without the result of a parent', () => {
   it.each([1, 1_000])('is listed if the job gains a leader that has already run, and keeps %i runs', (count) => {
     const world = join(['o', 'p']).save('weekly', { schedule: '0 30 0 * * 2', retention: { count } });
     world.until('2027-03-02T00:45Z');
-    expect(world.ask('POST', '/v1/jobs/weekly/run')[0]).toBe(202);
+    expect(world.ask('POST', '/v1/jobs/weekly/run')[0]).toBe(200);
     world.pass(5);
     world.save('r', follows('o', 'p', 'weekly'));
     expect([of('r', world.until('2027-03-03T22:00Z')), world.notDone()]).toEqual([[], ['r 03-02 blocked']]);
