@@ -55,7 +55,8 @@ it.each(Object.entries(maxKilobytes))('the thread %s loads at most %i kB of code
 
 it.each([
   ['the code that applies commands', 'function applyImport(', ['state']],
-  ['the YAML parser', 'function parseAllDocuments(', ['api', 'main', 'scheduler']],
+  ['the YAML parser', 'function parseAllDocuments(', []],
+  ['the code that writes backups', 'function exportState(', ['api']],
 ])('%s is only loaded by the threads that run it', (_, declaration, expected) => {
   const threads = [...codeByThread].flatMap(([thread, code]) => (code.includes(declaration) ? thread : []));
   expect(threads.sort()).toEqual(expected);

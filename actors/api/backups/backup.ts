@@ -18,6 +18,7 @@ import {
   BackupInvalid,
   type BackupRecord,
   decodeFrame,
+  exportState,
   type Frame,
   FrameParser,
   isBackup,
@@ -86,7 +87,7 @@ const backup = route('GET /v1/backup', {
     const { name: node, version } = services.node;
     const createdAtMs = nowMs();
     const agents = cluster.members().filter(({ status, tags }) => status === 'alive' && tags.server !== 'true');
-    const source = state.backup({
+    const source = exportState(state.snapshot(), {
       node,
       version,
       createdAtMs,

@@ -3,6 +3,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
 import { cronFieldsOnly } from './cron-fields-only.mjs';
+import { lazyYaml, writeLazyYaml } from './lazy-yaml.mjs';
 import { plainExports } from './plain-exports.mjs';
 import { sharedClasses } from './shared-classes.mjs';
 import { unappliedCommands } from './unapplied-commands.mjs';
@@ -76,6 +77,7 @@ export async function bundle(dist, target) {
     plugins: [
       unappliedCommands,
       cronFieldsOnly,
+      lazyYaml,
       plainExports,
       ...(process.versions.node.startsWith('20.') ? [sharedClasses] : []),
     ],
@@ -90,6 +92,7 @@ export async function bundle(dist, target) {
     chunkFileNames: 'chunks/[name]-[hash].js',
   });
   await bundled.close();
+  await writeLazyYaml(rolldown, target, { reading, writing });
   checkAddresses(output, target);
   writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
   for (const name of beginnings) writeFileSync(join(target, `${name}.js`), beginningOf(name));

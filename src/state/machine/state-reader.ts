@@ -13,10 +13,9 @@ import {
   wallNsOf,
 } from '../../common/units.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
-import type { RangeOptions, ReadOnlyStore, StoreSpace } from '../../store/port.ts';
+import type { RangeOptions, ReadOnlyStore, StoreSnapshot, StoreSpace } from '../../store/port.ts';
 import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts';
 import type { AccessToken, TokenRule } from '../access/records.ts';
-import { exportState } from '../backups/backup.ts';
 import { DeletedNames } from '../jobs/deleted-names.ts';
 import { instanceName, isInstanceName, jobOfInstance, keyAfterInstances } from '../jobs/instances/names.ts';
 import { decodeListedJob, nextSecondOf } from '../jobs/job-codec.ts';
@@ -61,8 +60,6 @@ import {
 } from './keys.ts';
 import type { Visit } from './overlay.ts';
 import {
-  type Backup,
-  type BackupOrigin,
   type DeletedJob,
   type EntryQuery,
   isLateExecution,
@@ -485,8 +482,9 @@ export class StateReader extends StoredTables {
     return latestEntries(this.store, list, query);
   }
 
-  backup(origin: BackupOrigin): Backup {
-    return exportState(this.store.snapshot(), origin);
+  /** The caller must close it. */
+  snapshot(): StoreSnapshot {
+    return this.store.snapshot();
   }
 
   /** Returns the stored executions of a run, including hidden ones. */

@@ -1,6 +1,7 @@
 import { BackupRestore } from '../../../actors/api/backups/backup.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
+import { exportState } from '../../../src/state/backups/backup.ts';
 import { ScheduleRules } from '../../../src/state/jobs/definition/schedule-rules.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { NODE, type StateHarness } from './state-harness.ts';
@@ -10,7 +11,7 @@ export function backupBytes(
   { reader, nowMs }: Pick<StateHarness, 'reader' | 'nowMs'>,
   hasPreviousFormat = false,
 ): Uint8Array {
-  const backup = reader.backup({
+  const backup = exportState(reader.snapshot(), {
     version: 'devel',
     node: NODE,
     createdAtMs: nowMs,

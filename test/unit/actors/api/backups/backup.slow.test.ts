@@ -4,7 +4,7 @@ import type { HttpAnswer } from '../../../../../actors/api/server/http.ts';
 import { limits as serversLimits } from '../../../../../src/common/servers.ts';
 import { instantOfMs, jobName, wallMs } from '../../../../../src/common/units.ts';
 import { decodePlain, type Plain } from '../../../../../src/encoding/msgpack.ts';
-import { FrameParser, FrameWriter, frameKinds } from '../../../../../src/state/backups/backup.ts';
+import { exportState, FrameParser, FrameWriter, frameKinds } from '../../../../../src/state/backups/backup.ts';
 import { jobJson } from '../../../../../src/state/jobs/definition/job-json.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
@@ -429,7 +429,7 @@ describe('a backup', () => {
       defaultUntagged: 'all',
       agents: [],
     } as const;
-    const backup = source.state.reader.backup(origin);
+    const backup = exportState(source.state.reader.snapshot(), origin);
     const pieces: Uint8Array[] = [];
     for (let piece = backup.next(); piece !== null; piece = backup.next()) {
       pieces.push(piece);
