@@ -4,6 +4,7 @@ import type { TableReader } from '../../machine/overlay.ts';
 import { type ExecutionRecord, keyOfRun, type Run, type RunParent, type RunRef } from '../records.ts';
 import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/run-ledger.ts';
+import { findUndonePlan } from '../unrepeated/undone-plans.ts';
 import { extractLastLines, type ParentRun } from './after.ts';
 import { followsParentNodes, otherRunsOfWork } from './parent-nodes.ts';
 import { stepKey } from './step-records.ts';
@@ -22,7 +23,7 @@ interface Reads extends Pick<TableReader, 'get' | 'scan'> {
   outputPart(attempt: ExecutionRecord, from: number): Uint8Array;
 }
 
-/** If retention has deleted the run of a parent, returns the copy that the child's step has kept. */
+/** If retention has deleted the run of a parent, returns the copy that the child's step or its listed work has kept. */
 export function findCopy(
   reads: Pick<Reads, 'get'>,
   { job, purpose }: Pick<Run, 'job' | 'purpose'>,
@@ -30,7 +31,9 @@ export function findCopy(
 ): ParentRun | undefined {
   if (purpose === undefined || reads.get('runs', keyOfRun(parent.job, parent.runStamp)) !== undefined) return undefined;
   const step = reads.get('chainSteps', stepKey(reads.get('jobIds', job) ?? '', purpose));
-  const copy = step?.inputs.find(({ result }) => result.runStamp === parent.runStamp)?.passed;
+  const copy =
+    step?.inputs.find(({ result }) => result.runStamp === parent.runStamp)?.passed ??
+    findUndonePlan(reads, job, purpose)?.passed?.find(({ runStamp }) => runStamp === parent.runStamp)?.run;
   return copy && { ...copy, job: parent.job };
 }
 

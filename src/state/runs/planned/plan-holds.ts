@@ -143,3 +143,17 @@ export function unlistPlansInSteps(
   ledger.runs.plans.isSweeping = true;
   return lists;
 }
+
+/** The same for a node that was removed, which these runs must no longer name. */
+export function forgetNodeInSteps(ledger: Ledger, job: JobName, node: NodeName): Lists {
+  const lists = listsAtOnce(ledger, job);
+  if (lists === 'all') return lists;
+  const sweeps = ledger.overlay.table('planSweeps');
+  const known = sweeps.get(ledger.idOf(job));
+  const nodes = [...(known?.forgets?.nodes ?? []), node];
+  const sinceMs = Math.max(ledger.nowMs, wallMsOf(ledger.lastStampNs));
+  const forgets = { nodes, after: beforeTime(0), sinceMs };
+  sweeps.put(ledger.idOf(job), { job, action: 'unlist', steps: 0, ...known, forgets });
+  ledger.runs.plans.isSweeping = true;
+  return lists;
+}

@@ -80,5 +80,7 @@ export const planSweep = record({
       doneOn: nullable(listOf(text<NodeName>())),
     }),
   ),
+  /** These nodes were removed at `sinceMs`. The listed work that follows `after` may still name them. */
+  forgets: later(record({ nodes: listOf(text<NodeName>()), after: listPosition, sinceMs: amount() })),
 });
 export type PlanSweep = Static<typeof planSweep>;

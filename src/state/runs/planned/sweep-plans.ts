@@ -11,7 +11,7 @@ import type { UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
 import { owingNodes } from '../unrepeated/each-node.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { settle } from '../unrepeated/settle-work.ts';
+import { forgetNodes, settle } from '../unrepeated/settle-work.ts';
 import { firstUndonePlans, takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
 import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { dropWork } from '../waiting/drop-work.ts';
@@ -53,8 +53,10 @@ export function continueSweeps(ledger: Ledger, nowNs: WallNs, out: Change[]): vo
     left -= sweep.action === 'erase' ? erase(ledger, step) : giveUp(ledger, step, out);
     const unlisted = unlist(ledger, { ...step, most: left });
     left -= unlisted.examined;
+    const forgotten = forget(ledger, { ...step, sweep: unlisted.sweep, most: left });
+    left -= forgotten.examined;
     if (left <= 0) {
-      sweeps.put(jobId, { ...unlisted.sweep, steps: sweep.steps + 1 });
+      sweeps.put(jobId, { ...forgotten.sweep, steps: sweep.steps + 1 });
       return;
     }
     sweeps.delete(jobId);
@@ -102,6 +104,17 @@ function unlist(ledger: Ledger, { sweep, most }: Step): { readonly sweep: PlanSw
   else for (const { purpose } of runs) takeUnrepeated(ledger, job, purpose);
   const { forMs, id } = next.at(-1)?.purpose ?? after;
   return { sweep: { ...sweep, unlists: { ...unlists, after: { forMs, id } } }, examined: next.length };
+}
+
+/** Like `unlist`, for nodes that were removed. */
+function forget(ledger: Ledger, { sweep, most }: Step): { readonly sweep: PlanSweep; readonly examined: number } {
+  const { job, forgets } = sweep;
+  if (forgets === undefined) return { sweep, examined: 0 };
+  const next = firstUndonePlans(ledger.runs.reads, job, most, forgets.after);
+  const runs = next.filter(({ recordedMs }) => recordedMs <= forgets.sinceMs);
+  forgetNodes(ledger, job, runs, forgets.nodes);
+  const { forMs, id } = next.at(-1)?.purpose ?? forgets.after;
+  return { sweep: { ...sweep, forgets: { ...forgets, after: { forMs, id } } }, examined: next.length };
 }
 
 /** Returns the number of runs that it has ended. */

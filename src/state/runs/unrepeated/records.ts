@@ -12,6 +12,7 @@ import {
   sortedStringMap,
   text,
 } from '../../../encoding/shapes.ts';
+import { parentRun } from '../chains/after.ts';
 import { reasonShape } from '../reasons/reasons.ts';
 import { runInput, runParent, runPurpose, workRef } from '../records.ts';
 
@@ -49,6 +50,8 @@ export const unrepeatedRun = record({
    * later success on other nodes doesn't settle it, unless the job was given other tags.
    */
   onlyNode: later(record({ node: text<NodeName>(), tags: sortedStringMap })),
+  /** Only for work that stems from a planned run: what each of `follows` has passed on. */
+  passed: later(listOf(record({ runStamp: long<Stamp>(), run: parentRun }))),
 });
 export type UnrepeatedRun = Static<typeof unrepeatedRun>;
 
@@ -86,5 +89,7 @@ export const undoneTotals = record({
   withNodes: count(),
   /** No run is for a later time. */
   latestMs: amount<WallMs>(),
+  /** Number of those in `withResults` that have copies of these results. */
+  withCopies: later(count(), 0),
 });
 export type UndoneTotals = Static<typeof undoneTotals>;

@@ -5,14 +5,14 @@ import { childrenOf } from '../chains/after.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../launch/purposes.ts';
 import { planSettled } from '../planned/plan-events.ts';
 import { settlingMs } from '../planned/plan-expiry.ts';
-import { unlistPlansInSteps } from '../planned/plan-holds.ts';
+import { forgetNodeInSteps, unlistPlansInSteps } from '../planned/plan-holds.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { EndedRun, RunInput, RunPurpose, WorkRef } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
 import { needsEachNode, owingNodes } from './each-node.ts';
 import { isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
 import type { UnrepeatedRun } from './records.ts';
-import { allUndoneTotals, beforeTime, visitUndonePlans } from './undone-plans.ts';
+import { allUndoneTotals, beforeTime } from './undone-plans.ts';
 import { addUnrepeated, dropCounted, startExpiry, takeUnrepeated } from './unrepeated-ledger.ts';
 import { countLimitedRequests, type Lists, listsWith, unrepeatedRuns } from './unrepeated-reads.ts';
 
@@ -104,27 +104,37 @@ function narrow(ledger: Ledger, runs: readonly UnrepeatedRun[], remainingOf: Rem
 /** Settles the parts that only a removed node could have done. Returns their jobs. Other work can still run elsewhere. */
 export function settlePartsOfNode(ledger: Ledger, node: NodeName): readonly JobName[] {
   const names = new Set<JobName>();
-  const wholeRuns: UnrepeatedRun[] = [];
   const { reads } = ledger.runs;
-  const collect = (listed: UnrepeatedRun): boolean => {
-    if (listed.nodes?.includes(node)) names.add(listed.job);
-    else if (listed.onlyNode?.node === node) wholeRuns.push(listed);
+  reads.scan('unrepeated', '', (_, listed) => {
+    if (listed.nodes?.includes(node) || listed.onlyNode?.node === node) names.add(listed.job);
     return true;
-  };
-  reads.scan('unrepeated', '', (_, listed) => collect(listed));
-  for (const { job, withNodes } of allUndoneTotals(reads))
-    if (withNodes > 0) visitUndonePlans(reads, job, beforeTime(0), collect);
-  for (const { onlyNode: _, ...listed } of wholeRuns) addUnrepeated(ledger, listed);
-  const jobs = [...names].flatMap((name) => ledger.job(name) ?? []).filter((job) => needsEachNode(ledger, job));
-  const remainingOf: Remaining = ({ nodes }) => nodes?.filter((other) => other !== node);
-  for (const { name } of jobs)
-    settle(
-      ledger,
-      name,
-      narrow(ledger, unrepeatedRuns(reads, name, listsWith(reads, name, 'withNodes')), remainingOf),
-      because('node_removed', node),
-    );
-  return jobs.map(({ name }) => name);
+  });
+  for (const { job, withNodes } of allUndoneTotals(reads)) if (withNodes > 0) names.add(job);
+  const relieved: JobName[] = [];
+  for (const name of names) {
+    const lists = listsWith(reads, name, 'withNodes') === 'all' ? forgetNodeInSteps(ledger, name, node) : 'limited';
+    const hadParts = forgetNodes(ledger, name, unrepeatedRuns(reads, name, lists), [node]);
+    if (hadParts) relieved.push(name);
+  }
+  return relieved;
+}
+
+/** Takes removed nodes out of some listed runs of a job. Returns whether they had parts that no other node can do. */
+export function forgetNodes(
+  ledger: Ledger,
+  name: JobName,
+  runs: readonly UnrepeatedRun[],
+  removed: readonly NodeName[],
+): boolean {
+  const isRemoved = (node: NodeName): boolean => removed.includes(node);
+  for (const { onlyNode, ...listed } of runs)
+    if (onlyNode !== undefined && isRemoved(onlyNode.node)) addUnrepeated(ledger, listed);
+  const job = ledger.job(name);
+  const parts = runs.filter(({ nodes }) => nodes?.some(isRemoved));
+  if (parts.length === 0 || job === undefined || !needsEachNode(ledger, job)) return false;
+  const complete = narrow(ledger, parts, ({ nodes }) => nodes?.filter((node) => !isRemoved(node)));
+  settle(ledger, name, complete, because('node_removed', removed.join(', ')));
+  return true;
 }
 
 /** Called when a job gets `latest_only: true`. Its last success then settles what it would have settled before. */

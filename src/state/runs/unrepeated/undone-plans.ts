@@ -31,7 +31,7 @@ export const undoneKey = (jobId: string, { forMs, id }: WorkRef): string =>
 const periodsOf = (jobId: string, periodMs: number): string => `${jobId}\0${periodMs}\0`;
 const idOf = (reads: Pick<Reads, 'get'>, job: JobName): string => reads.get('jobIds', job) ?? '';
 
-const noTotals = { runs: 0, blocked: 0, withResults: 0, withNodes: 0, latestMs: wallMs(0) } as const;
+const noTotals = { runs: 0, blocked: 0, withResults: 0, withCopies: 0, withNodes: 0, latestMs: wallMs(0) } as const;
 
 export const undoneTotalsOf = (reads: Pick<Reads, 'get'>, job: JobName): UndoneTotals =>
   reads.get('undoneTotals', idOf(reads, job)) ?? { ...noTotals, job };
@@ -59,13 +59,14 @@ export function writeUndonePlan(overlay: Overlay, jobId: string, run: Unrepeated
 
 const withRun = (
   before: UndoneTotals,
-  { state, follows, nodes, onlyNode, purpose }: UnrepeatedRun,
+  { state, follows, passed, nodes, onlyNode, purpose }: UnrepeatedRun,
   by: number,
 ): UndoneTotals => ({
   job: before.job,
   runs: before.runs + by,
   blocked: before.blocked + (state === 'blocked' ? by : 0),
   withResults: before.withResults + (state !== 'blocked' && follows !== undefined ? by : 0),
+  withCopies: before.withCopies + (passed === undefined ? 0 : by),
   withNodes: before.withNodes + ((nodes ?? onlyNode) === undefined ? 0 : by),
   latestMs: wallMs(Math.max(before.latestMs, purpose.forMs)),
 });

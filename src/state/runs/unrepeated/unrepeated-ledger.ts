@@ -7,6 +7,7 @@ import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
+import { withPassedResults } from '../chains/step-inputs.ts';
 import { forDueTime, isSameWork, sourceOf } from '../launch/purposes.ts';
 import { planListChanged } from '../planned/plan-events.ts';
 import type { WorkRef } from '../records.ts';
@@ -162,7 +163,8 @@ export function restoreCounted(
 }
 
 /** Lists work as not repeated. An earlier record of the same work is replaced. */
-export function addUnrepeated(ledger: Ledger, run: UnrepeatedRun): void {
+export function addUnrepeated(ledger: Ledger, given: UnrepeatedRun): void {
+  const run = withPassedResults(ledger, given);
   assert(run.purpose.type !== 'part', 'the list has whole pieces of work, with the nodes on which they are missing');
   if (run.laterMs === undefined) takeUnrepeated(ledger, run.job, run.purpose);
   else for (const { purpose } of eachRunOf(run)) takeUnrepeated(ledger, run.job, purpose);

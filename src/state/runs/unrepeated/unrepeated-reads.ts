@@ -121,11 +121,12 @@ export const countUnrepeated = ({ unrepeated }: Pick<Progress, 'unrepeated'>): n
 export const countLimitedRequests = (summary: Progress['unrepeated']): number =>
   (summary?.requestRecords ?? 0) - (summary?.planRecords ?? 0);
 
-/** Returns the listed runs of a child whose reruns get the results of its parents. */
+/** Returns the listed runs of a child for whose reruns its parents keep their runs. Many planned runs use their copies instead. */
 export function runsNeedingResults(reads: Reads, child: JobRecord): readonly UnrepeatedRun[] {
   if (child.unrepeated === null) return [];
   if (followsParentNodes(child)) return unrepeatedRuns(reads, child.name);
-  return unrepeatedRuns(reads, child.name, listsWith(reads, child.name, 'withResults')).filter(
-    ({ state }) => state !== 'blocked',
-  );
+  const { withResults, withCopies } = undoneTotalsOf(reads, child.name);
+  const usesCopies = withCopies === withResults && hasManyUndonePlans(reads, child.name);
+  const lists = usesCopies ? 'limited' : listsWith(reads, child.name, 'withResults');
+  return unrepeatedRuns(reads, child.name, lists).filter(({ state }) => state !== 'blocked');
 }
