@@ -31,7 +31,7 @@ it('carillon run names a host that is away, and --failed-nodes completes the run
     await call(server, 'POST', '/v1/jobs', { ...job, name });
     const { code, error } = await carillon('run', name, `--${name}`);
     expect([code, error]).toEqual([0, expect.stringContaining('Warning: not started on web2, which was away')]);
-    if (name !== 'detach') expect(error).toContain(`carillon run ${name} --failed-nodes`);
+    if (name !== 'detach') expect(error).toContain(`carillon rerun ${name} --failed-nodes`);
   }
   await host.boot();
   await untilReached();

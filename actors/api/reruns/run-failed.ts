@@ -42,6 +42,7 @@ import { refuse } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
 import { findJobToStart, type Services, shownJob, untaggedRule } from '../server/services.ts';
 import { type FailedNodes, findFailedNodes, matchingNodes, stillRunning } from './failed-nodes.ts';
+import { failedNodesPlan, groupByInput, workOfStep } from './failed-nodes-plan.ts';
 import { pauseTestFor } from './passed-pauses.ts';
 import { stepsOf } from './rerun-json.ts';
 import { proposeInOrder } from './reruns.ts';
@@ -55,6 +56,9 @@ const limits = {
 
 type Repeating = Running & Pick<Services, 'after'>;
 type Failures = readonly [JobRecord, readonly PastRun[]];
+type Repair =
+  | { readonly type: 'continuation'; readonly run: Pick<FailedNodes, 'nodes' | 'series' | 'input'> }
+  | { readonly type: 'rerun'; readonly planning: TimeSliced<RerunPlan | string> };
 
 const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
   ...running,
@@ -73,31 +77,63 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
   emptyErrors: [...running.emptyErrors, 'rerun_overlaps'],
   handle(input, services: Repeating) {
     const job = findJobToStart(services, input.caller, input.path.job);
-    if (job.perNode === true) {
-      refuseWaitForInstances(input, job);
-      const plan = planInstances(services, input.caller, job, readNodes(input.call, job));
-      return startPlan(input, services, job, plan);
-    }
-    const isDivided = maxNodesOf(neededTags(job), untaggedRule(services)) !== 1;
-    const failures = findLatestFailures(sourcesOf(services), job, isDivided);
-    const found = findFailedNodes(services, job);
-    if (failures.some((run) => needsRerun(services, job, found, run))) {
-      const ownNodes = isDivided ? matchingNodes(services.cluster.regionMembers(), neededTags(job)) : [];
-      const planner = plannerFor(services, input.caller, job, ownNodes);
-      return startPlan(input, services, job, planLatestFailures(sourcesOf(services), [[job, failures]], planner));
-    }
-    if (typeof found === 'string')
-      return refuse(
-        'run_invalid',
-        `job ${job.name} ${found}${found === stillRunning ? '' : earlierWorkHint(services, job)}`,
-      );
-    const { runStamp: _, hasSeveral: __, ...rerun } = found;
-    if (rerun.input !== undefined) checkOverrides(services.state, input.caller, job, rerun.input);
-    return showJob(input, services, job, rerun);
+    if (job.perNode === true) refuseWaitForInstances(input, job);
+    const nodes = job.perNode === true ? readNodes(input.call, job) : undefined;
+    const repair = chooseRepair(services, input.caller, job, nodes);
+    if (repair.type === 'continuation') return showJob(input, services, job, repair.run);
+    return withPlan(services, job, repair.planning, (plan) => startPlan(input, services, job, plan));
   },
 });
 
-export const failedNodeRoutes = [runOnFailedNodes];
+/** This is a separate route, because older servers would ignore a parameter of the other one, and start the runs. */
+const planOnFailedNodes = route('POST /v1/jobs/:job/run-failed/plan', {
+  id: 'planRunOnFailedNodes',
+  summary: 'List the work that would be repeated on the failed nodes, without starting it.',
+  access: running.access,
+  answers: { 200: ['The plan.', failedNodesPlan] },
+  errors: ['job_not_found', 'run_invalid'],
+  handle({ caller, path }, services: Repeating) {
+    const job = findJobToStart(services, caller, path.job);
+    if (job.disabled) refuse('run_invalid', disabledText(job));
+    if (job.heartbeat !== null) refuse('run_invalid', `job ${job.name} is a heartbeat, which Carillon doesn't run`);
+    const repair = chooseRepair(services, caller, job, undefined);
+    if (repair.type === 'continuation') return { runs: groupByInput([repair.run]), left_out: [] };
+    return withPlan(services, job, repair.planning, (plan) => ({
+      runs: groupByInput(plan.steps.map(workOfStep)),
+      left_out: describeLeftOut(job.name, plan),
+    }));
+  },
+});
+
+export const failedNodeRoutes = [runOnFailedNodes, planOnFailedNodes];
+
+const disabledText = ({ name }: JobRecord): string => refusalOf(name, because('job_disabled', name)).message;
+
+/** Decides how the work is repeated, and changes nothing. `nodes`: the chosen instances, or undefined for all. */
+function chooseRepair(
+  services: Repeating,
+  caller: Caller | null,
+  job: JobRecord,
+  nodes: readonly NodeName[] | undefined,
+): Repair {
+  if (job.perNode === true) return { type: 'rerun', planning: planInstances(services, caller, job, nodes) };
+  const isDivided = maxNodesOf(neededTags(job), untaggedRule(services)) !== 1;
+  const failures = findLatestFailures(sourcesOf(services), job, isDivided);
+  const found = findFailedNodes(services, job);
+  if (failures.some((run) => needsRerun(services, job, found, run))) {
+    const ownNodes = isDivided ? matchingNodes(services.cluster.regionMembers(), neededTags(job)) : [];
+    const planner = plannerFor(services, caller, job, ownNodes);
+    return { type: 'rerun', planning: planLatestFailures(sourcesOf(services), [[job, failures]], planner) };
+  }
+  if (typeof found === 'string')
+    return refuse(
+      'run_invalid',
+      `job ${job.name} ${found}${found === stillRunning ? '' : earlierWorkHint(services, job)}`,
+    );
+  const { runStamp: _, hasSeveral: __, ...run } = found;
+  if (run.input !== undefined) checkOverrides(services.state, caller, job, run.input);
+  return { type: 'continuation', run };
+}
 
 function earlierWorkHint({ state }: Repeating, { name }: JobRecord): string {
   const hasWork = [`${name}\0`, instanceName(name, '')].some(
@@ -170,28 +206,29 @@ function* planInstances(
   return yield* planLatestFailures(sources, readFailures(), plannerFor(services, caller, job, nodes));
 }
 
-function startPlan(
-  input: RunningInput,
+/** Completes the plan, and passes it to `use`. Refuses the request if nothing can be repeated. */
+function withPlan<Body>(
   services: Repeating,
   job: JobRecord,
   planning: TimeSliced<RerunPlan | string>,
-): Reply<never> {
-  if (job.disabled) refuse('job_disabled', refusalOf(job.name, because('job_disabled', job.name)).message);
+  use: (plan: RerunPlan) => Reply<Body>,
+): Reply<Body> {
+  if (job.disabled) refuse('job_disabled', disabledText(job));
   if (job.heartbeat !== null) refuse('job_is_heartbeat');
-  const start = (plan: RerunPlan | string): Reply<never> => {
+  const check = (plan: RerunPlan | string): RerunPlan => {
     if (typeof plan === 'string') return refuse('run_invalid', plan);
-    const warnings = describeLeftOut(job.name, plan);
-    if (plan.steps.length === 0)
-      refuse(
-        'run_invalid',
-        warnings.join('; ') || `job ${job.name} is failing on no node${earlierWorkHint(services, job)}`,
-      );
-    return proposeInOrder(services.writes, commandsOf(services, input.caller, job, plan), () => {
-      const rerun = services.state.list('reruns').findLast((one) => one.plan === plan.id) ?? refuse('outcome_unknown');
-      return respond(input, services, job, rerun, warnings);
-    });
+    if (plan.steps.length > 0) return plan;
+    const reasons = describeLeftOut(job.name, plan).join('; ');
+    return refuse('run_invalid', reasons || `job ${job.name} is failing on no node${earlierWorkHint(services, job)}`);
   };
-  return ({ reply }) => runInSlices(planning, services.after, (plan) => reply(() => start(plan)));
+  return ({ reply }) => runInSlices(planning, services.after, (plan) => reply(() => use(check(plan))));
+}
+
+function startPlan(input: RunningInput, services: Repeating, job: JobRecord, plan: RerunPlan): Reply<never> {
+  return proposeInOrder(services.writes, commandsOf(services, input.caller, job, plan), () => {
+    const rerun = services.state.list('reruns').findLast((one) => one.plan === plan.id) ?? refuse('outcome_unknown');
+    return respond(input, services, job, rerun, describeLeftOut(job.name, plan));
+  });
 }
 
 function commandsOf({ state, nowMs }: Repeating, caller: Caller | null, job: JobRecord, { id, steps }: RerunPlan) {

@@ -66,7 +66,7 @@ export function warnOfOtherParams(
     );
     if (names.length > 0)
       return [
-        `this run has another value of ${names.join(', ')} than the run that didn't succeed on ${node}. Only --failed-nodes keeps the parameters`,
+        `this run has another value of ${names.join(', ')} than the run that didn't succeed on ${node}. Only 'carillon rerun JOB --failed-nodes' keeps the parameters`,
       ];
   }
   return [];

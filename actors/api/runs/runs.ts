@@ -193,7 +193,7 @@ function checkAvailability(
   if (away.length === 0 || job.disabled) return ofPauses;
   const absence = `${describeNames(away)} ${away.length === 1 ? 'is' : 'are'} offline or cordoned`;
   if (away.length === nodes.length) refuse('no_targets', `the job was not run: ${absence}`);
-  return [`${absence}. To complete the run later: carillon run ${job.name} --failed-nodes`, ...ofPauses];
+  return [`${absence}. To complete the run later: carillon rerun ${job.name} --failed-nodes`, ...ofPauses];
 }
 
 type Wish = Omit<ManualRunRequest, 'name' | 'tags'>;

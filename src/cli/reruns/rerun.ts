@@ -2,26 +2,22 @@ import { type Command, Option } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { rerunLimits } from '../../state/reruns/limits.ts';
-import type { Answer, Listed } from '../client/answer-types.ts';
+import type { Answer } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
-import {
-  type ApiOptions,
-  addApiOptions,
-  addSelectorOptions,
-  type SelectorOptions,
-  selectorOf,
-} from '../program/shared.ts';
+import { addApiOptions, addSelectorOptions, type SelectorOptions, selectorOf } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { dueTimeOf } from '../runs/due-time.ts';
 import { jobPath, shownReason } from '../runs/execution-requests.ts';
 import { singleRows } from '../show/groups.ts';
-import { type Column, Progress, painter, renderTable, shownTime } from '../show/table.ts';
+import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { remainingText } from '../show/words.ts';
 import { onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
 import { dateHelp } from './done.ts';
+import { awaitRerun, type Rerun, readRerun, rerunPath } from './progress.ts';
+import { addRepeatOptions, type RepeatOptions, repeatRun, repeatsOneRun } from './repeat-run.ts';
 import { showPlan } from './show-plan.ts';
 
-interface RerunOptions extends ApiOptions, SelectorOptions {
+interface RerunOptions extends RepeatOptions, SelectorOptions {
   readonly from?: string;
   readonly to?: string;
   readonly state?: string;
@@ -32,11 +28,8 @@ interface RerunOptions extends ApiOptions, SelectorOptions {
   readonly latest?: true;
   readonly only?: string;
   readonly for?: string;
-  /** Value of `--run [plan]`: the ID of a plan, or true if the option has no value. */
-  readonly run?: string | true;
   readonly atOnce?: string;
   readonly stop?: true;
-  readonly wait?: true;
 }
 
 export function addRerunCommand(parent: Command, host: CliHost): void {
@@ -79,7 +72,9 @@ export function addRerunCommand(parent: Command, host: CliHost): void {
     )
     .option('--wait', 'Wait until the rerun has ended. The exit code is 5 if a run has failed or was cancelled')
     .option('--stop', 'Start no further runs of the rerun; running ones continue');
+  addRepeatOptions(rerun);
   addApiOptions(addSelectorOptions(rerun)).action((argument: string | undefined, options: RerunOptions) => {
+    if (repeatsOneRun(options)) return repeatRun(rerun, [argument ?? [], options.job ?? []].flat(), options, host);
     // `--stop` only takes the number of a rerun, because a rerun can contain other jobs too.
     const namesJob = argument !== undefined && !/^\d*$/.test(argument) && options.stop === undefined;
     return namesJob ? runRerun(undefined, withJob(options, argument), host) : runRerun(argument, options, host);
@@ -106,16 +101,6 @@ async function runRerun(id: string | undefined, options: RerunOptions, host: Cli
   });
 }
 
-const path = (id: string) => `v1/reruns/${encodeURIComponent(id)}` as const;
-
-const readRerun = (client: ApiClient, id: string, steps: 'all' | 'notable' | 'none' = 'all') =>
-  client.ask({
-    method: 'GET',
-    path: steps === 'all' ? path(id) : `${path(id)}?steps=${steps}`,
-    about: `rerun ${visible(id)}`,
-  });
-
-type Rerun = Listed<'GET /v1/reruns'>;
 type Step = Answer<'GET /v1/reruns/{rerun}'>['steps'][number];
 
 async function readSelection(client: ApiClient, options: RerunOptions): Promise<object> {
@@ -246,32 +231,6 @@ async function listReruns(client: ApiClient, { json }: RerunOptions, host: CliHo
   else host.output.error('There are no reruns. To plan one, use --not-done or --from\n');
 }
 
-const pollMs = 1_000;
-const ends = ['succeeded', 'failed', 'cancelled'] as const;
-
-/** Shows the progress until the rerun has ended. Ctrl-C ends only this command, and the rerun continues. */
-export async function awaitRerun(client: ApiClient, id: string, json: true | undefined, host: CliHost): Promise<void> {
-  const doneIn = (rerun: Rerun): number => ends.reduce((sum, key) => sum + numberOf(rerun, key), 0);
-  let answer = await readRerun(client, id, 'none');
-  const progress = new Progress(host, 'Repeating runs', numberOf(objectIn(answer), 'total'));
-  try {
-    while (textOf(objectIn(answer), 'ended_at') === '') {
-      while (progress.done < doneIn(objectIn(answer))) progress.advance();
-      progress.estimate(remainingText(objectIn(answer).remaining_ms));
-      await host.clock.pause(pollMs, new AbortController().signal);
-      answer = await readRerun(client, id, 'none');
-    }
-  } finally {
-    progress.end();
-  }
-  const rerun = objectIn(answer);
-  if (json) host.output.out(`${(await readRerun(client, id)).text}\n`);
-  const result = `rerun ${visible(id)}: ${ends.map((key) => `${numberOf(rerun, key)} ${key}`).join(', ')}`;
-  if (doneIn(rerun) > numberOf(rerun, 'succeeded'))
-    throw new CliError(`${result}; to see the results: carillon rerun ${visible(id)}`, exitCodes.jobFailed);
-  if (!json) host.output.out(`${result.replace('rerun', 'Rerun')}\n`);
-}
-
 /** Returns the state of a step and, while it runs on several nodes, its progress. */
 function stepState(step: Step): string {
   const state = textOf(step, 'state');
@@ -308,7 +267,7 @@ async function stopRerun(
   host: CliHost,
 ): Promise<void> {
   const wanted = id ?? (await onlyActive(client));
-  const answer = await client.ask({ method: 'DELETE', path: path(wanted), about: `rerun ${visible(wanted)}` });
+  const answer = await client.ask({ method: 'DELETE', path: rerunPath(wanted), about: `rerun ${visible(wanted)}` });
   if (json) host.output.out(`${answer.text}\n`);
   else host.output.out(`Stopped rerun ${visible(wanted)}; its running jobs continue\n`);
 }

@@ -66,7 +66,7 @@ export function nodesText(nodes: JobNodes, time: TimeFormat, host: CliHost): str
   const failed = groups.find(({ state }) => state === 'failed')?.example;
   const example = failed ?? groups[0]?.example;
   const hints = [
-    totals.missed + totals.stopped > 0 && `To repeat what was missed or stopped: carillon run ${name} --failed-nodes`,
+    totals.missed + totals.stopped > 0 && `To repeat what was missed or stopped: carillon rerun ${name} --failed-nodes`,
     failed !== undefined && `To list the failing nodes: carillon status ${name} --failing`,
     failed?.execution !== undefined && `To print an output: carillon logs ${name} ${wordOf(failed.execution)}`,
     example !== undefined && `To see the history of a node: carillon status ${name} --node ${wordOf(example.node)}`,

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { stamp } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { describeNames } from '../../encoding/name-ranges.ts';
@@ -12,7 +12,7 @@ import { hasTags, type NodeTagOptions, type NodeTags, nodesWithTags, nodeTagOpti
 import { followRun } from '../outputs/output-follower.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { awaitRerun } from '../reruns/rerun.ts';
+import { awaitRerun } from '../reruns/progress.ts';
 import {
   executionPath,
   executionsOf,
@@ -55,12 +55,13 @@ export function addRunCommand(parent: Command, host: CliHost): void {
       '--at <time>',
       "Run the job at this time: 22:00 or '2026-12-24 22:00' in its time zone, or 2026-12-24T22:00:00Z",
     )
-    .option('--again <attempt>', 'Use the parameters of this earlier attempt')
     .option('--command <text>', "Command for this run instead of the job's command")
     .option('--env <text>', "Environment for this run instead of the job's env, written as KEY=value,KEY2=value2")
     .option('--node <name>', "Run the job on this node, regardless of the job's tags; can be repeated", addNode)
     .option(...nodeTagOption("Among the job's nodes, only run it on"))
-    .option('--failed-nodes', 'Repeat the latest run of each node on which it has not succeeded, with its parameters')
+    // The help teaches these two as options of `rerun`.
+    .addOption(new Option('--again <attempt>').hideHelp())
+    .addOption(new Option('--failed-nodes').hideHelp())
     .option('--yes', "Don't ask if the job is running, or if it is a step of a chain with a night that is not done")
     .option('--wait', 'Wait until the job ends, including retries. The exit code is 5 if it fails');
   if (follows) run.option('-d, --detach', 'Only start the job').option('-f, --follow', 'Show the output (default)');
@@ -73,7 +74,7 @@ export function addRunCommand(parent: Command, host: CliHost): void {
 }
 
 /** Returns the parameters and other values for this run. Null if the user has set none. */
-async function inputOf(
+export async function inputOf(
   client: ApiClient,
   name: string,
   options: RunOptions,
@@ -99,7 +100,15 @@ async function inputOfExecution(client: ApiClient, name: string, id: string, hos
 }
 
 async function runJob(name: string, options: RunOptions, host: CliHost): Promise<void> {
-  const { api, json, wait, follow, detach, failedNodes, at } = options;
+  checkRunOptions(options);
+  await withApi(options.api, host, async (client) => {
+    const input = await inputOf(client, name, options, host);
+    await startRun(client, name, input, options, host);
+  });
+}
+
+export function checkRunOptions(options: RunOptions): void {
+  const { json, wait, follow, detach, failedNodes, at } = options;
   if (options.nodeTag !== undefined && (options.node ?? failedNodes ?? at) !== undefined)
     throw new CliError("--node-tag can't be combined with --node, --failed-nodes or --at");
   const [waits] = [follow && '--follow', wait && '--wait'].filter((flag) => typeof flag === 'string');
@@ -107,29 +116,36 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
   if (waits !== undefined && never !== undefined) throw new CliError(`${waits} can't be combined with ${never}`);
   if (failedNodes && at !== undefined) throw new CliError("--failed-nodes can't be combined with --at");
   if (follow && json) throw new CliError("--follow can't be combined with --json: use --wait --json");
-  await withApi(api, host, async (client) => {
-    const input = await inputOf(client, name, options, host);
-    if (failedNodes && input !== null)
-      throw new CliError('--failed-nodes uses the parameters of the latest run, so no others can be set');
-    const override = ['command', 'env', 'node'].find((key) => input?.[key] !== undefined);
-    if (at !== undefined && override !== undefined)
-      throw new CliError(
-        `a run with --at can't have its own ${override}, only parameters: run it now, or change the job`,
-        exitCodes.refused,
-      );
-    const job = await readHealth(client, name);
-    const group = options.node?.length === 1 ? undefined : options.node;
-    const nodes = options.nodeTag === undefined ? group : await chosenNodes(client, job, options.nodeTag);
-    if (job !== undefined) await confirmRun(client, job, { ...options, nodes: nodes ?? options.node }, host);
-    if (at !== undefined) {
-      await planRun(client, name, { ...input, at }, options, host);
-      return;
-    }
-    if (job?.per_node === true)
-      await runInstances(client, name, nodes ? { ...input, node: undefined, nodes } : input, options, host);
-    else if (nodes !== undefined) await runOnEach(client, name, nodes, input, options, host);
-    else await runOnce(client, name, input, options, host);
-  });
+}
+
+export async function startRun(
+  client: ApiClient,
+  name: string,
+  input: JsonObject | null,
+  options: RunOptions,
+  host: CliHost,
+): Promise<void> {
+  const { failedNodes, at } = options;
+  if (failedNodes && input !== null)
+    throw new CliError('--failed-nodes uses the parameters of the latest run, so no others can be set');
+  const override = ['command', 'env', 'node'].find((key) => input?.[key] !== undefined);
+  if (at !== undefined && override !== undefined)
+    throw new CliError(
+      `a run with --at can't have its own ${override}, only parameters: run it now, or change the job`,
+      exitCodes.refused,
+    );
+  const job = await readHealth(client, name);
+  const group = options.node?.length === 1 ? undefined : options.node;
+  const nodes = options.nodeTag === undefined ? group : await chosenNodes(client, job, options.nodeTag);
+  if (job !== undefined) await confirmRun(client, job, { ...options, nodes: nodes ?? options.node }, host);
+  if (at !== undefined) {
+    await planRun(client, name, { ...input, at }, options, host);
+    return;
+  }
+  if (job?.per_node === true)
+    await runInstances(client, name, nodes ? { ...input, node: undefined, nodes } : input, options, host);
+  else if (nodes !== undefined) await runOnEach(client, name, nodes, input, options, host);
+  else await runOnce(client, name, input, options, host);
 }
 
 /** Returns the nodes that are online, and have both these tags and those of the job. */
@@ -259,7 +275,7 @@ async function showRun(client: ApiClient, name: string, answer: Started, host: C
 /** A manual run doesn't wait for nodes that are away, so its success doesn't include them. */
 function reportAbsence({ job, absence, failed_nodes: owing }: Answer<'GET /v1/runs/{run}'>, host: CliHost): void {
   if (absence === undefined) return;
-  const advice = owing === undefined ? '' : `. To complete the run later: carillon run ${job} --failed-nodes`;
+  const advice = owing === undefined ? '' : `. To complete the run later: carillon rerun ${job} --failed-nodes`;
   host.output.error(`Warning: ${visible(absence + advice)}\n`);
 }
 

@@ -148,6 +148,7 @@ export const changes: readonly Probe[] = [
   'POST /v1/jobs/work/run',
   'POST /v1/jobs/work/runs?wait=1',
   'wait 70 s',
+  'POST /v1/jobs/broken/run-failed/plan',
   'POST /v1/jobs/broken/run-failed',
   'POST /v1/jobs/slow/executions/<running>/stop',
   'POST /v1/jobs/work/planned-runs {"at":"1s"}',

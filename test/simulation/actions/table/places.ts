@@ -41,6 +41,7 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
   'POST /v1/jobs/:job/run': 'a manual run',
   'POST /v1/jobs/:job/runs': sameAs('a manual run'),
   'POST /v1/jobs/:job/run-failed': 'repeat on failed nodes',
+  'POST /v1/jobs/:job/run-failed/plan': onlyReads,
   'POST /v1/jobs/:job/toggle': sameAs('disable'),
   'POST /v1/jobs/:job/stop': 'stop',
   'POST /v1/jobs/:job/executions/:execution/stop': {

@@ -679,6 +679,9 @@ const jobCases: Case[] = [
       };
     },
   },
+  { ask: 'POST /v1/jobs/lost/run-failed/plan' },
+  { ask: 'POST /v1/jobs/none/run-failed/plan', code: 'job_not_found' },
+  { ask: 'POST /v1/jobs/off/run-failed/plan', code: 'run_invalid' },
   { ask: 'POST /v1/jobs/lost/run-failed' },
   { ask: 'POST /v1/jobs/none/run-failed', code: 'job_not_found' },
   { ask: 'POST /v1/jobs/off/run-failed', code: 'run_invalid' },

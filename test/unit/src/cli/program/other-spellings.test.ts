@@ -49,6 +49,31 @@ it('`rerun JOB` only starts its plan with --run, and only repeats this job', asy
   expect(JSON.parse((await cli('rerun 1 --json')).out).steps).toMatchObject([{ job: 'load' }]);
 });
 
+it('`rerun --again` shows the input of the earlier run, and only starts it with --run', async () => {
+  api.create({ name: 'report', params: [{ name: 'day' }, { name: 'note' }], schedule: '@manually' });
+  const inputs = () => api.harness.state.executions('report').map(({ input }) => input);
+  await cli('run report --detach --param day=monday --command true');
+  const [{ run }] = JSON.parse((await cli('runs report --attempts --json')).out);
+  const again = `rerun report --again ${run} --param note=2`;
+  expect((await cli(again)).out).toBe('Will run report with day=monday note=2 and the command "true"\n');
+  expect(inputs()).toHaveLength(1);
+  await cli(`${again} --run`);
+  expect(inputs().slice(1)).toEqual([{ params: { day: 'monday', note: '2' }, command: 'true' }]);
+});
+
+it.each([
+  ['--failed-nodes --run', 'requires the name of one job'],
+  ['load --job other --failed-nodes --run', 'requires the name of one job'],
+  ['load --failed-nodes --tag rack=1 --run', "can't be combined with --tag"],
+  ['load --failed-nodes --again 1 --run', "can't be combined with --failed-nodes"],
+  ['load --failed-nodes --run abc', '--run accepts no value'],
+  ['load --param day=1 --run', '--param requires --again'],
+  ['load --follow --run', '--follow requires'],
+])('`rerun %s` is refused', async (line, reason) => {
+  expect(await cli(`rerun ${line}`)).toMatchObject({ exitCode: 1, error: expect.stringContaining(reason) });
+  expect(api.harness.state.executions('load')).toHaveLength(1);
+});
+
 it('`settings` shows and changes the defaults, and changes none if a value is invalid', async () => {
   const { out } = await cli('settings --timezone Europe/Berlin --untagged-jobs one');
   expect(out).toMatch(/--timezone +Europe\/Berlin .*\n--untagged-jobs +one /);

@@ -96,6 +96,26 @@ describe.each([{}, { per_node: true }, { retention: { count: 1 } }])('--failed-n
     expect(finish()).toEqual(['db-1 dry=yes', 'db-3 dry=no']);
   });
 
+  it('`rerun` shows the nodes and parameters, and only starts them with --run', async () => {
+    const { cli, run, runOnAll, finish } = await start(settings);
+    const rerun = (...flags: readonly string[]) => cli('rerun', 'purge', '--failed-nodes', ...flags);
+    expect(await rerun()).toEqual(await run('--failed-nodes'));
+    await runOnAll('no');
+    finish('db-1', 'db-3');
+    expect(JSON.parse((await rerun('--json')).out)).toEqual({
+      runs: [{ nodes: ['db-1', 'db-3'], input: { params: { dry: 'no' } } }],
+      left_out: [],
+    });
+    expect(finish()).toEqual([]);
+    await run('--node', 'db-1', '--param', 'dry=yes');
+    finish('db-1');
+    const lines = (await rerun()).out.trim().split('\n');
+    expect(lines.sort()).toEqual(['Will run purge on db-1 with dry=yes', 'Will run purge on db-3 with dry=no']);
+    expect(finish()).toEqual([]);
+    await rerun('--run');
+    expect(finish()).toEqual(['db-1 dry=yes', 'db-3 dry=no']);
+  });
+
   it('repeats a stopped run once', async () => {
     const { run, assign, stop, finish, again } = await start(settings);
     await run('--node', 'db-1', '--param', 'dry=yes');

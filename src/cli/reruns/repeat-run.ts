@@ -1,0 +1,127 @@
+import type { Command } from 'commander';
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { describeNames } from '../../encoding/name-ranges.ts';
+import { visible } from '../../encoding/visible-text.ts';
+import { type ApiClient, objectIn, refusalOf, withApi } from '../client/api-client.ts';
+import type { ApiOptions } from '../program/shared.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { jobPath } from '../runs/execution-requests.ts';
+import { addParam, shownParams } from '../runs/params.ts';
+import { checkRunOptions, inputOf, startRun } from '../runs/start-run.ts';
+
+/* `rerun --again` and `rerun --failed-nodes`. They show a plan, and then start the job in the same way as `run`. */
+
+export interface RepeatOptions extends ApiOptions {
+  readonly again?: string;
+  readonly failedNodes?: true;
+  readonly param?: ReadonlyMap<string, string>;
+  /** Value of `--run [plan]`: the ID of a plan, or true if the option has no value. */
+  readonly run?: string | true;
+  readonly wait?: true;
+  readonly follow?: true;
+}
+
+interface Plan {
+  readonly runs: readonly { readonly nodes: readonly string[]; readonly input: JsonObject }[];
+  readonly left_out: readonly string[];
+}
+
+export function addRepeatOptions(rerun: Command): void {
+  rerun
+    .option(
+      '--failed-nodes',
+      "Repeat the job's latest run on each node where it has not succeeded, with its parameters",
+    )
+    .option('--again <id>', 'Start a new run of the job with the parameters of this earlier run or attempt')
+    .option('--param <name=value>', 'With --again: change this parameter; can be repeated', addParam)
+    .option('-f, --follow', 'With --again or --failed-nodes: show the output until the job ends');
+}
+
+export const repeatsOneRun = ({ again, failedNodes, param, follow }: RepeatOptions): boolean =>
+  (again ?? failedNodes ?? param ?? follow) !== undefined;
+
+/** All other options of `rerun` are refused, because ignoring a selection would repeat more than the user wants. */
+const supportedOptions: ReadonlySet<string> = new Set(
+  [
+    ['--again', '--failed-nodes', '--param', '--job', '--run', '--wait', '--follow'],
+    ['--json', '--yes', '--api', '--cluster', '--ca-file'],
+  ].flat(),
+);
+
+function checkUsage(command: Command, jobs: readonly string[], options: RepeatOptions): void {
+  if (options.again === undefined && options.param !== undefined) throw new CliError('rerun: --param requires --again');
+  if ((options.again ?? options.failedNodes) === undefined)
+    throw new CliError('rerun: --follow requires --again or --failed-nodes. To wait for other reruns, use --wait');
+  if (options.again !== undefined && options.failedNodes)
+    throw new CliError("rerun: --again can't be combined with --failed-nodes");
+  const form = options.failedNodes ? '--failed-nodes' : '--again';
+  const given = command.options.filter((option) => command.getOptionValue(option.attributeName()) !== undefined);
+  const other = given.find(({ long = '' }) => !supportedOptions.has(long));
+  if (other !== undefined) throw new CliError(`rerun: ${form} can't be combined with ${other.long}`);
+  if (typeof options.run === 'string')
+    throw new CliError(`rerun: with ${form}, --run accepts no value, but got "${visible(options.run)}"`);
+  if (new Set(jobs).size !== 1 || jobs.includes('')) throw new CliError(`rerun: ${form} requires the name of one job`);
+  checkRunOptions(options);
+}
+
+export async function repeatRun(
+  command: Command,
+  jobs: readonly string[],
+  options: RepeatOptions,
+  host: CliHost,
+): Promise<void> {
+  checkUsage(command, jobs, options);
+  const [name = ''] = jobs;
+  await withApi(options.api, host, async (client) => {
+    const input = await inputOf(client, name, options, host);
+    const plan = input === null ? await readFailedNodes(client, name) : planOfInput(input);
+    if (options.run === undefined) {
+      showOnly(name, plan, options, host);
+      return;
+    }
+    // Standard output is reserved for the result and the job's output.
+    if (plan !== null && !options.json) host.output.error(describeRuns(name, plan));
+    await startRun(client, name, input, options, host);
+  });
+}
+
+const planOfInput = ({ node, ...input }: JsonObject): Plan => ({
+  runs: [{ nodes: typeof node === 'string' ? [node] : [], input }],
+  left_out: [],
+});
+
+/** Null if the server is too old to make this plan. */
+async function readFailedNodes(client: ApiClient, name: string): Promise<Plan | null> {
+  const about = `job ${visible(name)}`;
+  const answer = await client.send({ method: 'POST', path: jobPath(name, '/run-failed/plan'), about });
+  if (answer.error.startsWith('route_not_found')) return null;
+  if (answer.status !== 200) throw refusalOf(answer, about);
+  return objectIn(answer);
+}
+
+function showOnly(name: string, plan: Plan | null, { json, failedNodes }: RepeatOptions, host: CliHost): void {
+  if (plan === null) {
+    const advice = `'carillon status ${visible(name)}' shows the nodes, and --run repeats the work without a plan`;
+    throw new CliError(`this plan requires a server of release 0.12. ${advice}`, exitCodes.refused);
+  }
+  if (json) {
+    host.output.out(`${JSON.stringify(plan)}\n`);
+    return;
+  }
+  host.output.out(describeRuns(name, plan));
+  for (const sentence of plan.left_out) host.output.error(`Warning: ${visible(sentence)}\n`);
+  host.output.error(`To ${failedNodes ? 'repeat this work' : 'start this additional run'}, add --run\n`);
+}
+
+function describeRuns(name: string, { runs }: Plan): string {
+  const lines = runs.map(({ nodes, input }) => {
+    const overrides = ['command', 'env']
+      .filter((key) => input[key] !== undefined)
+      .map((key) => `the ${key} ${JSON.stringify(textOf(input, key))}`);
+    const values = [shownParams(input.params), ...overrides].filter((value) => value !== '');
+    const where = nodes.length === 0 ? '' : ` on ${describeNames(nodes)}`;
+    const how = values.length === 0 ? '' : ` with ${values.join(' and ')}`;
+    return `Will run ${visible(name + where + how)}\n`;
+  });
+  return lines.join('');
+}
