@@ -57,7 +57,7 @@ function judgeListed(reads: Reads, job: JobRecord, listed: UnrepeatedRun | undef
   if (listed?.state !== 'missed' || listed.nodes !== undefined) {
     const rest = isOutdated
       ? `, but a later one has succeeded${advice}`
-      : `; to repeat it: carillon jobs rerun --not-done --job ${job.name}`;
+      : `; to repeat it: carillon rerun --not-done --job ${job.name}`;
     return duplicate(`the run of the same delivery has failed${rest}`);
   }
   const isOvertaken = job.latestOnly !== false && hasLaterOpenRun(reads, job, listed.purpose);

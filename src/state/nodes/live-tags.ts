@@ -61,7 +61,7 @@ export const cordonEffect = (node: string): string => `the node ${node} starts n
 
 /** Explains why no executions start on a node. */
 export const cordonText = ({ node, by, sinceMs }: Cordon): string =>
-  `${cordonEffect(node)}, because ${by} cordoned it on ${secondOf(sinceMs)}. To undo this: carillon uncordon ${node}`;
+  `${cordonEffect(node)}, because ${by} cordoned it on ${secondOf(sinceMs)}. To undo this: carillon nodes uncordon ${node}`;
 
 /** The part of a job that determines on which nodes it can run. */
 export type PlacedJob = Parameters<typeof neededTags>[0];

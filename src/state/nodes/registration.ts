@@ -37,7 +37,7 @@ export const lacksEncryption = (members: readonly ListedNode[], isEncrypted: boo
   !isEncrypted && members.filter(({ status, tags }) => tags.server === 'true' && status !== 'left').length > 1;
 
 export const encryptionAdvice =
-  'several servers only accept outbound agents if their own connections are encrypted: start all servers with the same --encrypt KEY, from `carillon keygen`, or each with its own --join-token-file';
+  'several servers only accept outbound agents if their own connections are encrypted: start all servers with the same --encrypt KEY, from `carillon keys generate`, or each with its own --join-token-file';
 
 /** If a server fails, its idle agents return at random times within this period, so that the others aren't overloaded. */
 export const returnSpreadMs = (agents: number): number => Math.min(10_000, 250 + 5 * agents);

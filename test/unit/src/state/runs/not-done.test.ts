@@ -204,7 +204,7 @@ it('the answer to a failed delivery that is sent again only suggests a rerun tha
   const world = new FateWorld();
   world.deliver(1);
   world.end('failed');
-  expect(JSON.stringify(world.deliver(1))).toContain('to repeat it: carillon jobs rerun --not-done --job a');
+  expect(JSON.stringify(world.deliver(1))).toContain('to repeat it: carillon rerun --not-done --job a');
   world.deliver(2);
   world.end('success');
   expect(JSON.stringify(world.deliver(1))).toContain('a later one has succeeded; to run earlier deliveries anyway');
