@@ -63,9 +63,12 @@ const helpOption: OptionEntry = {
   choices: [],
 };
 
-/** Describes a command and its subcommands. */
-export function commandTable(command: Command, parents: readonly string[] = []): CommandEntry {
-  const path = [...parents, command.name()];
+const pathOf = (command: Command | null): readonly string[] =>
+  command === null ? [] : [...pathOf(command.parent), command.name()];
+
+/** Describes a command and its taught subcommands. */
+export function commandTable(command: Command): CommandEntry {
+  const path = pathOf(command);
   return {
     path,
     description: command.description(),
@@ -75,8 +78,16 @@ export function commandTable(command: Command, parents: readonly string[] = []):
     takesPath: command.registeredArguments.some((argument) => /^(?:path|file|folder)$/.test(argument.name())),
     children: taughtCommands(command)
       .filter((child) => command.commands.includes(child))
-      .map((child) => commandTable(child, path)),
+      .map(commandTable),
   };
+}
+
+/** Describes the commands that `commandTable` leaves out, each with its subcommands. */
+export function formerCommandTables(parent: Command): readonly CommandEntry[] {
+  const former = formerCommands[parent.name()] ?? [];
+  return parent.commands.flatMap((child) =>
+    former.includes(child.name()) ? commandTable(child) : formerCommandTables(child),
+  );
 }
 
 function namesOf(command: Command): CommandEntry['names'] {

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { version } from '../../common/version.ts';
-import { allCommands, type CommandEntry, commandTable } from './command-table.ts';
+import { allCommands, type CommandEntry, commandTable, formerCommandTables } from './command-table.ts';
 import { CliError, type CliHost, messageOf } from './types.ts';
 
 const defaultDirectory = '/tmp/carillondoc/';
@@ -19,30 +19,32 @@ export function addDocCommand(program: Command, host: CliHost): void {
         return;
       }
       try {
-        writePages(commandTable(program), dir, host);
+        writePages(program, dir, host);
       } catch (error) {
         throw new CliError(`can't write into ${dir}: ${messageOf(error)}`);
       }
     });
 }
 
-function writePages(root: CommandEntry, directory: string, host: CliHost): void {
+function writePages(program: Command, directory: string, host: CliHost): void {
   if (!existsSync(directory)) {
     host.output.out(`Directory ${directory} does not exist, creating...\n`);
     mkdirSync(directory, { recursive: true });
   }
   host.output.out(`Generating Carillon command-line documentation in ${directory} ...\n`);
   const date = new Date().toISOString();
-  for (const entry of allCommands(root)) {
-    writeFileSync(join(directory, `${slug(entry)}.md`), renderPage(entry, root, date));
+  // Programs may read the pages of former commands. The pages of the taught commands don't link to them.
+  const entries = [commandTable(program), ...formerCommandTables(program)].flatMap(allCommands);
+  for (const entry of entries) {
+    writeFileSync(join(directory, `${slug(entry)}.md`), renderPage(entry, entries, date));
   }
   host.output.out('Done.\n');
 }
 
 /** Returns one page: front matter for site generators, description, usage, options and related commands. */
-function renderPage(entry: CommandEntry, root: CommandEntry, date: string): string {
+function renderPage(entry: CommandEntry, entries: readonly CommandEntry[], date: string): string {
   const title = entry.path.join(' ');
-  const parent = allCommands(root).find(({ children }) => children.includes(entry));
+  const parent = entries.find(({ path }) => [...path, entry.path.at(-1)].join(' ') === title);
   const neighbours = [...(parent === undefined ? [] : [parent]), ...entry.children];
   const lines = [
     '---',
