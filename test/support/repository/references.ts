@@ -28,7 +28,7 @@ const flagList = (): string =>
   list(
     flags.map(({ name, default: standard, placeholder, help }) => [
       code(`--${name}${placeholder === '' ? '' : ` ${placeholder}`}`),
-      `${cell(help.replace(' Not in Dkron.', ''))}${standard === '' || standard === 'false' ? '' : `. Default: ${code(standard)}`}`,
+      `${cell(help)}${standard === '' || standard === 'false' ? '' : `. Default: ${code(standard)}`}`,
     ]),
   );
 
