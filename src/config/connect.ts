@@ -10,7 +10,8 @@ import type { Settings } from './settings.ts';
 
 type Refuse = (flag: string, problem: string) => void;
 
-const howToGetToken = "create one on a server with 'carillon nodes add NAME'";
+const howToGetToken =
+  "create one on a server with 'carillon nodes add NAME'. If the cluster still lists this node, first run 'carillon nodes remove NAME'";
 
 /**
  * Whether the node is a server. `--connect` on the command line takes precedence over the configuration file, because that

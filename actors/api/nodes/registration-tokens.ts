@@ -156,7 +156,10 @@ function readHosts(
   }
   if ((given ?? 1) !== 1) reject('count', 'only one host can have this name: use a prefix for several hosts');
   if (state.get('outboundAgents', name) !== undefined || cluster.members().some((member) => member.name === name))
-    reject('name', `the node ${name} already exists: use another name, or first run 'carillon nodes remove ${name}'`);
+    reject(
+      'name',
+      `the node ${name} already exists: use another name, or first run 'carillon nodes remove ${name}'. That can discard its work that is not done, which 'carillon nodes show ${name}' lists`,
+    );
   return { name, isPrefix: false, maxUses: 1 };
 }
 

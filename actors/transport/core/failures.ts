@@ -69,13 +69,16 @@ function upgradeAdvice(code: string, error: string | undefined): string {
 }
 
 const newToken = "ask an admin to run 'carillon nodes add NAME'";
+/** A reimaged host has lost its key, and tries its old token. `nodes add` refuses its name while the node is listed. */
+const removeFirst =
+  "If this host was registered before and has lost its data directory, the admin must first check 'carillon nodes show NAME' for work that is not done, and run 'carillon nodes remove NAME'";
 const registerAgain = `To register this host again, ${newToken}, and pass the new token as --register`;
 
 /** `isFinal`: another attempt would have the same result, so the agent stops. */
 const refusals: Readonly<Record<RefusalReason, { readonly isFinal: boolean; readonly text: string }>> = {
-  token_unknown: { isFinal: true, text: `the token is unknown or was revoked: ${newToken}` },
-  token_used: { isFinal: true, text: `the token is used up: ${newToken}` },
-  token_expired: { isFinal: true, text: `the token has expired: ${newToken}` },
+  token_unknown: { isFinal: true, text: `the token is unknown or was revoked: ${newToken}. ${removeFirst}` },
+  token_used: { isFinal: true, text: `the token is used up: ${newToken}. ${removeFirst}` },
+  token_expired: { isFinal: true, text: `the token has expired: ${newToken}. ${removeFirst}` },
   other_name: { isFinal: true, text: `the token is for another name: ${newToken}` },
   name_taken: {
     isFinal: true,

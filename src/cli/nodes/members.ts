@@ -43,6 +43,17 @@ const isShownTag = (key: string, value: string): boolean =>
   key === 'region' ||
   !(isReservedTag(key) || key === 'bootstrap' || (key === 'role' && value === 'dkron'));
 
+const removalHelp = `
+This command doesn't ask, and can't be undone:
+  - Active runs on the node are recorded as lost.
+  - Jobs with per_node lose the node's history, and its work that is not done.
+  - Long outputs that the node has kept can no longer be read in full.
+  - Jobs that match no other node can't run.
+
+To see the node's work first: carillon nodes show NODE
+To add a reimaged host again, remove its node, and then run: carillon nodes add NODE
+`;
+
 export function addNodesCommand(program: Command, host: CliHost, name: 'nodes' | 'members'): void {
   const members = addApiOptions(
     program
@@ -59,6 +70,7 @@ export function addNodesCommand(program: Command, host: CliHost, name: 'nodes' |
     .action((node: string, options: ApiOptions) => showNode(node, options, host));
   addApiOptions(members.command('remove <node>'))
     .description('Revoke an outbound agent and stop its runs, or remove an offline node that will not return')
+    .addHelpText('after', removalHelp)
     .action((node: string, options: ApiOptions) => removeNodeOrToken(node, options, host));
   addApiOptions(members.command('prune <duration>'))
     .description('Remove all outbound agents that have been away for this long, such as 7d')

@@ -26,6 +26,7 @@ export function addOutboundCommands(members: Command, host: CliHost): void {
     .option('--count <number>', 'Let this many hosts register. Their names then begin with <name>', parseCount)
     .option('--short-lived', 'Remove each of these hosts when it has been away for a day')
     .option('--expires <time>', 'Time until the token expires, such as 90d or 12h', '24h')
+    .addHelpText('after', '\nIf the host was reimaged, first remove its old node: see carillon nodes remove --help\n')
     .action((name: string, options: AddOptions) => addHosts(name, options, host));
   add('tag <node> <tags...>', 'Replace the tags of an outbound agent, each as key=value').action(
     (node: string, pairs: readonly string[], options: ApiOptions) => setTags(node, pairs, options, host),
