@@ -281,8 +281,9 @@ export const jobFields: Fields = {
         window: {
           type: { ...duration(0), word: defaultWindow },
           default: `${scheduleLimits.catchupWindowMs / 1000}s`,
+          unset: `\`default\`, but \`${scheduleLimits.catchupWindowMs / 1000}s\` if an API request in the long spelling has \`catchup\` without it`,
           about:
-            'how long after its due time a missed run may still be started, such as `90s` or `1h30m`. `default` is the window of the cluster, which job files store if they name none',
+            'how long after its due time a missed run may still be started, such as `90s` or `1h30m`. `default` is the window of the cluster: usually half the time until the next run, between a minute and an hour',
         },
         cap: {
           type: upTo(scheduleLimits.maxCatchupCap),
