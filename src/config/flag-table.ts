@@ -181,7 +181,7 @@ export const flagTable = [
     'public-url',
     '',
     'url',
-    'URL at which browsers reach this server. Notifications only contain links if it is set, and the login provider redirects to it. Required behind a proxy that changes the path or uses HTTPS.',
+    'URL at which browsers reach this server. Alerts only contain links if it is set, and the login provider redirects to it. Required behind a proxy that changes the path or uses HTTPS.',
   ),
   list(
     'trusted-proxy',
@@ -240,7 +240,7 @@ export const flagTable = [
     ['own', 'etcd'],
     'Where servers store the replicated log: on their own disks, or in an [existing etcd](../operate/etcd.md).',
   ),
-  list('etcd-endpoints', 'url', 'Addresses of the members of etcd, such as `https://host:2379`.'),
+  list('etcd-endpoints', 'url', 'Addresses of the etcd servers, such as `https://host:2379`.'),
   text('etcd-prefix', 'carillon/', 'text', 'Prefix of the keys in etcd. Must be different for each cluster.'),
   text('etcd-user', '', 'name', 'User name for etcd.'),
   text('etcd-password-file', '', 'path', 'File with the password for etcd.'),
@@ -258,7 +258,7 @@ export const flagTable = [
   duration(
     'serf-reconnect-timeout',
     '24h',
-    'How long to try to reconnect to a failed node before it is removed from the list of members.',
+    'How long to try to reconnect to a failed node before it is removed from the list of nodes.',
   ),
   bool('ui', true, 'Serve the web UI.'),
   text('mail-host', '', 'host', 'Mail server. If set, the owners of jobs (`owner_email`) get an email after each run.'),

@@ -80,7 +80,7 @@ job() {
   printf 'name: %s\nschedule: "@manually"\nexecutor: shell\nexecutor_config:\n  shell: "true"\n  command: |\n    %s\n' "$1" "$2" |
     debian carillon jobs apply --yes -f - >&2
   debian carillon jobs run "$1" --wait >&2
-  debian carillon executions logs "$1"
+  debian carillon logs "$1"
 }
 warnings() { grep -c 'A JOB THAT CLEANS UP' "$root/log" || true; }
 # Checks that a job that empties its working directory and its home harms no data. The node must be running.
@@ -94,7 +94,7 @@ cleans_up() {
   stop
   start
   holds "$1: jobs and history remain" \
-    [ "$(debian carillon executions logs places)" = '/var/lib/carillon-jobs /var/lib/carillon-jobs' ]
+    [ "$(debian carillon logs places)" = '/var/lib/carillon-jobs /var/lib/carillon-jobs' ]
 }
 
 # Starts a cluster of three servers with the command $1, and runs a job in it.
@@ -135,7 +135,7 @@ debian dpkg --install /new.deb </dev/null
 holds 'an upgrade removes old files' [ ! -e "$root/usr/lib/carillon/gone" ]
 holds 'an upgrade keeps settings' grep -q 'log-level: debug' "$root/etc/carillon/carillon.yml"
 start
-holds 'an upgrade keeps jobs and history' [ "$(debian carillon executions logs hello)" = carillon ]
+holds 'an upgrade keeps jobs and history' [ "$(debian carillon logs hello)" = carillon ]
 holds 'an upgrade keeps the files of jobs' [ "$(job files 'echo $(cat report ~/.netrc)')" = 'a b' ]
 holds 'the node warns that jobs start in the data directory' [ "$(warnings)" = 1 ]
 stop
@@ -177,7 +177,7 @@ holds 'the RPM package creates the settings, which only the user of the service 
   [ "$(debian stat -c '%U:%G %a' /etc/carillon/carillon.yml)" = 'root:carillon 640' ]
 echo 'log-level: debug' >>"$root/etc/carillon/carillon.yml"
 start
-holds 'the RPM package opens the data of the Debian package' [ "$(debian carillon executions logs hello)" = carillon ]
+holds 'the RPM package opens the data of the Debian package' [ "$(debian carillon logs hello)" = carillon ]
 cleans_up 'a new RPM package'
 stop
 debian rpm --upgrade --force --nodeps /new.rpm

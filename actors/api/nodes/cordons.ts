@@ -12,7 +12,7 @@ const cordonNode = route('POST /v1/members/:node/cordon', {
   id: 'cordonMember',
   tag: 'members',
   summary:
-    'Start no new jobs on a node, until this is undone. Running jobs continue, and the node stays in the cluster.',
+    'Cordon a node, so that it starts no new runs until this is undone. Running jobs continue, and the node stays in the cluster.',
   access: 'operator of all jobs',
   answers: { 200: ['The node is cordoned.', cordonSchema] },
   errors: ['node_not_found', 'limit_reached', 'servers_too_old', ...writeCodes],

@@ -79,8 +79,11 @@ const workSchema = objectOf({
       scheduled_at: time,
       id: optional({ ...text, description: 'Identifies work that was not done, together with its time.' }),
       state: text,
-      total_of_job: { ...count, description: 'How many runs of this job the node owes in total.' },
-      has_other_nodes: { ...flag, description: 'Whether other nodes owe this run too. A rerun includes them.' },
+      total_of_job: { ...count, description: 'How many runs of this job are not done on the node.' },
+      has_other_nodes: {
+        ...flag,
+        description: 'Whether this run is also not done on other nodes. A rerun includes them.',
+      },
       ...listedMarks,
     }),
   ),
@@ -256,7 +259,7 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
 const getNodeWork = route('GET /v1/members/:node/work', {
   id: 'getMemberWork',
   tag: 'members',
-  summary: 'Get what runs on a node, what is due there, what can run nowhere else, and what it owes.',
+  summary: 'Get what runs on a node, what is due there, what can run nowhere else, and what is not done.',
   access: 'viewer of their jobs',
   query: { q: { ...text, description: 'Only list jobs whose name contains this text, in any letter case.' } },
   answers: { 200: ['The work of the node.', workSchema] },

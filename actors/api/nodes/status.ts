@@ -10,7 +10,7 @@ const status = {
   access: 'viewer',
   tag: 'default',
   needsCurrentState: false,
-  summary: 'Get the name, version and tags of the node, and the number of cluster members.',
+  summary: 'Get the name, version and tags of the node, and the number of nodes in the cluster.',
   answers: { 200: ['The node.', named('Status', objectOf({ agent: stringMap, serf: stringMap, tags: stringMap }))] },
   /** Counters that only exist in Serf are 0. */
   handle(

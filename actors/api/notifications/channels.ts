@@ -17,7 +17,7 @@ const configuredKinds = ['mail', 'webhook', 'pre_webhook', 'cronitor', 'slack'] 
 const listConfigured = route('GET /v1/notifications', {
   id: 'getNotifications',
   tag: 'settings',
-  summary: 'List where this server can send notifications.',
+  summary: 'List where this server can send alerts.',
   access: 'viewer',
   needsCurrentState: false,
   answers: {
@@ -46,7 +46,7 @@ const listConfigured = route('GET /v1/notifications', {
 const sendTest = route('POST /v1/notifications/test', {
   id: 'testNotification',
   tag: 'settings',
-  summary: 'Send a test notification, and respond when the receiver has accepted it.',
+  summary: 'Send a test alert, and respond when the receiver has accepted it.',
   access: 'admin',
   needsCurrentState: false,
   body: {
@@ -116,7 +116,7 @@ function allChannels(state: Services['state'], configured: readonly Notification
 const listChannels = route('GET /v1/channels', {
   id: 'getChannels',
   tag: 'settings',
-  summary: 'List the channels for notifications, each with its last delivery.',
+  summary: 'List the channels for alerts, each with its last delivery.',
   access: 'viewer',
   answers: {
     200: ['The named webhooks, the channels of this server, and the default recipients.', listOf(channelSchema)],

@@ -46,7 +46,7 @@ export async function findSwitchProblems(
 }
 
 async function findNodeProblem(node: string, client: ApiClient): Promise<string | null> {
-  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' }));
+  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the nodes' }));
   const member = members.find((one) => textOf(one, 'Name') === node);
   const status = member === undefined ? '' : textOf(member, 'statusText');
   if (status === 'alive') return null;
@@ -69,7 +69,7 @@ async function findMailProblem(
   const [first] = mailed;
   if (first === undefined) return null;
   const sends = `${first.where} (MAILTO=${visible(first.mailTo ?? '')}) sends email`;
-  const answer = await client.send({ method: 'GET', path: 'v1/notifications', about: 'the notifications' });
+  const answer = await client.send({ method: 'GET', path: 'v1/notifications', about: 'the channels' });
   if (answer.status !== 200)
     return `${sends}, but the mail settings can't be checked: ${sentenceOf(answer)}. Log in with the admin role`;
   const orNone = 'or write MAILTO="" to send no email';

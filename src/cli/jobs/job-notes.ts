@@ -362,7 +362,7 @@ async function mailNote(
 
 /** Returns why these local users don't receive emails. Null if the mail server is on the same machine. */
 async function findLocalMailProblem(client: ApiClient, users: readonly string[]): Promise<string | null> {
-  const answer = await client.send({ method: 'GET', path: 'v1/notifications', about: 'the notifications' });
+  const answer = await client.send({ method: 'GET', path: 'v1/notifications', about: 'the channels' });
   const channels = answer.status === 200 ? objectsIn(answer) : [];
   const server = channels.find((channel) => textOf(channel, 'kind') === 'mail');
   if (server === undefined || isLoopback(textOf(server, 'place').replace(/:\d+$/, ''))) return null;
@@ -466,7 +466,7 @@ async function unusableKeys(client: ApiClient): Promise<Has | undefined> {
 
 /** Returns the tags of all live nodes. Null if the server doesn't report them. */
 async function liveNodes(client: ApiClient): Promise<readonly StringMap[] | null> {
-  const answer = await client.send({ method: 'GET', path: 'v1/members', about: 'members' });
+  const answer = await client.send({ method: 'GET', path: 'v1/members', about: 'the nodes' });
   if (answer.status !== 200) return null;
   const region = await regionOf(client);
   const isOfRegion = (tags: unknown): boolean => region === '' || !isJsonObject(tags) || tags.region === region;

@@ -43,7 +43,7 @@ const tool = <Input extends z.ZodRawShape>(row: AssistantTool<Input>): Assistant
 const job = z.string().describe('Name of the job');
 const run = z.string().describe('ID of the run, as returned by list_runs_of_job');
 const time = z.string().describe('Time in RFC 3339, such as 2026-12-24T03:00:00Z');
-const owner = z.string().optional().describe('Only jobs of this team');
+const owner = z.string().optional().describe('Only jobs of this owner');
 const limit = z.number().int().min(1).max(200).default(50).describe('Maximum number of results');
 
 const get = async (client: ApiClient, path: string, about: string): Promise<string> =>
@@ -197,7 +197,7 @@ export const assistantTools: readonly AssistantTool[] = [
     description: 'Pauses the schedules of some jobs until a given time. Runs that have started continue.',
     input: {
       jobs: z.string().min(1).optional().describe('Only jobs whose names begin with this text'),
-      owner: z.string().min(1).optional().describe('Only jobs of this team'),
+      owner: z.string().min(1).optional().describe('Only jobs of this owner'),
       until: time,
       reason: z.string().min(1).describe('Shown to everybody who looks at these jobs'),
       hold_planned: z.boolean().default(true).describe('Whether planned runs, such as reminders, wait too'),

@@ -32,12 +32,12 @@ export function addCordonCommands(program: Command, host: CliHost): void {
     throw new CliError('name either a node, or several with --node-tag');
   };
   addApiOptions(program.command('cordon [node]'))
-    .description('Start no new jobs on a node. Its running jobs continue, and it stays in the cluster')
+    .description('Cordon a node, so that it starts no new runs. Its running jobs continue, and it stays in the cluster')
     .usage('[node] [options]')
     .option(...nodeTagOption('Instead of one node:'))
     .action(act('POST'));
   addApiOptions(program.command('uncordon [node]'))
-    .description('Start new jobs on a cordoned node again')
+    .description('Let a cordoned node start runs again')
     .usage('[node] [options]')
     .option(...nodeTagOption('Instead of one node:'))
     .action(act('DELETE'));

@@ -52,7 +52,7 @@ async function nameOfServer(client: ApiClient): Promise<string> {
 }
 
 async function isThere(client: ApiClient, node: string): Promise<boolean> {
-  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' }));
+  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the nodes' }));
   const member = members.find((each) => textOf(each, 'Name') === node);
   return member !== undefined && ['alive', 'leaving'].includes(textOf(member, 'statusText'));
 }

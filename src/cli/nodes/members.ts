@@ -66,7 +66,7 @@ export function addNodesCommand(program: Command, host: CliHost, name: 'nodes' |
   for (const former of [...settingOptions(), new Option('--remove <node>')]) members.addOption(former.hideHelp());
   members.hook('preAction', passOptionsOn);
   addApiOptions(members.command('show <node>'))
-    .description('Show what runs on a node, what is due next, what can run nowhere else, and what it owes')
+    .description('Show what runs on a node, what is due next, what can run nowhere else, and what is not done')
     .action((node: string, options: ApiOptions) => showNode(node, options, host));
   addApiOptions(members.command('remove <node>'))
     .description('Revoke an outbound agent and stop its runs, or remove an offline node that will not return')
@@ -107,7 +107,7 @@ async function removeAbsentHosts(
     statusText !== 'alive' &&
     Date.parse(contact ?? '') <= host.clock.nowMs() - awayMs;
   const readNames = async (client: ApiClient): Promise<readonly string[]> =>
-    objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' }))
+    objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the nodes' }))
       .filter(isAbsent)
       .map(({ Name }) => Name);
   const shown = await withApi(api, host, readNames);
@@ -117,8 +117,8 @@ async function removeAbsentHosts(
       for (const name of shown) host.output.error(await readStrandedText(client, name));
     });
     if (host.terminal.ask === null)
-      throw new CliError("can't ask for confirmation without a terminal: use --yes to remove these hosts");
-    if (!(await answersYes(`Remove ${quantity(shown.length, 'host')}?`, host))) return;
+      throw new CliError("can't ask for confirmation without a terminal: use --yes to remove these nodes");
+    if (!(await answersYes(`Remove ${quantity(shown.length, 'node')}?`, host))) return;
   }
   await withApi(api, host, async (client) => {
     // A host may have returned while the user was reading the question.
@@ -149,7 +149,7 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     if (adopt !== undefined) await adoptNode(client, adopt, host);
     if (remove !== undefined) await removeNode(client, remove, host);
     await changeSettings(client, changes);
-    const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
+    const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the nodes' });
     // An outbound agent is listed until its connection has closed.
     const members = objectsIn(answer).filter(
       (one) =>

@@ -27,7 +27,7 @@ export function hasTags({ Name, Tags }: Member, tags: StringMap | null): boolean
 /** Returns the nodes that have these tags, and haven't left. There is at least one. */
 export async function nodesWithTags(client: ApiClient, given: NodeTags): Promise<readonly Member[]> {
   const tags = Object.fromEntries(given);
-  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' }));
+  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the nodes' }));
   const chosen = members.filter((member) => member.statusText !== 'left' && hasTags(member, tags));
   if (chosen.length > 0) return chosen;
   const pairs = Object.entries(tags).map(([key, value]) => `${key}=${value}`);

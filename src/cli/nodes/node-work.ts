@@ -50,7 +50,7 @@ export async function showNode(node: string, options: ApiOptions, host: CliHost)
       '',
     );
     const owedRows = owed.rows.map((run) => [run.job, time(run.scheduled_at), runWord(run.state, run)]);
-    print(['NOT DONE', 'DUE', 'STATE'], owed.total, owedRows, '\nIt owes no work.\n');
+    print(['NOT DONE', 'DUE', 'STATE'], owed.total, owedRows, '\nNone of its work is listed as not done.\n');
   });
 }
 
@@ -82,5 +82,5 @@ export async function readOwedText(client: ApiClient, node: string): Promise<str
   const owed = answer.status === 200 ? objectIn(answer).owed : undefined;
   if (owed === undefined || owed.total === 0) return '';
   const jobs = [...new Set(owed.rows.map(({ job }) => job))].join(', ');
-  return `Warning: ${visible(node)} still owed ${quantity(owed.total, 'run')}, which may no longer be listed as not done. Check these jobs: ${visible(jobs)}\n`;
+  return `Warning: ${visible(node)} had ${quantity(owed.total, 'run')} not done, which may no longer be listed. Check these jobs: ${visible(jobs)}\n`;
 }

@@ -22,9 +22,9 @@ export function addOutboundCommands(members: Command, host: CliHost): void {
   const add = (name: string, description: string): Command =>
     addApiOptions(members.command(name).description(description));
   add('add <name>', 'Print the command that adds a host as an outbound agent')
-    .option('--tag <key=value>', 'Tag of the host; can be repeated', addTag)
+    .option('--tag <key=value>', 'Tag of the node; can be repeated', addTag)
     .option('--count <number>', 'Let this many hosts register. Their names then begin with <name>', parseCount)
-    .option('--short-lived', 'Remove each of these hosts when it has been away for a day')
+    .option('--short-lived', 'Remove each of these nodes when it has been away for a day')
     .option('--expires <time>', 'Time until the token expires, such as 90d or 12h', '24h')
     .addHelpText('after', '\nIf the host was reimaged, first remove its old node: see carillon nodes remove --help\n')
     .action((name: string, options: AddOptions) => addHosts(name, options, host));
@@ -34,7 +34,7 @@ export function addOutboundCommands(members: Command, host: CliHost): void {
   add('tokens', 'List the tokens with which hosts can still register').action((options: ApiOptions) =>
     showList({ path: 'v1/registration-tokens', about: 'the tokens', columns, rowOf }, options, host),
   );
-  add('revoke <id>', 'Revoke a token. Hosts that have already registered with it stay').action(
+  add('revoke <id>', 'Revoke a token. Nodes that have already registered with it stay').action(
     (id: string, options: ApiOptions) => revoke(id, options, host),
   );
 }
@@ -58,7 +58,7 @@ async function addHosts(
       method: 'POST',
       path: 'v1/registration-tokens',
       body,
-      about: `the host ${name}`,
+      about: `the node ${name}`,
     });
     if (json) {
       host.output.out(`${answer.text}\n`);

@@ -52,7 +52,7 @@ async function listPeers(options: ApiOptions, host: CliHost): Promise<void> {
 }
 
 async function addressesOf(client: ApiClient): Promise<ReadonlyMap<string, string>> {
-  const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' });
+  const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the nodes' });
   const addressOf = ({ Tags }: Listed<'GET /v1/members'>): string =>
     isJsonObject(Tags) ? textOf(Tags, 'rpc_addr') : '';
   return new Map(objectsIn(answer).map((member) => [textOf(member, 'Name'), addressOf(member)]));

@@ -13,9 +13,7 @@ import { painter, renderTable } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 
 export function addAlertsCommand(program: Command, host: CliHost): void {
-  const alerts = program
-    .command('alerts')
-    .description('Set who is notified by default, and check that messages arrive');
+  const alerts = program.command('alerts').description('Set who gets alerts by default, and check that they arrive');
   addApiOptions(
     alerts
       .command('list', { isDefault: true })
@@ -32,7 +30,7 @@ export function addAlertsCommand(program: Command, host: CliHost): void {
       .option('--add', 'Keep the current default recipients'),
   ).action((recipients: readonly string[], options: DefaultOptions) => setDefault(recipients, options, host));
   addApiOptions(
-    alerts.command('test <recipient>').description('Send a test message').usage('<recipient> [options]'),
+    alerts.command('test <recipient>').description('Send a test alert').usage('<recipient> [options]'),
   ).action((to: string, options: ApiOptions) => sendTest(to, options, host));
   addApiOptions(
     alerts

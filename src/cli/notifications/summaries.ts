@@ -30,9 +30,9 @@ export function addSummariesCommand(program: Command, host: CliHost): void {
       .command('set <summary>')
       .description('Create or replace a summary')
       .usage('<summary> --at <time> --to <recipients…> [options]')
-      .requiredOption('--at <time>', 'When the message is sent, such as 07:30')
+      .requiredOption('--at <time>', 'When the summary is sent, such as 07:30')
       .requiredOption('--to <recipients...>', 'Email addresses, or recipients such as slack:URL and webhook:NAME')
-      .option('--since <time>', 'When the period begins, such as 18:00 (default: 24 hours before the message)')
+      .option('--since <time>', 'When the period begins, such as 18:00 (default: 24 hours before the summary)')
       .option('--timezone <zone>', "Time zone of both times, such as Europe/Berlin (default: the cluster's time zone)")
       .option('--owner <name>', 'Only jobs of this owner', nonEmpty('--owner')),
   ).action((name: string, options: SetOptions) => setSummary(name, options, host));

@@ -40,7 +40,7 @@ export function addProblemsCommand(program: Command, host: CliHost): void {
   addApiOptions(
     problems
       .command('acknowledge <cause>')
-      .description('Acknowledge a problem, which stops its emails and chat messages until it gets worse')
+      .description('Acknowledge a problem, which stops its alerts by email and chat until it gets worse')
       .usage('<cause> [options]')
       .option('--note <text>', 'Note for others, for example what is being done')
       .option('--until <time>', 'When to be notified again: morning (08:00), 06:00, 2h or 2030-01-31T09:00:00Z')
@@ -49,7 +49,7 @@ export function addProblemsCommand(program: Command, host: CliHost): void {
   addApiOptions(
     problems
       .command('reopen <cause>')
-      .description('Remove the acknowledgement of a problem, so that its messages are sent again')
+      .description('Remove the acknowledgement of a problem, so that its alerts are sent again')
       .usage('<cause> [options]'),
   ).action((cause: string, options: ApiOptions) => reopen(cause, options, host));
 }
@@ -150,7 +150,7 @@ async function acknowledge(
     host.output.out(
       json
         ? `${answer.text}\n`
-        : `Acknowledged: no more messages until it gets worse${end === '' ? '' : `, or until ${shownTime(end)}`}\n`,
+        : `Acknowledged: no more alerts until it gets worse${end === '' ? '' : `, or until ${shownTime(end)}`}\n`,
     );
   });
 }

@@ -29,7 +29,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     calendars: 'Manage holidays and other named days',
     pools: 'Limit concurrent attempts across jobs',
     load: 'Show the expected load of the next 24 hours',
-    alerts: 'Set who is notified, and test the channels',
+    alerts: 'Set who gets alerts, and test the channels',
     summaries: 'Send a daily summary of the runs',
   },
   Nodes: {

@@ -101,7 +101,7 @@ async function readFailingText(client: ApiClient, name: string): Promise<string>
   const answer = await client.send({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` });
   const status = answer.status === 200 ? objectIn(answer).status : '';
   if (status !== 'failed' && status !== 'partially_failed') return '';
-  return `${visible(name)} counts as failing until its next success, because its next run may fail too. To stop the messages, find its problem with 'carillon problems', and acknowledge it\n`;
+  return `${visible(name)} counts as failing until its next success, because its next run may fail too. To stop the alerts, find its problem with 'carillon problems', and acknowledge it\n`;
 }
 
 /** A manual run of a parent doesn't always start its children, for example if the results of other parents have expired. */

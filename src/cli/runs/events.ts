@@ -23,7 +23,9 @@ const topicNames = [
   { api: 'execution', shown: 'attempt' },
 ];
 const shownTopic = (topic: string): string => topicNames.find(({ api }) => api === topic)?.shown ?? topic;
-const apiTopic = (topic: string): string => topicNames.find(({ shown }) => shown === topic)?.api ?? topic;
+/** Lines about nodes keep the topic of the API, because scripts read it. */
+const acceptedNames = [...topicNames, { api: 'member', shown: 'node' }];
+const apiTopic = (topic: string): string => acceptedNames.find(({ shown }) => shown === topic)?.api ?? topic;
 
 export function addEventsCommand(program: Command, host: CliHost): void {
   const events = program
@@ -31,7 +33,7 @@ export function addEventsCommand(program: Command, host: CliHost): void {
     .description('Show events as they happen, one per line, until Ctrl-C')
     .option(
       '--topics <topics>',
-      'Topics to show, separated by commas: job,run,attempt,output,leader,member (default: all except output)',
+      'Topics to show, separated by commas: job,run,attempt,output,leader,node (default: all except output)',
     )
     .option('--job <name>', 'Only events of this job')
     .option('--from <id>', 'Start after the event with this id; --json shows ids')

@@ -158,7 +158,10 @@ export async function owedWorkWarnings(
     const { not_repeated: listed = 0, waiting_deliveries: waiting = 0 } = objectIn(answer);
     const undo = `To restore the job with its work: carillon jobs undo ${visible(name)}`;
     if (listed + waiting > 0)
-      warnings.set(name, `Warning: ${visible(name)} still owes ${quantity(listed + waiting, 'run')}. ${undo}\n`);
+      warnings.set(
+        name,
+        `Warning: ${visible(name)} still has ${quantity(listed + waiting, 'run')} not done. ${undo}\n`,
+      );
   }
   return warnings;
 }

@@ -381,7 +381,7 @@ async function isSameTemplate(id: string, job: JsonObject, cronJob: JsonObject, 
 
 /** Returns a message if there is no node that can run one of the jobs. */
 async function findNodeProblem(taken: readonly Pair[], client: ApiClient): Promise<string | null> {
-  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the members' }));
+  const members = objectsIn(await client.ask({ method: 'GET', path: 'v1/members', about: 'the nodes' }));
   const nodes = members
     .filter((member) => textOf(member, 'statusText') === 'alive')
     .map((member) => tagsWithName(textOf(member, 'Name'), stringsIn(objectAt(member, 'Tags'))));

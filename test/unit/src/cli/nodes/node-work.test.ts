@@ -56,7 +56,7 @@ it.each(['remove', '--remove'])('members %s names them too', async (word) => {
 it('members show says what a reboot would interrupt, and what the node owes', async () => {
   const { state } = api.harness;
   expect((await run('members show n0')).out).toMatch(
-    /^Nothing is running on n0\.\n5 jobs .*only server.*owes no work/s,
+    /^Nothing is running on n0\.\n5 jobs .*only server.*None of its work is listed as not done/s,
   );
   // The server caches the running attempts for a moment.
   state.nowMs = wallMs(state.nowMs + 5_000);

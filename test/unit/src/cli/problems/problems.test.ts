@@ -21,7 +21,7 @@ it('carillon problems groups failures by cause, and shows who acknowledged them'
   const [, cause = ''] = await lines();
   expect(cause).toMatch(/^[0-9a-f]{8} {2}\S+ +2 {2}failed {2}db-4 is full +-$/);
   const acknowledge = ['problems', 'acknowledge', cause.slice(0, 8), '--name', 'Mira', '--note', 'makes room'];
-  expect((await api.cli(acknowledge)).out).toBe('Acknowledged: no more messages until it gets worse\n');
+  expect((await api.cli(acknowledge)).out).toBe('Acknowledged: no more alerts until it gets worse\n');
   expect((await lines())[1]).toMatch(/db-4 is full {2}Mira$/);
   expect((await api.cli(['problems', 'reopen', cause.slice(0, 8)])).exitCode).toBe(0);
   expect((await lines())[1]).toMatch(/db-4 is full {2}-$/);

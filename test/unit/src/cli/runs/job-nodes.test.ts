@@ -162,7 +162,7 @@ describe.each([
     run(() => null);
     expect((await cli('run', 'backup', '--failed-nodes')).error).toContain('rerun --not-done --job backup');
     api.members = hosts.map((name) => memberOf(name, name === 'h-0018' ? 'failed' : 'alive'));
-    expect((await cli('members', '--remove', 'h-0018')).error).toContain('h-0018 still owed 1 run');
+    expect((await cli('members', '--remove', 'h-0018')).error).toContain('h-0018 had 1 run not done');
   });
 
   it('get a warning if they run with other parameters than in their failed run', async () => {

@@ -271,7 +271,7 @@ it('jobs delete warns of failed and waiting deliveries, but only for the job tha
   world.deliver(2);
   const { error } = await cli('jobs', 'delete', 'a', 'other', '--yes');
   expect(error.match(/^Warning.*/gm)).toEqual([
-    'Warning: a still owes 2 runs. To restore the job with its work: carillon jobs undo a',
+    'Warning: a still has 2 runs not done. To restore the job with its work: carillon jobs undo a',
   ]);
 });
 
