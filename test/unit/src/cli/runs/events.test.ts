@@ -112,10 +112,10 @@ describe('carillon events', () => {
     );
   });
 
-  it('accepts the topics under the names that it prints', async () => {
+  it('accepts the topics under the names in its help', async () => {
     connections = [[listening, ended]];
-    await api.cli(['events', '--topics', 'run,attempt,job', '--count', '1'], terminal);
-    expect(new URLSearchParams(queries[0]).get('topics')).toBe('launch,execution,job');
+    await api.cli(['events', '--topics', 'run,attempt,job,node', '--count', '1'], terminal);
+    expect(new URLSearchParams(queries[0]).get('topics')).toBe('launch,execution,job,member');
   });
 
   it('resumes after the last event when the connection is lost, and reports missed events', async () => {
