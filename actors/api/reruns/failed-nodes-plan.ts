@@ -16,6 +16,11 @@ export const failedNodesPlan = objectOf({
   left_out: { ...listOf(text), description: "Sentences about work that can't be repeated now." },
 });
 
+interface NodeGroup {
+  readonly nodes: NodeName[];
+  readonly input: ValueOf<typeof runInput>;
+}
+
 interface NodeWork {
   readonly nodes: readonly NodeName[];
   readonly input?: RunInput | undefined;
@@ -29,12 +34,12 @@ function nodesOfStep({ job, purpose, input }: PlannedStep): readonly NodeName[] 
 
 export const workOfStep = (step: PlannedStep): NodeWork => ({ nodes: nodesOfStep(step), input: step.input });
 
-export function groupByInput(work: readonly NodeWork[]): readonly ValueOf<typeof nodeGroup>[] {
-  const groups = new Map<string, { readonly nodes: NodeName[]; readonly input: ValueOf<typeof runInput> }>();
+export function groupByInput(work: readonly NodeWork[]): readonly NodeGroup[] {
+  const groups = new Map<string, NodeGroup>();
   for (const { nodes, input: given = { params: {} } } of work) {
     const { node: _, ...input } = inputJson(given);
     const key = JSON.stringify([input, nodes.length === 0]);
-    const group = groups.get(key) ?? { nodes: [], input };
+    const group: NodeGroup = groups.get(key) ?? { nodes: [], input };
     group.nodes.push(...nodes);
     groups.set(key, group);
   }
