@@ -39,9 +39,10 @@ describe('a retry that sleeps in the record of a planned run', { timeout: 120_00
     expect(failed).toMatchObject({ next_attempt: { attempt: 2 } });
     expect(await cluster.ask('GET', '/v1/executions?job=remind&state=waiting')).toHaveLength(1);
     expect(await cluster.ask('GET', '/v1/jobs/remind/planned-counts')).toMatchObject({ waiting: 1 });
+    cluster.script = () => ({ runMs: 5 * MINUTE_MS });
     await cluster.runFor(4 * MINUTE_MS);
     expect(await cluster.ask('GET', `/v1/runs/${failed?.run}`)).toMatchObject({
-      executions: [{ attempt: 1 }, { attempt: 2 }],
+      attempts: [{ attempt: 1 }, { attempt: 2 }],
     });
   });
 });

@@ -2,7 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { WayOfEnding } from '../runs/attempts/endings.ts';
 import type { ResultDetails } from '../runs/attempts/execution-result.ts';
 import type { EarlierStart, OutsideProgress } from '../runs/attempts/outside-progress.ts';
-import type { ParentRun } from '../runs/chains/after.ts';
+import type { ParentRun } from '../runs/chains/records.ts';
 import type { Cause } from '../runs/records.ts';
 import type { Priority } from './records.ts';
 

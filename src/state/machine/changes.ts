@@ -36,7 +36,7 @@ import type { FreedPool } from '../pools/pools.ts';
 import type { JobEvent } from '../problems/job-events.ts';
 import type { Measurements } from '../runs/attempts/execution-result.ts';
 import type { EarlierStart } from '../runs/attempts/outside-progress.ts';
-import { parentRun } from '../runs/chains/after.ts';
+import { parentRun } from '../runs/chains/records.ts';
 import {
   type Cause,
   causes,

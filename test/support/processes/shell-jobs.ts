@@ -1,7 +1,7 @@
 import { createShellExecutor, type ShellExecutorOptions } from '../../../src/executors/shell/executor.ts';
 import { interpreterFor } from '../../../src/state/jobs/definition/script-config.ts';
 import type { ExecutionHandle, ExecutionResult, Executor, ProcessIdentity } from '../../../src/state/jobs/executors.ts';
-import type { ParentRun } from '../../../src/state/runs/chains/after.ts';
+import type { ParentRun } from '../../../src/state/runs/chains/records.ts';
 import { sampleOf } from '../sample.ts';
 import { inKeeper } from './kept-executor.ts';
 

@@ -2,12 +2,10 @@ import type { StringMap } from '../../../common/string-map.ts';
 import type { JobName } from '../../../common/units.ts';
 import { jobName, type WallMs, wallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
-import { listOf, oneOf, record, type Static, stringMap, text } from '../../../encoding/shapes.ts';
 import { jobLimits } from '../../jobs/limits.ts';
 import type { AfterRule, JobDefinition, JobRecord } from '../../jobs/records.ts';
 import { runLimits } from '../limits.ts';
-import { endedStatuses } from '../records.ts';
-import type { ParentResult } from './records.ts';
+import type { ParentResult, ParentRun } from './records.ts';
 
 const limits = {
   /** How many lines of each parent's output are passed to a job in its environment. */
@@ -140,19 +138,6 @@ export function awaitedParents({ after, waitsFor }: Pick<JobRecord, 'after' | 'w
 /** Returns the parents because of which a job couldn't start in its latest cycle. Null if it isn't blocked. */
 export const blockingParents = (job: Follower & Pick<JobRecord, 'blocked'>): readonly string[] | null =>
   job.blocked?.parents.flatMap((at) => parentsOf(job)[at] ?? []) ?? null;
-
-/** Information about a parent's run that is passed to the job that follows it. */
-export const parentRun = record({
-  job: text(),
-  status: oneOf(...endedStatuses),
-  /** ID of the run's last execution on each node. */
-  executions: listOf(text()),
-  /** The last lines of the run's output. */
-  output: text(),
-  /** Values that the run passes to the jobs that follow it. */
-  values: stringMap,
-});
-export type ParentRun = Static<typeof parentRun>;
 
 /** Name of the value that contains the HTTP status of an `http` job. */
 export const STATUS_VALUE = 'http_status';

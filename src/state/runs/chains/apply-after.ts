@@ -135,7 +135,8 @@ function joinParents(ledger: Ledger, child: JobRecord, parent: JobName, end: Wor
   const effects = eachPurposeOf(first.purpose, laterMs).flatMap((purpose): Effects => {
     const result = { ...first, purpose, parent: parentsOf(child).indexOf(parent) };
     if (!isCorrection) cycles.replaceStandIns(result);
-    const complete = cycles.add(result).filter((cycle) => cycles.join.isComplete(cycle));
+    const entered = cycles.add(result).filter((cycle) => cycles.join.isComplete(cycle));
+    const complete = [...entered, ...cycles.addUnheardLeadFor(result)];
     const decided = complete.flatMap((cycle) => decide(cycles, cycle, { type: 'result', last: result }, out));
     if (cycles.join.isWanted(result) && !decided.some((effect) => 'follows' in effect)) {
       const { job: _, ...run } = parentRunOf(parent, result);
@@ -278,7 +279,7 @@ export function decideChangedCycles(
 ): readonly ChildStart[] {
   const cycles = new OpenCycles(ledger, child);
   cycles.regroup();
-  // A new leader that has already run won't report, so its cycle is listed without waiting for the deadline.
+  // Retention may have deleted the run of a new leader by the time that the spares expire.
   cycles.addUnheardLeads(
     cycles.filter((cycle) => cycles.join.canExpire(cycle)),
     nowMs,

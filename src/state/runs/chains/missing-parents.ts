@@ -2,13 +2,10 @@ import { wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { dueDaysOf } from '../../../schedule/yearly-count.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import type { OutcomeRange } from '../history/history-records.ts';
-import { isDueOutcome, isOfDueTimes, minutesOfRange } from '../history/outcome-ranges.ts';
-import { readOutcomes } from '../history/stored-outcomes.ts';
 import { currentGapMs, forDueTime, isSameWork, purposeOf, wholeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { isPause } from '../reasons/reasons.ts';
-import type { RunPurpose } from '../records.ts';
+import { keyOfRunsSince, type Run, type RunPurpose, startedRuns } from '../records.ts';
 import { isRunResult } from '../results/run-results.ts';
 import { awaitsAll, isPoll, parentsOf } from './after.ts';
 import type { Join } from './join.ts';
@@ -85,27 +82,40 @@ export function findUnheardLead(join: Join, spare: Cycle, cycles: readonly Cycle
   return { ...wholeOf(work), origin: leading.root.name, gapMs: work.gapMs || currentGapMs(leading.root) };
 }
 
-/** Returns the first due time in a period for which a run of the job has ended. Retention may have deleted that run. */
+/** Returns the first due time in a period for which a run of the job has ended. */
 function endedDueWork(
-  { runs, reads }: Ledger,
+  ledger: Ledger,
   job: JobRecord,
   { fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number },
 ): RunPurpose | undefined {
-  const firstMs = wallMs(Math.max(0, Math.floor(fromMs) + 1));
-  const dueTimesIn = (range: OutcomeRange): readonly RunPurpose[] => {
-    if (!isDueOutcome(range.kind) || !isRunResult(range.kind) || !isOfDueTimes(range)) return [];
-    const [dueMs = range.lastMs] = minutesOfRange(range, firstMs, wallMs(range.lastMs + 1));
-    return [forDueTime(dueMs)];
+  const { runs } = ledger;
+  const isWanted = ({ type, id, forMs }: RunPurpose): boolean =>
+    type === 'first' && id === '' && fromMs < forMs && forMs <= untilMs;
+  let found: Run | undefined;
+  const check = (_: string, run: Run): boolean => {
+    const work = purposeOf(run);
+    if (work !== null && isWanted(work)) found = run;
+    return found === undefined;
   };
-  const begun =
+  const sinceMs = wallMs(Math.max(0, Math.floor(fromMs)));
+  runs.reads.scan('runs', startedRuns(job.name), check, keyOfRunsSince(job.name, sinceMs));
+  if (found !== undefined) return isRunResult(found.result) ? (purposeOf(found) ?? undefined) : undefined;
+  // Retention may have deleted the run. A job still knows its steps, or its last due time.
+  const known =
     parentsOf(job).length > 0
-      ? readSteps(reads, job.name, firstMs).map(({ purpose }) => purpose)
-      : readOutcomes(reads, job.name, firstMs, job).ranges.flatMap(dueTimesIn);
-  const openMs = new Set(runs.openRunsOf(job).map((run) => purposeOf(run)?.forMs));
-  return begun
-    .filter(({ type, id, forMs }) => type === 'first' && id === '' && firstMs <= forMs && forMs <= untilMs)
-    .sort((a, b) => a.forMs - b.forMs)
-    .find(({ forMs }) => !openMs.has(forMs));
+      ? readSteps(runs.reads, job.name, sinceMs).map(({ purpose }) => purpose)
+      : [forDueTime(job.highWaterMs)];
+  return known.find((work) => isWanted(work) && !mayBeLeftOut(ledger, job, work.forMs));
+}
+
+/** Whether any run of the job for this time or a later one was skipped or missed. */
+function mayBeLeftOut({ runs }: Ledger, { name }: JobRecord, forMs: number): boolean {
+  let isFound = false;
+  runs.visitAbsences(name, ({ absence }) => {
+    isFound = (absence?.toMs ?? 0) >= forMs;
+    return !isFound;
+  });
+  return isFound;
 }
 
 /** Later work doesn't count, because a busy job always has some. */

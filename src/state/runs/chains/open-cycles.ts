@@ -100,6 +100,13 @@ export class OpenCycles extends StoredCycles {
     });
   }
 
+  /** The same for a success that has just become a spare. By its deadline, a frequent leader may have forgotten that due time. */
+  addUnheardLeadFor(result: ParentResult): readonly Cycle[] {
+    if (result.outcome !== 'success' || isBelated(result.purpose)) return [];
+    const spares = this.filter((cycle) => cycle.results.includes(result) && this.join.canExpire(cycle));
+    return this.addUnheardLeads(spares, result.endedAtMs).map(([cycle]) => cycle);
+  }
+
   /** Without an ancestor or a due time that decides, a result goes to the current cycle. */
   #cyclesFor(result: ParentResult): readonly Cycle[] {
     const related = this.filter((cycle) => this.#awaits(cycle, result));

@@ -5,8 +5,9 @@ import { type ExecutionRecord, keyOfRun, type Run, type RunParent, type RunRef }
 import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/run-ledger.ts';
 import { findUndonePlan } from '../unrepeated/undone-plans.ts';
-import { extractLastLines, type ParentRun } from './after.ts';
+import { extractLastLines } from './after.ts';
 import { followsParentNodes, otherRunsOfWork } from './parent-nodes.ts';
+import type { ParentRun } from './records.ts';
 import { stepKey } from './step-records.ts';
 
 export const limits = {

@@ -1,6 +1,17 @@
 import type { JobName, Stamp, WallMs } from '../../../common/units.ts';
 import type { Static } from '../../../encoding/shapes.ts';
-import { amount, constant, count, later, listOf, long, oneOf, record } from '../../../encoding/shapes.ts';
+import {
+  amount,
+  constant,
+  count,
+  later,
+  listOf,
+  long,
+  oneOf,
+  record,
+  stringMap,
+  text,
+} from '../../../encoding/shapes.ts';
 import { endedStatuses, type RunParent, runPurpose } from '../records.ts';
 
 /** How the work of a parent has ended. */
@@ -53,3 +64,16 @@ export const resultOf = ({ results }: Pick<Cycle, 'results'>, parent: number): P
 
 /** Whether a cycle already has its date, because it is blocked or repeating. */
 export const isDecided = ({ blocked, repeats }: Cycle): boolean => (blocked ?? repeats) !== undefined;
+
+/** Information about a parent's run that is passed to the job that follows it. */
+export const parentRun = record({
+  job: text(),
+  status: oneOf(...endedStatuses),
+  /** ID of the run's last execution on each node. */
+  executions: listOf(text()),
+  /** The last lines of the run's output. */
+  output: text(),
+  /** Values that the run passes to the jobs that follow it. */
+  values: stringMap,
+});
+export type ParentRun = Static<typeof parentRun>;

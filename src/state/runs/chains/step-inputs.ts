@@ -1,17 +1,14 @@
 import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { isSameWork } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
-import type { RunParent, RunPurpose, WorkRef } from '../records.ts';
-import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { findUndonePlan, isPlannedWork } from '../unrepeated/undone-plans.ts';
-import { type ParentRun, parentsOf } from './after.ts';
+import type { RunPurpose, WorkRef } from '../records.ts';
+import { parentsOf } from './after.ts';
 import { followsParentNodes } from './parent-nodes.ts';
-import { ParentRuns } from './parent-runs.ts';
+import { readPassed } from './passed-results.ts';
 import { type ParentResult, parentRunOf } from './records.ts';
 import { type ChainStep, stepKey } from './step-records.ts';
 import { limits } from './stored-cycles.ts';
@@ -79,27 +76,6 @@ function copyOf(ledger: Ledger, job: JobRecord, parent: JobName, result: ParentR
   if (followsParentNodes(job) && (stored.succeeded + stored.failed > 1 || stored.purpose?.type === 'part'))
     return undefined;
   return readPassed(ledger, run);
-}
-
-const readPassed = (ledger: Ledger, run: RunParent): ParentRun =>
-  new ParentRuns({
-    ...ledger.runs.reads,
-    job: (name) => ledger.job(name),
-    outputPart: (attempt, from) => ledger.runs.output(attempt).subarray(from),
-  }).resultOf(run);
-
-/** A child can fail for a million planned runs of its parent, which must not keep a run for each of them. */
-export function withPassedResults(ledger: Ledger, { passed: given, ...listed }: UnrepeatedRun): UnrepeatedRun {
-  const { job, purpose, state, follows } = listed;
-  if (follows === undefined || state === 'blocked' || !isPlannedWork(purpose) || !ledger.hasRules(release012Level))
-    return listed;
-  const kept = given ?? findUndonePlan(ledger.runs.reads, job, purpose)?.passed ?? [];
-  const copyFor = (parent: RunParent) =>
-    kept.find(({ runStamp }) => runStamp === parent.runStamp) ?? {
-      runStamp: parent.runStamp,
-      run: readPassed(ledger, parent),
-    };
-  return { ...listed, passed: follows.map(copyFor) };
 }
 
 /** Stores a step, and deletes the oldest ones of its job. */

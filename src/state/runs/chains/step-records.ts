@@ -1,8 +1,7 @@
 import type { WallMs } from '../../../common/units.ts';
 import { amount, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
 import { runPurpose, type WorkRef } from '../records.ts';
-import { parentRun } from './after.ts';
-import { parentResult } from './records.ts';
+import { parentResult, parentRun } from './records.ts';
 
 /** With which results of its parents a job has started for a cycle. */
 export const chainStep = record({

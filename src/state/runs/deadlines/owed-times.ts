@@ -6,7 +6,6 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { parentsOf } from '../chains/after.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
-import { isOfDueTimes } from '../history/outcome-ranges.ts';
 import { type DueRange, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
 import { findPeriodReason } from '../launch/launch-rules.ts';
 import { purposeOf, sourceOf } from '../launch/purposes.ts';
@@ -68,6 +67,9 @@ function repeatsDueTime(state: FateReads['state'], { name }: JobRecord, { kind, 
   const purpose = run && purposeOf(run);
   return purpose != null && sourceOf(purpose) === 'due_time';
 }
+
+const isOfDueTimes = ({ runStamp, isTrial, isRequest, reason }: OutcomeRange): boolean =>
+  (runStamp ?? isTrial ?? isRequest ?? reason?.request) === undefined;
 
 /** If the leader has stopped launching, the next due time never gets a record. */
 function unlaunchedTime({ state, rules }: FateReads, job: JobRecord, fromMs: WallMs): readonly WallMs[] {

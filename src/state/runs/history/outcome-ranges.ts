@@ -12,9 +12,6 @@ import type { OutcomeKind, OutcomeRange } from './history-records.ts';
 export const isDueOutcome = (kind: OutcomeKind): kind is DueOutcome =>
   kind !== 'waited' && kind !== 'repeated' && kind !== 'settled';
 
-export const isOfDueTimes = ({ runStamp, isTrial, isRequest, reason }: OutcomeRange): boolean =>
-  (runStamp ?? isTrial ?? isRequest ?? reason?.request) === undefined;
-
 type Outcome = Pick<OutcomeRange, 'kind' | 'reason' | 'waitedFor' | 'isTrial' | 'runStamp' | 'isRequest'>;
 
 /**

@@ -12,7 +12,7 @@ import {
   sortedStringMap,
   text,
 } from '../../../encoding/shapes.ts';
-import { parentRun } from '../chains/after.ts';
+import { parentRun } from '../chains/records.ts';
 import { reasonShape } from '../reasons/reasons.ts';
 import { runInput, runParent, runPurpose, workRef } from '../records.ts';
 

@@ -7,7 +7,7 @@ import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
-import { withPassedResults } from '../chains/step-inputs.ts';
+import { withPassedResults } from '../chains/passed-results.ts';
 import { forDueTime, isSameWork, sourceOf } from '../launch/purposes.ts';
 import { planListChanged } from '../planned/plan-events.ts';
 import type { WorkRef } from '../records.ts';

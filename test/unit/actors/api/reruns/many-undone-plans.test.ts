@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { jobName, nodeName } from '../../../../../src/common/units.ts';
+import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { limits as foldLimits } from '../../../../../src/state/reruns/fold-plans.ts';
 import { rerunLimits } from '../../../../../src/state/reruns/limits.ts';
 import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
@@ -122,13 +122,18 @@ describe('a long list of planned runs that are not done', () => {
   });
 
   it('forgets a removed node in steps', () => {
-    const world = afterOutage({ latestOnly: true });
-    const naming = () => world.state.reader.list('undonePlans').filter(({ onlyNode }) => onlyNode !== undefined);
-    expect(naming()).toHaveLength(FAILED);
-    world.state.apply({ type: 'releaseNode', node: nodeName('n0'), nowMs: world.state.nowMs });
-    expect(naming()).toHaveLength(FAILED - 200);
+    const world = new ReminderWorld();
+    const { state } = world;
+    for (const key of keys) world.put(key, '1ms');
+    state.nowMs = wallMs(state.nowMs + 1);
+    state.startPlans();
+    state.assignAll(['n0', 'n1']);
+    for (const attempt of state.running('remind')) state.finish(attempt, attempt.node === 'n0' ? 'success' : 'failed');
+    expect(undone(world)).toBe(FAILED);
+    state.apply({ type: 'releaseNode', node: nodeName('n1'), nowMs: state.nowMs });
+    expect(undone(world)).toBe(FAILED - 200);
     world.pass(1);
-    expect([naming(), undone(world)]).toEqual([[], FAILED]);
+    expect(undone(world)).toBe(0);
   });
 
   it("of a child keeps the values of the parent's runs, but not the runs", () => {

@@ -61,6 +61,15 @@ describe('a cycle without the result of a parent', () => {
     expect([of('r', world.until('2027-03-03T22:00Z')), world.notDone()]).toEqual([[], ['r 03-02 blocked']]);
   });
 
+  it('is listed if the job gains an hourly leader that has already run, and keeps one run', () => {
+    const world = join(['o', 'p'], '0 10 * * * *', '0 20 * * * *');
+    world.save('first', { schedule: '0 0 * * * *', retention: { count: 1 } });
+    world.until('2027-03-01T03:05Z');
+    world.save('r', follows('first', 'o', 'p'));
+    world.until('2027-03-01T20:50Z');
+    expect(world.notDone()).toEqual(['r 03-01 blocked']);
+  });
+
   it('is listed if that parent was only disabled for an hour', () => {
     const world = join(['o', 'p']);
     world.until('2027-03-02T01:10Z');
