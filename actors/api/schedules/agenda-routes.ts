@@ -1,8 +1,9 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { flag, integer, moment, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
-import { isPausedByFailures } from '../../../src/state/jobs/records.ts';
+import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import { mayRunOn, placeTest, selectedNodes } from '../../../src/state/nodes/job-places.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
@@ -119,6 +120,8 @@ function* entriesJson(
   { entries }: Agenda,
 ): TimeSliced<readonly ShownEntry[]> {
   const upcoming = { usualMs: usualDurations(services.state), pauses: services.state.list('schedulePauses') };
+  // A thousand items can be the planned runs of one job.
+  const jobOf = oncePerKey((name: JobName) => services.state.job(name));
   const shown: ShownEntry[] = [];
   const described = withDetails(entries);
   let read = 0;
@@ -126,8 +129,8 @@ function* entriesJson(
     const { atMs, state, reason, count, items } = entry;
     const jobs: ShownJob[] = [];
     for (const item of described.has(entry) ? items : []) {
-      const job = itemJson(services, item, state === 'upcoming' ? upcoming : null);
-      if (job !== null) jobs.push(job);
+      const job = jobOf(item.job);
+      if (job !== undefined) jobs.push(itemJson(services, job, item, state === 'upcoming' ? upcoming : null));
       read += 1;
       if (read % JOBS_PER_SLICE === 0) yield;
     }
@@ -158,9 +161,10 @@ interface Upcoming {
   readonly pauses: readonly SchedulePause[];
 }
 
-/** A job in an entry. Null if it was deleted in the meantime. `upcoming` is null for past runs. */
+/** A job in an entry. `upcoming` is null for past runs. */
 function itemJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
+  job: JobRecord,
   {
     job: name,
     atMs,
@@ -171,10 +175,8 @@ function itemJson(
     ignoresPauses,
   }: AgendaEntry['items'][number],
   upcoming: Upcoming | null,
-): ShownJob | null {
-  const { state, rules } = services;
-  const job = state.job(name);
-  if (job === undefined) return null;
+): ShownJob {
+  const { rules } = services;
   const { schedule, timezone, parentJob, after, tags } = job;
   const past = run && {
     execution: executionId(run.stamp, run.node),

@@ -92,7 +92,7 @@ function latestSharedWork(state: StateReads, job: JobRecord): WallMs {
 const EXAMINED_RUNS = 20;
 
 function listedWork(state: StateReads, name: JobName, { unrepeated, highWaterMs }: Progress): readonly Unfinished[] {
-  const listed = unrepeated === null ? [] : latestUnrepeated(state, name).slice(-EXAMINED_RUNS);
+  const listed = unrepeated === null ? [] : latestUnrepeated(state, name, EXAMINED_RUNS).slice(-EXAMINED_RUNS);
   return listed.flatMap((run) => {
     const { purpose, nodes, atMs } = run;
     const shown = stateOfListed(run);
