@@ -56,8 +56,13 @@ class Planners {
  * Floods empty servers with reminders that are due at once. The flood itself leaves hardly any backlog, so a burst shows
  * how fast the servers deliver afterwards.
  */
-export async function measureFlood(scope: Scope, durationMs: number, report: Report): Promise<void> {
-  const { cluster, arrivals } = await startReminding(scope);
+export async function measureFlood(
+  scope: Scope,
+  durationMs: number,
+  report: Report,
+  profiler: Profiler,
+): Promise<void> {
+  const { cluster, arrivals } = await startReminding(scope, profiler.program);
   const bystander = await Bystander.start(scope, cluster);
   const planners = new Planners(cluster.servers.map(({ url }) => openPool(scope, url, CONNECTIONS_PER_SERVER)));
   const deliveryRate = (fromMs: number, toMs: number): number =>
@@ -72,7 +77,7 @@ export async function measureFlood(scope: Scope, durationMs: number, report: Rep
   const acceptedBefore = planners.accepted;
   const fromMs = Date.now();
   await bystander.watch(report, async () => {
-    await planners.plan(CONNECTIONS_PER_SERVER, fromMs + durationMs, Date.now);
+    await profiler.during('flood', () => planners.plan(CONNECTIONS_PER_SERVER, fromMs + durationMs, Date.now));
     report(figure('accepted', 'per second', (1_000 * (planners.accepted - acceptedBefore)) / (Date.now() - fromMs)));
     report(figure('refused requests', 'count', planners.refused));
   });
@@ -82,4 +87,5 @@ export async function measureFlood(scope: Scope, durationMs: number, report: Rep
     ...figure('delivered', 'per second', deliveryRate(fromMs, fromMs + durationMs), atLeast(afterwards / 2, 'half')),
     baseline: { contender: 'after the flood', value: afterwards },
   });
+  await profiler.collect(cluster);
 }

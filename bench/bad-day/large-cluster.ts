@@ -10,7 +10,7 @@ import { jobCalling } from '../reminders/reminder.ts';
 import { changeStates } from '../reminders/stored-plans.ts';
 import { Cluster } from '../support/cluster.ts';
 import { call } from '../support/http.ts';
-import { carillon, type NodeProcess } from '../support/node-process.ts';
+import { carillon, type NodeProcess, type NodeProgram } from '../support/node-process.ts';
 import { Bystander } from './bystander.ts';
 import { emptyLog } from './emptied-log.ts';
 import { figure, type Report, timed } from './figures.ts';
@@ -28,15 +28,20 @@ export interface LargeCluster {
 }
 
 /** Starts three servers with the job of the reminders, and their application. */
-export async function startReminding(scope: Scope) {
+export async function startReminding(scope: Scope, program: NodeProgram) {
   const { url, arrivals } = await startApplication(scope);
-  const cluster = await Cluster.start(scope, 3, carillon, ['--untagged-jobs=one']);
+  const cluster = await Cluster.start(scope, 3, program, ['--untagged-jobs=one']);
   await call(await cluster.leader(), '/v1/jobs', jobCalling(url));
   return { cluster, arrivals };
 }
 
-export async function startLargeCluster(scope: Scope, backlog: Backlog, report: Report): Promise<LargeCluster> {
-  const { cluster, arrivals } = await startReminding(scope);
+export async function startLargeCluster(
+  scope: Scope,
+  backlog: Backlog,
+  report: Report,
+  program = carillon,
+): Promise<LargeCluster> {
+  const { cluster, arrivals } = await startReminding(scope, program);
   const { servers } = cluster;
   for (const server of servers) await call(server, '/v1/jobs/remind?consistent');
   await Promise.all(servers.map((server) => server.stop()));

@@ -28,6 +28,7 @@ export interface Setting {
   readonly attempt: (step: () => Promise<void>) => Promise<void>;
   /** Returns the cluster that the parts share. The first call starts it. */
   readonly large: () => Promise<LargeCluster>;
+  readonly profiler: Profiler;
   readonly waiting: number;
   readonly backupFile: string;
   readonly floodMs: number;
@@ -44,7 +45,7 @@ export const backlogOf = (waiting: number): Backlog => ({
   sleeping: Math.ceil(waiting / 200),
 });
 
-async function compareViews({ scope, report, attempt, large, waiting }: Setting): Promise<void> {
+async function compareViews({ scope, report, attempt, large, waiting, profiler }: Setting): Promise<void> {
   const smallMs = new Map<string, number>();
   await scope.within(async (own) => {
     const small = await startLargeCluster(own, backlogOf(waiting / 100), () => undefined);
@@ -57,11 +58,13 @@ async function compareViews({ scope, report, attempt, large, waiting }: Setting)
     if (value === undefined) continue;
     const shared = await large();
     await attempt(async () => {
-      const largeMs = await measureView(scope, shared, view);
+      const largeMs = await profiler.during(name, () => measureView(scope, shared, view));
       const reading = figure(`CPU time of ${name}`, 'ms', largeMs, atMost(2 * value, 'twice'));
       report({ ...reading, baseline: { contender: 'a hundredth of the state', value } });
     });
   }
+  const { cluster } = await large();
+  await profiler.collect(cluster);
 }
 
 async function watchCommands({ report, large }: Setting, ...commands: readonly string[]): Promise<void> {
@@ -132,7 +135,7 @@ async function rerun({ report, large, rerunMs }: Setting): Promise<void> {
 
 /** The rerun changes the state, and the restore ends the cluster, so they come last. */
 export const parts: Readonly<Record<string, (setting: Setting) => Promise<void>>> = {
-  flood: ({ scope, floodMs, report }) => measureFlood(scope, floodMs, report),
+  flood: ({ scope, floodMs, report, profiler }) => measureFlood(scope, floodMs, report, profiler),
   views: compareViews,
   backup: backUp,
   join: joinServer,

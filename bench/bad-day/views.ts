@@ -9,7 +9,7 @@ import type { NodeProcess } from '../support/node-process.ts';
 import { processorMsOf } from '../support/processes.ts';
 import { type LargeCluster, runCommand } from './large-cluster.ts';
 
-const VISITS = 3;
+const VISITS = 7;
 
 type View = (server: NodeProcess) => Promise<void>;
 

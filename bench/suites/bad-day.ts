@@ -28,11 +28,12 @@ export const badDaySuite = (options: ComparisonOptions, rerunSeconds: number | n
       rerunMs: 1_000 * (rerunSeconds ?? Number.POSITIVE_INFINITY),
     };
     const backupFile = join(suiteScope.makeDirectory(), 'bad-day.backup');
+    const profiler = new Profiler(suiteScope, options.profiles);
     const failedParts = new Set<string>();
     let shared: Promise<LargeCluster> | undefined;
 
     async function largeCluster(report: Report): Promise<LargeCluster> {
-      shared ??= startLargeCluster(suiteScope, backlogOf(sizes.waiting), report);
+      shared ??= startLargeCluster(suiteScope, backlogOf(sizes.waiting), report, profiler.program);
       const large = await shared;
       // An earlier part may have ended a server.
       await startEnded(large.cluster);
@@ -50,7 +51,7 @@ export const badDaySuite = (options: ComparisonOptions, rerunSeconds: number | n
           failedParts.add(name);
           process.stderr.write(`  failed: ${String(error)}\n`);
         });
-      const setting = { ...sizes, backupFile, report, attempt, large: () => largeCluster(report) };
+      const setting = { ...sizes, backupFile, profiler, report, attempt, large: () => largeCluster(report) };
       await attempt(() => suiteScope.within((scope) => measure({ ...setting, scope })));
       return { readings, curves: [] };
     }
