@@ -83,7 +83,7 @@ const setPlannedRuns = route('PUT /v1/jobs/:job/planned-runs', {
           const failures = new Map(
             refusals.map(({ at, code, message }) => [items[at]?.run.id, { code: toApiErrorCode(code), message }]),
           );
-          done.push(...part.map(({ key, prepared }) => resultOf(key, prepared, failures.get(key) ?? null)));
+          for (const { key, prepared } of part) done.push(resultOf(key, prepared, failures.get(key) ?? null));
           if (done.length < runs.length) return () => services.after(0, () => reply(setNext));
           const refused = done.filter(({ run }) => run === undefined).length;
           if (refused === 0) return { results: done };

@@ -73,7 +73,7 @@ export interface Frame {
 /** Maximum number of rows that are requested and shown per section. Further rows are only counted. */
 const maxRows = 500;
 const briefRows = 3;
-/** `status` only requests this many waiting runs. It shows their queues instead. */
+/** `status` sums up waiting runs by their queues, so it needn't download more than this many of them. */
 const briefWaitingRows = 20;
 const briefCauses = 6;
 const headLines = 3;

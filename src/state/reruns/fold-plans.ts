@@ -63,7 +63,7 @@ export class FoldedPlans {
       }
     }
     if (further.length === 0) return { ...plan, leftOut };
-    // The ID leaves out their number. A plan could otherwise never be started while some runs still fail.
+    // The ID doesn't depend on the number of further runs. While runs keep failing, each plan would be outdated at once.
     const id = shortHash([plan.id, ...further.map(({ jobId }) => jobId)].join());
     return { ...plan, id, leftOut, further };
   }
