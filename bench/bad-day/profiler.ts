@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import type { Cluster } from '../../test/simulation/actions/harness/cluster.ts';
 import type { Scope } from '../frame/scope.ts';
 import { profiled, saveProfiles } from '../midnight/profiles.ts';
+import type { Cluster } from '../support/cluster.ts';
 import { carillon, type NodeProgram } from '../support/node-process.ts';
 
 /** Cuts the CPU profiles of the servers into one folder for each measurement. Without a target folder, it does nothing. */
