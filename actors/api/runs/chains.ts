@@ -14,6 +14,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { criticalPath, type Delay, findDelays, periodOf } from '../../../src/state/runs/chains/chain-delays.ts';
 import { endWords } from '../../../src/state/runs/explanations/repetition.ts';
+import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
 import type { RunResult } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { formatDuration, LocalTimes } from '../../../src/state/schedules/local-time.ts';
@@ -180,8 +181,7 @@ function runJson(
 ): ValueOf<typeof chainRun> {
   const { runStamp, job, state, dueMs, startMs, endMs, executions, parents, repeats, usualMs } = run;
   const last = executions.at(-1);
-  const retry =
-    state === 'waiting' ? services.state.waitingWork(job).find((work) => work.runStamp === runStamp) : undefined;
+  const retry = state === 'waiting' ? waitingAttemptsOfRun(services.state, { job, runStamp })[0] : undefined;
   const reason = run.reason || (retry === undefined ? '' : (shownAttempt(services, retry)?.text ?? ''));
   const shownDelay = runStamp === null ? null : delay;
   return {

@@ -242,9 +242,10 @@ export class JobTimes {
     const endOfSecondMs = wallMs(Math.min(this.#nowMs, atMs % 1_000 === 0 ? atMs + 999 : atMs));
     const findParent = (parent: string): ParentSituation =>
       isBlocked(outcome?.reason) ? this.#parentInCycle(parent, atMs, unrepeated) : findLastRun(state, parent, atMs);
-    const waiting = state
-      .waitingWork(this.#name)
-      .filter(({ scheduledAtMs, runStamp }) => scheduledAtMs === atMs && (runs[0]?.runStamp ?? runStamp) === runStamp);
+    const waiting =
+      record !== null && runs.length > 0
+        ? waitingAttemptsOfRun(state, record)
+        : state.waitingWork(this.#name).filter(({ scheduledAtMs }) => scheduledAtMs === atMs);
     return {
       atMs,
       nowMs: this.#nowMs,

@@ -176,3 +176,10 @@ describe('a repeated request for a run that has started', () => {
     expect(world.put('k', at)).toMatchObject([200, { state: 'started' }]);
   });
 });
+
+it('why says that a run waits for its retry, however many others do', () => {
+  const world = withPlans(keysUpTo(120), { retries: 1, retention: { count: 200, age: null } });
+  world.fails = () => true;
+  world.pass(MINUTE_MS);
+  expect(world.ask('GET', '/v1/jobs/remind/why')[1]).toMatchObject({ outcome: 'waiting' });
+});
