@@ -71,7 +71,7 @@ export const usage = `npm run bench -- [options]
   --sustain SECONDS  how long the suite 'memory' runs jobs while it measures (default: 60; its targets require 1200)
   --help             print this help
 
-With --only midnight, fleet or reminders (bad-day has --case, --waiting and --profile):
+With --only midnight, fleet or reminders:
   --case NAME        only run this case; can be repeated
   --system NAME      only measure this system: ${systemKeys.join(', ')}; can be repeated
   --jobs NUMBER      number of jobs (default: depends on the case; Dkron gets at most 5000)
@@ -84,7 +84,7 @@ With --only reminders, --jobs is the number of reminders (default: 20000), and t
   --waiting NUMBER   number of planned runs in the case 'waiting' (default: 50 times --jobs)
   --bullmq FOLDER    a folder in which 'npm install bullmq ioredis' has run; redis-server must be in PATH
 
-With --only bad-day, there is --case, and also:
+With --only bad-day, there are --case and --profile, and also:
   --waiting NUMBER   number of waiting runs (default: 1000000); a fifth as many are not done
   --sustain SECONDS  the longest time for which the rerun is watched (default: until its end)`;
 

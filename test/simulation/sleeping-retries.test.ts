@@ -31,6 +31,28 @@ describe('a retry that sleeps in the record of a planned run', { timeout: 120_00
     }
   });
 
+  it('is still explained after another run for its time was cancelled, and a deletion was undone', async () => {
+    const cluster = await Cluster.start({ agents: 0 });
+    await cluster.apply({
+      name: 'remind',
+      schedule: '@manually',
+      command: 'true',
+      retries: 12,
+      retry: { interval: '5m' },
+    });
+    cluster.script = () => ({ fails: true });
+    const runs = ['ann', 'bob'].map((key) => ({ key, at: '2026-01-01T00:00:00Z' }));
+    await cluster.ask('PUT', '/v1/jobs/remind/planned-runs?create', { runs });
+    await cluster.runFor(10_000);
+    await cluster.ask('DELETE', '/v1/jobs/remind/planned-runs/bob');
+    const waiting = { answer: expect.stringMatching(/^Failed; attempt 2 of 13 starts at [\d:]+$/) };
+    expect(await cluster.ask('GET', '/v1/jobs/remind/why')).toMatchObject(waiting);
+    for (const action of ['delete', 'undo']) await cluster.must(`jobs ${action} remind --yes`);
+    await cluster.runFor(10_000);
+    expect(await cluster.ask('GET', '/v1/jobs/remind/why')).toMatchObject(waiting);
+    expect(await cluster.ask('GET', '/v1/problems')).toMatchObject({ causes: [] });
+  });
+
   it('is shown with its failed attempt, which outlasts later runs', async () => {
     const cluster = await withSleepingRetry({ schedule: '@manually', retention: { count: 2 } });
     expect((await cluster.cli('why remind')).out).toContain('ttempt 2 of 2');

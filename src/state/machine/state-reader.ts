@@ -29,6 +29,7 @@ import { latestEntries } from '../runs/history/timeline.ts';
 import { runLimits } from '../runs/limits.ts';
 import { findSleepingRun } from '../runs/planned/find-plan.ts';
 import { countSleepers } from '../runs/planned/plan-counts.ts';
+import { nextRetries } from '../runs/planned/plan-lists.ts';
 import { isOpenRun, isPlanned, sleepingAttemptOf } from '../runs/planned/planned-record.ts';
 import {
   absentRuns,
@@ -421,11 +422,12 @@ export class StateReader extends StoredTables {
     return this.list('work', `${job}\0`);
   }
 
-  /** The same, with the retries of those of its latest runs that sleep in their own records. */
+  /** The same, with the retries of those of its latest runs that sleep in their own records, or else with the next such retry. */
   waitingWork(job: JobName): readonly UnplacedWork[] {
-    const latest = countSleepers(this, job) === 0 ? [] : this.#latestRuns(job, runLimits.executionsPerJob, () => true);
+    if (countSleepers(this, job) === 0) return this.openWork(job);
+    const latest = this.#latestRuns(job, runLimits.executionsPerJob, () => true);
     const retries = latest.filter(isPlanned).flatMap((run) => sleepingAttemptOf(run) ?? []);
-    return [...this.openWork(job), ...retries];
+    return [...this.openWork(job), ...(retries.length > 0 ? retries : nextRetries(this, job, 1))];
   }
 
   /** Returns executions that were recorded as lost. */

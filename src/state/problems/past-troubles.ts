@@ -33,7 +33,11 @@ export function recordPastTroubles(
   if (job.disabled || isCurrent || (history === null && known.length > 0)) return;
   for (const { problem } of known) problems.discard(problem.id, job.name, nowMs);
   const successMs = job.lastSuccess === null ? 0 : wallMsOfInstant(job.lastSuccess);
-  const failures = job.failure !== null ? failuresOf({ problems, runs, nodeRows }, job, history === null) : [];
+  // A planned run that was cancelled or moved after a failed attempt leaves its job failing, but is no problem.
+  const hasOnlySettledPlans =
+    job.unrepeated === null && problems.reads.get('planFailures', ledger.idOf(job.name)) !== undefined;
+  const failures =
+    job.failure !== null && !hasOnlySettledPlans ? failuresOf({ problems, runs, nodeRows }, job, history === null) : [];
   const earlier = (history ?? []).filter(
     ({ kind, firstMs, isTrial }) =>
       firstMs > successMs && isTrial !== true && ['failed', 'partially_failed', 'lost'].includes(kind),

@@ -132,7 +132,9 @@ export class JobTimes {
     const ended = this.#executions.filter(({ cause }) => cause !== 'manual' || due.previousMs === null);
     const waiting = this.#sources.state
       .waitingWork(this.#name)
-      .flatMap((work) => (work.reason === 'child' ? work.scheduledAtMs : []));
+      .flatMap((work) =>
+        work.reason === 'child' || (work.reason === 'retry' && ended.length === 0) ? work.scheduledAtMs : [],
+      );
     const known = [
       due.previousMs,
       this.#outcomes.latestMs(),
@@ -223,18 +225,26 @@ export class JobTimes {
   /** Returns everything that is known about the job at the given time. */
   at(askedMs: WallMs): Situation {
     const { state, cluster } = this.#sources;
-    const definition = this.#versions.find(({ fromMs }) => fromMs <= askedMs) ?? null;
     const job = state.job(this.#name);
     const due = this.#dueInfo(askedMs);
     const atMs = due.isDue || this.#outcomes.of(askedMs) !== null ? askedMs : this.#nearbyRun(askedMs);
     const record = this.#runAt(atMs);
     const runs = record?.executions.toSorted((a, b) => a.attempt - b.attempt) ?? [];
+    const waiting =
+      record !== null && runs.length > 0
+        ? waitingAttemptsOfRun(state, record)
+        : state.waitingWork(this.#name).filter(({ scheduledAtMs }) => scheduledAtMs === atMs);
+    // A run can be planned for a time before its job was created, or before its deletion was undone.
+    const first = record !== null || waiting.length > 0 ? this.#versions.at(-1) : undefined;
+    const definition = this.#versions.find(({ fromMs }) => fromMs <= askedMs) ?? first ?? null;
+    const unrepeated = this.#findUnrepeated(atMs, (run) => run.atMs === atMs);
+    // Planned runs can share a time, and then only some of them may have been dismissed.
+    const isSettled = unrepeated === null && waiting.length === 0 && record?.result !== null;
     // The versions of an instance are those of its job, whose tags don't name the node.
     const inForce = isInstanceName(this.#name) ? job : (definition?.job ?? job);
     const placed = inForce?.heartbeat === null ? inForce : null;
     const tags = placed === null ? null : neededTags(placed);
     const live = liveTags(cluster.regionMembers());
-    const unrepeated = this.#findUnrepeated(atMs, (run) => run.atMs === atMs);
     const times = new LocalTimes(this.zone, atMs);
     const outcome = this.#outcomes.of(atMs) ?? this.#noteAt(atMs);
     const pauses = definition === null ? [] : this.#pausesAt(atMs, definition.job);
@@ -242,10 +252,6 @@ export class JobTimes {
     const endOfSecondMs = wallMs(Math.min(this.#nowMs, atMs % 1_000 === 0 ? atMs + 999 : atMs));
     const findParent = (parent: string): ParentSituation =>
       isBlocked(outcome?.reason) ? this.#parentInCycle(parent, atMs, unrepeated) : findLastRun(state, parent, atMs);
-    const waiting =
-      record !== null && runs.length > 0
-        ? waitingAttemptsOfRun(state, record)
-        : state.waitingWork(this.#name).filter(({ scheduledAtMs }) => scheduledAtMs === atMs);
     return {
       atMs,
       nowMs: this.#nowMs,
@@ -272,7 +278,8 @@ export class JobTimes {
       pauses,
       runsAfterPause: job?.disabled === false && runsAfterPause(state, pauses, this.#name),
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
-      isDismissed: unrepeated === null && this.#outcomes.settlementOf(atMs)?.code === 'dismissed',
+      isDismissed:
+        isSettled && record?.result !== 'succeeded' && this.#outcomes.settlementOf(atMs)?.code === 'dismissed',
       isSkipped:
         skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs ||
         this.#outcomes.settlementOf(atMs)?.code === 'skipped_by_user',
