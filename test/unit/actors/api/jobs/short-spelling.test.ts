@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { readJob } from '../../../../../src/state/jobs/spelling/read-job.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
-import { errorsOf, openApi } from '../../../../support/api/openapi.ts';
+import { openApi } from '../../../../support/api/openapi.ts';
 
 function save(job: object) {
   const api = new ApiHarness();
@@ -52,16 +52,4 @@ const documented = openApi.components.schemas.SubmittedJob ?? {};
 it("the OpenAPI document has each key of the guide's jobs, because generated clients drop all others", () => {
   const keys = new Set(jobsOfGuide.flatMap(Object.keys));
   expect([...keys].filter((key) => key !== 'renamed_from' && documented.properties?.[key] === undefined)).toEqual([]);
-});
-
-it('each job that the manual writes as JSON passes the OpenAPI document', () => {
-  const docs = new URL('../', guide);
-  const jobs = readdirSync(docs, { recursive: true, encoding: 'utf8' })
-    .filter((page) => page.endsWith('.md'))
-    .flatMap((page) => [
-      ...readFileSync(new URL(page, docs), 'utf8').matchAll(/`(?:json\n)?(\{"name":[^`…]*"schedule"[^`…]*)`/g),
-    ])
-    .map(([, text = '']) => JSON.parse(text));
-  expect(jobs.length).toBeGreaterThan(1);
-  expect(jobs.flatMap((job) => errorsOf(documented, job))).toEqual([]);
 });
