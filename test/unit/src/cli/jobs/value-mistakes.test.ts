@@ -14,6 +14,12 @@ it.each([[{}], [{ timeoutt: '1s' }]])('all wrong values are reported at once, al
   expect(error.match(/job "a".*/g)).toEqual(Object.keys(wrong).map((key) => expect.stringContaining(key)));
 });
 
+it("a wrong name or time limit doesn't hide the other wrong values", async () => {
+  const wrong = { name: 'A', timezone: 'Berlin', timeout: 'soon', mem_limit: 'much', catchup: { window: 'long' } };
+  const { error } = await apply(wrong);
+  expect(error.match(/job "A".*/g)).toEqual(Object.keys(wrong).map((key) => expect.stringContaining(key)));
+});
+
 it("a misspelled key isn't also reported as missing", async () => {
   expect((await apply({ schedule: undefined, schedul: '@daily' })).error.match(/job "a"/g)).toHaveLength(1);
 });
