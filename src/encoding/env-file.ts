@@ -7,11 +7,21 @@ export const limits = {
   envNesting: 50,
 } as const;
 
+export interface EnvFile {
+  readonly variables: ReadonlyMap<string, string>;
+  /** The lines whose values refer to a variable that has neither a value nor a default. */
+  readonly linesWithUnsetVariables: readonly number[];
+}
+
 export type ParsedEnvFile =
-  | { readonly ok: true; readonly variables: ReadonlyMap<string, string> }
+  | ({ readonly ok: true } & EnvFile)
   | { readonly ok: false; readonly line: number; readonly error: string };
 
-type Lookup = (name: string) => string | undefined;
+interface Lookup {
+  find(name: string): string | undefined;
+  /** For a variable without a default. If it isn't set, this notes the line and returns an empty string. */
+  expand(name: string): string;
+}
 
 class InvalidLine extends Error {}
 
@@ -19,12 +29,20 @@ class InvalidLine extends Error {}
 export function parseEnvFile(text: string, inherited: ReadonlyMap<string, string>): ParsedEnvFile {
   const reader = new EnvReader(text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n'));
   const variables = new Map<string, string>();
-  const lookup: Lookup = (name) => variables.get(name) ?? inherited.get(name);
+  const notedLines = new Set<number>();
+  const lookup: Lookup = {
+    find: (name) => variables.get(name) ?? inherited.get(name),
+    expand(name) {
+      const value = lookup.find(name);
+      if (value === undefined) notedLines.add(reader.line());
+      return value ?? '';
+    },
+  };
   let characters = 0;
   try {
     while (reader.findEntry()) {
       const name = reader.name();
-      const value = reader.value(lookup) ?? lookup(name);
+      const value = reader.value(lookup) ?? lookup.find(name);
       if (value === undefined) continue;
       if (value.includes('\0')) throw new InvalidLine('the value contains a NUL character');
       characters += value.length;
@@ -35,7 +53,7 @@ export function parseEnvFile(text: string, inherited: ReadonlyMap<string, string
     if (error instanceof InvalidLine) return { ok: false, line: reader.line(), error: error.message };
     throw error;
   }
-  return { ok: true, variables };
+  return { ok: true, variables, linesWithUnsetVariables: [...notedLines] };
 }
 
 const tooLong = (): InvalidLine => new InvalidLine(`the values are longer than ${limits.envFileBytes} characters`);
@@ -46,6 +64,7 @@ class EnvReader {
   readonly #text: string;
   #at = 0;
   #entryAt = 0;
+  #entryLine = 1;
 
   constructor(text: string) {
     this.#text = text;
@@ -55,11 +74,12 @@ class EnvReader {
   findEntry(): boolean {
     this.#take(/\s*/y);
     while (this.#take(/#[^\n]*\s*/y) !== null);
+    this.#entryLine += this.#text.slice(this.#entryAt, this.#at).split('\n').length - 1;
     this.#entryAt = this.#at;
     return this.#at < this.#text.length;
   }
 
-  line = (): number => this.#text.slice(0, this.#entryAt).split('\n').length;
+  line = (): number => this.#entryLine;
 
   name(): string {
     this.#take(/export[ \t]+(?=\w)/y);
@@ -124,7 +144,7 @@ function interpolate(text: string, lookup: Lookup, depth = 0): string {
       result += braced(text.slice(at, end), lookup, depth);
       at = end + 1;
       pattern.lastIndex = at;
-    } else result += found[0] === '$$' ? '$' : (lookup(found[0].slice(1)) ?? '');
+    } else result += found[0] === '$$' ? '$' : lookup.expand(found[0].slice(1));
     if (result.length > limits.envFileBytes) throw tooLong();
   }
   return result + text.slice(at);
@@ -144,7 +164,8 @@ function braced(inner: string, lookup: Lookup, depth: number): string {
   const [, name, operator = '', argument = ''] = /^([A-Za-z_]\w*)(?:(:?[-+?])(.*))?$/s.exec(inner) ?? [];
   if (name === undefined)
     throw new InvalidLine('the braces contain no name. For a literal $, put the value in single quotes');
-  const value = lookup(name);
+  if (operator === '') return lookup.expand(name);
+  const value = lookup.find(name);
   const isSet = value !== undefined && (value !== '' || !operator.startsWith(':'));
   if (operator.endsWith('+')) return isSet ? interpolate(argument, lookup, depth + 1) : '';
   if (isSet) return value;

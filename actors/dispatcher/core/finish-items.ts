@@ -11,6 +11,7 @@ import {
   stopLine,
   storedOutput,
 } from '../../../src/state/outputs/outputs.ts';
+import { quotableOutput, relocatePasswords } from '../../../src/state/outputs/printed-passwords.ts';
 import type { Ending } from '../../../src/state/runs/attempts/endings.ts';
 import { deadKeeperKey, plainEnding } from '../../../src/state/runs/attempts/endings.ts';
 import { detailsOf } from '../../../src/state/runs/attempts/execution-result.ts';
@@ -42,6 +43,7 @@ export function createFinishItem(
   const isNote = output.length < Math.min(finished.output.length, storedBytes) / 2;
   const outputTimes = isAsWritten ? finished.outputTimes : undefined;
   const droppedLines = isAsWritten ? stored.droppedLines : undefined;
+  const printedPasswords = isAsWritten ? finished.printedPasswords : relocatePasswords(finished, output);
   return {
     job: start.job,
     stamp: start.stamp,
@@ -58,7 +60,10 @@ export function createFinishItem(
             ...finished,
             outputTimes,
             droppedLines,
-            ending: isAsWritten ? finished.ending : endingAfterProcessors(start.job, finished, output),
+            printedPasswords,
+            ending: isAsWritten
+              ? finished.ending
+              : endingAfterProcessors(start.job, finished, quotableOutput(output, printedPasswords)),
           },
     ),
     retryAtMs: finished.isFinal === true ? noRetry : nextAttemptAt(start, finished, wallMsOf(now.wallNs), chooser),

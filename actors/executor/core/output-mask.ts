@@ -2,6 +2,7 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import { escapedForms } from '../../../src/encoding/escaped-forms.ts';
 import type { ExecutionEvents, ExecutionHandle } from '../../../src/state/jobs/executors.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
+import { relocatePasswords } from '../../../src/state/outputs/printed-passwords.ts';
 import { secretLimits } from '../../../src/state/secrets/limits.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import type { Written } from './live-output.ts';
@@ -222,9 +223,11 @@ export class MaskedRun {
       ended: (result) => {
         pass(stream.end(), 0);
         const { error, values, measured } = result;
+        const written = this.#written(result, true);
         events.ended({
           ...result,
-          ...this.#written(result, true),
+          ...written,
+          ...(result.printedPasswords && { printedPasswords: relocatePasswords(result, written.output) ?? [] }),
           error: mask.text(error),
           ...(values === undefined ? {} : { values: maskedValues(mask, values) }),
           ...(measured?.exchange === undefined

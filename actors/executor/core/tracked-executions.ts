@@ -16,6 +16,7 @@ import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
 import { closingLine, encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
+import { quotableOutput, relocatePasswords } from '../../../src/state/outputs/printed-passwords.ts';
 import { type Ending, plainEnding, shutdownLines } from '../../../src/state/runs/attempts/endings.ts';
 import { detailsOf } from '../../../src/state/runs/attempts/execution-result.ts';
 import type {
@@ -155,12 +156,13 @@ export function createWorkEnd(
   const cutBytes = pieces.reduce((sum, piece) => sum + piece.length, 0) - joined.length;
   // If the output is too long, the error line is the first part to be removed. It doesn't count as dropped output.
   const droppedBytes = result.droppedBytes + Math.max(0, cutBytes - before.length);
+  const printedPasswords = relocatePasswords(result, joined);
   const ending = {
     success,
     output: joined,
     droppedBytes,
     ...(result.isFinal === true ? { isFinal: true } : {}),
-    ...detailsOf(withFields(result, { ending: endingOf(job, result, stop) })),
+    ...detailsOf(withFields(result, { ending: endingOf(job, result, stop), printedPasswords })),
   };
   if (droppedBytes === 0) return ending;
   const cut = result.output.subarray(0, Math.max(0, cutBytes - before.length));
@@ -176,7 +178,7 @@ function endingOf(job: string, result: ExecutionResult, stop: StopCause): Ending
     return { ...explainEnding(way, { job, error, output: encodeText('') }), line };
   }
   if (success) return exitCode ? plainEnding(way) : undefined;
-  const ending = explainEnding(way, { job, error, output, remark });
+  const ending = explainEnding(way, { job, error, output: quotableOutput(output, result.printedPasswords), remark });
   const line = noteOf(result, stop);
   // The problem is named after the shutdown, not after its signal or the last words of the job.
   if (line !== '' && stop !== null) return { ...plainEnding(way, ending.error), line, cause: line, key: line };

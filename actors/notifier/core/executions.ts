@@ -8,6 +8,7 @@ import {
   wasStopped,
 } from '../../../src/notifications/notifications.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
+import { quotableOutput } from '../../../src/state/outputs/printed-passwords.ts';
 import { firstResultOf } from '../../../src/state/runs/attempts/attempt-state.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
@@ -34,7 +35,7 @@ export const idOf = ({ stamp, node }: ExecutionRecord): string => executionId(st
 /** `executions`: all stored executions of the same run. */
 export const withOutput = (
   record: ExecutionRecord,
-  output: string,
+  output: Uint8Array,
   executions: readonly ExecutionRecord[] = [record],
 ): NotifiedExecution =>
   withFields(record, {
@@ -42,7 +43,7 @@ export const withOutput = (
     job: jobOfInstance(record.job),
     outcome: record.state.result,
     executions: executions.map(summaryOf),
-    output,
+    output: outputText(quotableOutput(output, record.printedPasswords)),
     isTrial: isTrialRun(record),
     ...(firstResultOf(record) === 'lost' && hasSucceeded(record) && { isCorrected: true }),
   });

@@ -373,7 +373,7 @@ export class NotifierCore {
   #runOf(record: ExecutionRecord, executions: readonly ExecutionRecord[]): NotifiedExecution {
     const output = this.#options.reads.output(record);
     const ending = readFailure({ outputPart: (_, start, end) => output.subarray(start, end) }, record);
-    const run = withOutput(record, outputText(output), executions);
+    const run = withOutput(record, output, executions);
     return ending ? withFields(run, { ending }) : run;
   }
 
@@ -453,7 +453,7 @@ export class NotifierCore {
   }
 
   #endedAfterDeletion(step: Step, { execution, output, result }: DroppedEnd): void {
-    const run = withOutput(execution, outputText(output));
+    const run = withOutput(execution, output);
     if (run.outcome !== 'success' || this.#gone?.runStamp !== run.runStamp) this.#gone = run;
     this.#checkUsage(step, run);
     this.#reportEnd(step, run);

@@ -3,7 +3,7 @@ import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { StringMap } from '../../common/string-map.ts';
 import { decodeBase64 } from '../../encoding/bytes.ts';
-import { parseEnvFile } from '../../encoding/env-file.ts';
+import { type EnvFile, parseEnvFile } from '../../encoding/env-file.ts';
 import { parseGoDuration, quoteAsGo } from '../../encoding/go-text.ts';
 import { Accounts } from '../../platform/processes/accounts.ts';
 import { jobSystem } from '../../platform/processes/job-system.ts';
@@ -162,6 +162,8 @@ export interface ShellJob {
   /** Memory limit in bytes. Null if there is none. */
   readonly memoryLimitBytes: bigint | null;
   readonly successCodes: ReadonlySet<number>;
+  /** Empty if the job has no `env_file`. */
+  readonly envFile: EnvFile;
 }
 
 /** Thrown if a job's config is invalid. The execution fails with this message. */
@@ -217,8 +219,8 @@ function readJob(
   const memoryLimitBytes = memoryLimitOf(config.mem_limit ?? '');
   const successCodes = successCodesOf(config.success_codes ?? '');
   const ofUser = user === null ? [] : variablesOf(user.name, user.home);
-  const ofFile = variablesIn(envFileText, new Map([...inherited, ...ofUser]), config);
-  const environment = jobEnvironment(new Map([...inherited, ...ofFile, ...ofUser]), request, nodeKey);
+  const envFile = envFileOf(envFileText, new Map([...inherited, ...ofUser]), config);
+  const environment = jobEnvironment(new Map([...inherited, ...envFile.variables, ...ofUser]), request, nodeKey);
   const [name = '', ...args] = words;
   const directory = config.cwd ?? '';
   const workingDirectory = directory === '' ? null : resolve(directory);
@@ -228,7 +230,7 @@ function readJob(
     throw new BadJob('exec: environment variable contains NUL');
   }
   const plan = { program, argumentZero: name, args, environment, workingDirectory, account, input };
-  const job = { plan, script, interpreter, timeoutNs, memoryLimitBytes, successCodes };
+  const job = { plan, script, interpreter, timeoutNs, memoryLimitBytes, successCodes, envFile };
   const hasNul = args.some((word) => word.includes('\0'));
   if (account !== null && !hasNul && isHiddenFromAgent(program, workingDirectory)) {
     return { ...job, plan: startedByUser(plan) };
@@ -284,17 +286,13 @@ function wordsOf(config: ExecutionRequest['config']): readonly string[] {
   return split.words;
 }
 
-function variablesIn(
-  text: string,
-  inherited: ReadonlyMap<string, string>,
-  config: StringMap,
-): ReadonlyMap<string, string> {
-  if (text === '') return new Map();
+function envFileOf(text: string, inherited: ReadonlyMap<string, string>, config: StringMap): EnvFile {
+  if (text === '') return { variables: new Map(), linesWithUnsetVariables: [] };
   // Compose is started in the folder of the file. Without this variable, `${PWD}/data` would be `/data`.
   const folder = dirname(envFilePathOf(config, inherited));
   const parsed = parseEnvFile(text, new Map([...inherited, ['PWD', folder]]));
   if (!parsed.ok) throw new BadJob(`env_file ${config.env_file}, line ${parsed.line}: ${parsed.error}`);
-  return parsed.variables;
+  return parsed;
 }
 
 /** Returns the account of a job, null if that is the agent's own, or why it can't be found. */

@@ -7,6 +7,7 @@ import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../../notifications/notify-policy.ts';
 import { inflated, plainLengthOf, plainOutput } from '../../outputs/compressed-outputs.ts';
+import { quotableOutput } from '../../outputs/printed-passwords.ts';
 import { withSharedKey } from '../../problems/named-errors.ts';
 import { addSuccess } from '../../reruns/run-series.ts';
 import { waitAgain } from '../calls/returned-calls.ts';
@@ -177,7 +178,7 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
       ? {
           ownerEmail: job.ownerEmail,
           notify: job.notify,
-          output: plainOutput(item, item.output),
+          output: quotableOutput(plainOutput(item, item.output), item.printedPasswords),
           measured: item.measured,
         }
       : null,

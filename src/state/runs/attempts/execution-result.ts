@@ -10,7 +10,7 @@ import {
   sortedStringMap,
   text,
 } from '../../../encoding/shapes.ts';
-import { oldestLevel } from '../../machine/command-levels.ts';
+import { oldestLevel, release012Level } from '../../machine/command-levels.ts';
 import { ending } from './endings.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
@@ -39,6 +39,10 @@ const podFacts = record({
 });
 export type PodFacts = Static<typeof podFacts>;
 
+/** Where a password begins in an output, and its length. */
+const printedPassword = record({ bytesFromEnd: count(), bytes: count() });
+export type PrintedPassword = Static<typeof printedPassword>;
+
 /**
  * The optional part of an execution's result. The journal of the node, the messages to the leader, the log and the
  * execution's record all contain these fields, and derive their encodings from this list. Fields are identified by
@@ -65,6 +69,10 @@ export const resultDetails = {
   isReturned: later(flag),
   /** Set if the output is compressed, to this length. Only servers set it. */
   compressedBytes: later(count()),
+  /** A probable error in the job's settings that only its node can notice. It doesn't affect the result. */
+  warning: later(text()),
+  /** The passwords in the output that must not be quoted. See `quotableOutput`. */
+  printedPasswords: later(listOf(printedPassword)),
 };
 export type ResultDetails = StaticFields<typeof resultDetails>;
 
@@ -81,6 +89,8 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   retryDelayMs: oldestLevel,
   isReturned: oldestLevel,
   compressedBytes: oldestLevel,
+  warning: release012Level,
+  printedPasswords: release012Level,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

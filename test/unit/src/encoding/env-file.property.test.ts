@@ -66,3 +66,11 @@ it('names a line of any text that it refuses', () => {
     }),
   );
 });
+
+it.each([
+  ['PW=foo%bar\r\n\r\n# note\r\nREPO="/backups/%{HOSTNAME}/%other"', [1, 4]],
+  ['A="two\nlines"\nB=%{NONE:-%other}', [3]],
+  ["A='foo%bar'\nB=a%%b%1\nC=%EMPTY%A\nD=%{NONE:-}%{NONE+%other}%{SET:-%other}\nNONE", []],
+])('in %j, the lines %j have variables that are not set', (text, lines) => {
+  expect(parseEnvFile(dollars(text), inherited)).toMatchObject({ linesWithUnsetVariables: lines });
+});

@@ -5,6 +5,7 @@ import { decodeFrames, encodeFrame } from '../../../../../actors/executor/journa
 import { messageCodec } from '../../../../../actors/transport/message-registry.ts';
 import { monoMs, wallNs } from '../../../../../src/common/units.ts';
 import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
+import { locatePasswords, quotableOutput } from '../../../../../src/state/outputs/printed-passwords.ts';
 import { type ResultDetails, readableBy } from '../../../../../src/state/runs/attempts/execution-result.ts';
 import type { FinishedWork } from '../../../../../src/state/runs/attempts/node-messages.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
@@ -42,8 +43,41 @@ it('all details of a result reach the record of the execution unchanged', () => 
   expect(harness.executions('a')).toMatchObject([{ state: { result: 'success' }, droppedBytes: 4, ...details }]);
 });
 
+it.each([
+  ['a stop adds a line', 'request', 100, ''],
+  ['the output is shortened', null, 20, ''],
+  ['a processor adds a line', null, 100, 'checked\n'],
+] as const)('a printed password is not quoted if %s', (_, stop, limitBytes, added) => {
+  const harness = new StateHarness();
+  harness.setJob('a');
+  harness.launch('a', 10_000);
+  const { start } = harness.changesOf('executionOpened')[0] ?? expect.fail('no execution was started');
+  const output = Buffer.from('trying sesame\nERROR: bad sesame\n');
+  const printedPasswords = locatePasswords(output, [Buffer.from('sesame')]) ?? [];
+  const result = { success: false, error: 'exit status 1', exitCode: 1, output, droppedBytes: 0, printedPasswords };
+  const { id, job, assignedAtNs: atNs } = start;
+  const finished = { ...createWorkEnd(job, result, stop, limitBytes), id, job, startedAtNs: atNs, finishedAtNs: atNs };
+  const processed = Buffer.concat([finished.output, Buffer.from(added)]);
+  const item = createFinishItem(
+    { start },
+    finished,
+    processed,
+    { wallNs: atNs, monoMs: monoMs(0) },
+    { below: () => 0 },
+    100,
+  );
+
+  const stored = Buffer.from(item.output).toString();
+  expect(stored).toContain('bad sesame');
+  expect(Buffer.from(quotableOutput(item.output, item.printedPasswords)).toString()).toBe(
+    stored.replaceAll('sesame', '***'),
+  );
+  expect(JSON.stringify(item.ending)).not.toContain('sesame');
+});
+
 it('removes exactly the details that the oldest server in the cluster cannot read', () => {
   const namesAt = (level: number): readonly string[] => Object.keys(readableBy(level, { job: 'a', ...details }));
+  expect(readableBy(oldestLevel, { warning: 'line 2', printedPasswords: [] })).toEqual({});
   expect(namesAt(oldestLevel - 1)).toEqual(['job']);
   expect(namesAt(oldestLevel)).toEqual(['job', ...Object.keys(details)]);
 });
