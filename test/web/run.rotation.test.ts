@@ -48,6 +48,15 @@ describe('the page of a run', needsBrowser, () => {
     });
   });
 
+  it('names the line of an env_file whose variable is not set', async () => {
+    const file = `${node().dataDir}/job.env`;
+    writeFileSync(file, 'A=1\nPW=foo$bar\n');
+    await create({ name: 'cut', executor_config: { command: 'true', env_file: file } });
+    await visit(await run('cut', '?wait'), async (page) => {
+      await page.getByRole('status').getByText('env_file, line 2').waitFor();
+    });
+  });
+
   it('searches the whole output, and can jump to the next or previous match, the next error or a line number', async () => {
     const lines = (from: number, to: number) =>
       `for i in $(seq ${from} ${to}); do echo "row $i from db-$((i % 1000))"; done`;

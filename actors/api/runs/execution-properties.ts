@@ -20,6 +20,10 @@ const resultProperties = {
   memory_bytes: { ...count, description: 'Highest memory usage of all processes of a shell job together.' },
   response_bytes: { ...count, description: 'Length of the response body of an HTTP job.' },
   nothing_to_do: { ...flag, description: 'Whether the exit code was one of `nothing_to_do_codes`.' },
+  warning: {
+    ...text,
+    description: 'A probable error that the node has noticed, such as an unset variable in `env_file`.',
+  },
   pod: {
     ...objectOf({
       namespace: text,
@@ -36,11 +40,12 @@ type ResultJson = {
 };
 
 /** The values of `resultProperties`. */
-export const resultJson = ({ measured, pod, hadNothingToDo }: ResultDetails): ResultJson => ({
+export const resultJson = ({ measured, pod, hadNothingToDo, warning }: ResultDetails): ResultJson => ({
   cpu_ms: measured?.cpuMs,
   memory_bytes: measured?.memoryBytes,
   response_bytes: measured?.responseBytes,
   nothing_to_do: hadNothingToDo,
+  warning,
   pod,
 });
 

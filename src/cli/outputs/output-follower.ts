@@ -12,6 +12,7 @@ import {
   isRunning,
   jobPath,
   reportHttpStatus,
+  reportWarnings,
 } from '../runs/execution-requests.ts';
 import { describeRest } from './missing-output.ts';
 import { OutputPrinter } from './output-printer.ts';
@@ -86,7 +87,10 @@ export async function printRun(
         continue;
       }
       const isWaiting = attempts.some((attempt) => textOf(attempt, 'state') === 'waiting');
-      if (!isWaiting && !['running', 'waiting'].includes(textOf(found, 'state'))) return found;
+      if (!isWaiting && !['running', 'waiting'].includes(textOf(found, 'state'))) {
+        reportWarnings(found, host);
+        return found;
+      }
       const answerText = textOf(found, 'answer');
       if (answerText !== told) host.output.error(`${visible(answerText)}\n`);
       told = answerText;

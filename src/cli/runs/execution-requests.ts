@@ -1,7 +1,7 @@
 import { isJsonObject, type JsonObject, type KeyOf, memberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import type { AnyExecution, AnyJob, Listed } from '../client/answer-types.ts';
-import { type ApiClient, codeOf, objectsIn, refusalOf } from '../client/api-client.ts';
+import type { Answer, AnyExecution, AnyJob, Listed } from '../client/answer-types.ts';
+import { type ApiClient, codeOf, objectsIn, objectsOf, refusalOf } from '../client/api-client.ts';
 import type { CliHost } from '../program/types.ts';
 import { shownTime } from '../show/table.ts';
 
@@ -56,6 +56,12 @@ export function httpStatusText(execution: AnyExecution): string {
 export function reportHttpStatus(execution: AnyExecution, { output }: Pick<CliHost, 'output'>): void {
   const text = httpStatusText(execution);
   if (text !== '') output.error(`${text}\n`);
+}
+
+/** Reports what the nodes of a run have noticed. Retries and other nodes usually repeat a warning. */
+export function reportWarnings(run: Answer<'GET /v1/runs/{run}'>, { output }: Pick<CliHost, 'output'>): void {
+  const warnings = new Set(objectsOf(run, 'attempts').map((attempt) => textOf(attempt, 'warning')));
+  for (const warning of warnings) if (warning !== '') output.error(`Warning: ${visible(warning)}\n`);
 }
 
 /** Returns why a run was missed or skipped, in the words of the web interface. `key` has the text for programs. */

@@ -20,6 +20,7 @@ import {
   isGone,
   jobPath,
   reportHttpStatus,
+  reportWarnings,
   statusAfter,
 } from './execution-requests.ts';
 import { showNodeRuns } from './node-runs.ts';
@@ -316,6 +317,7 @@ async function readRunResult(
   const run = objectIn(found);
   const lastAttempt = objectsOf(run, 'attempts').at(-1);
   if (lastAttempt !== undefined) reportHttpStatus(lastAttempt, host);
+  reportWarnings(run, host);
   reportAbsence(run, host);
   const { state } = run;
   return isResult(state) ? state : null;

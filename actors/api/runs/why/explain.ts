@@ -266,8 +266,10 @@ function runFacts(run: ExecutionRecord, kind: 'run' | 'previous', { times }: Sit
       : `. ${onNodeOf(run) === '' ? 'A ping' : state.isByApplication || hadNoResult(run) ? 'The application' : 'Its node'} later reported that it ${state.result === 'success' ? 'succeeded' : 'failed'}`;
   const how = outcome === 'failed' && stop === null && ending !== undefined ? describeEnding(ending) : '';
   const endMs = wallMsOf(run.finishedAtNs);
+  const warnings = kind === 'run' && run.warning !== undefined ? [`Warning: ${run.warning}`] : [];
   return [
     started,
+    ...warnings.map((text) => fact(kind, text, null)),
     fact(kind, `${ends[outcome]}${onNodeOf(run)} after ${ranFor(run)}${how && `: ${how}`}${correction}`, endMs, {
       run,
       // If the execution was lost and its node reported a result later, that result is ignored here, because the text

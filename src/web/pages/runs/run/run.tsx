@@ -88,6 +88,7 @@ function Run({ run, runs }: RunProps) {
           {refused.message}
         </Notice>
       )}
+      {run.warning !== undefined && <Notice>{run.warning}</Notice>}
       <SameProblem run={run} runs={runs} />
       <div className="run-body">
         <LogView run={run} />
