@@ -23,7 +23,7 @@ WORKDIR /carillon
 COPY --from=build /build/package.json ./
 COPY --from=build /build/node_modules node_modules
 COPY --from=build /build/dist dist
-COPY bin/container.sh bin/carillon.cjs bin/give-up-vote.cjs bin/
+COPY bin/container.sh bin/container-health.sh bin/carillon.cjs bin/give-up-vote.cjs bin/
 COPY --from=build --chown=node:node /build/data /data
 # Links the default data directory to the volume. An environment variable would override the user's configuration file.
 RUN ln -s /data carillon.data \
@@ -37,12 +37,8 @@ EXPOSE 8080 8946/tcp 8946/udp 6868
 # Makes the API reachable from outside the container. With Dkron's name for this variable, users can override the
 # address with either CARILLON_HTTP_ADDR or DKRON_HTTP_ADDR.
 ENV DKRON_HTTP_ADDR=:8080
-# Checks the address that these two variables set, and uses HTTPS if a variable sets a certificate. The certificate
-# isn't verified, because it may be for any host name. Command line flags can't be taken into account. An agent has no
-# API, and is healthy as long as it runs. The start period ends with the first success. It is long because a server
-# checks all its data after a crash.
-HEALTHCHECK --interval=10s --timeout=3s --start-period=6h \
-  CMD ["node", "-e", "if (require('node:fs').existsSync('carillon.data/ran-as-agent')) process.exit(0); const { env } = process; const address = env.CARILLON_HTTP_ADDR || env.DKRON_HTTP_ADDR || ':8080'; const tls = env.CARILLON_CERT_FILE || env.DKRON_CERT_FILE; if (tls) env.NODE_TLS_REJECT_UNAUTHORIZED = '0'; fetch((tls ? 'https://' : 'http://') + address.replace(/^:/, '127.0.0.1:') + '/health').then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"]
+# The start period ends with the first success. It is long because a server checks all its data after a crash.
+HEALTHCHECK --interval=10s --timeout=3s --start-period=6h CMD ["/carillon/bin/container-health.sh"]
 # `docker stop` kills the container after 10 seconds, even if the node still waits for jobs. Increase its --time, or set
 # a shorter --drain-timeout.
 # Without a command, it starts a single server.

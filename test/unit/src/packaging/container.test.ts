@@ -98,14 +98,14 @@ describe('the container image', () => {
     const asked: (string | undefined)[] = [];
     const server = createServer(({ url }, answer) => {
       asked.push(url);
-      answer.end();
+      answer.writeHead(url === '/health' ? 200 : 503).end();
     }).listen(0);
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
-    const [, check = '[]'] = /HEALTHCHECK.*\n +CMD (.*)/.exec(dockerfile) ?? [];
-    const [, ...args] = JSON.parse(check) as string[];
-    const exitCodeWith = async (env: NodeJS.ProcessEnv): Promise<unknown> =>
-      (await once(spawn(process.execPath, args, { env, cwd: folder?.path }), 'exit'))[0];
+    const exitCodeWith = async (variables: NodeJS.ProcessEnv, ...args: string[]): Promise<unknown> => {
+      const options = { env: { PATH: process.env.PATH, ...variables }, cwd: folder?.path };
+      return (await once(spawn(path.join(root, 'bin/container-health.sh'), args, options), 'exit'))[0];
+    };
     const nowhere = '127.0.0.1:1';
     folder = new TemporaryFolder();
     const data = path.join(folder.path, 'carillon.data');
@@ -117,6 +117,9 @@ describe('the container image', () => {
     expect(await exitCodeWith({ DKRON_HTTP_ADDR: `${hasIpv6 ? '[::]' : '0.0.0.0'}:${port}` })).toBe(0);
     expect(await exitCodeWith({ CARILLON_HTTP_ADDR: nowhere, DKRON_HTTP_ADDR: `:${port}` })).toBe(1);
     expect(asked).toEqual(['/health', '/health']);
+    expect(await exitCodeWith({ DKRON_HTTP_ADDR: `:${port}` }, '/health/ready')).toBe(1);
+    // Without TLS, the check must not start Node.js or any other program.
+    expect(await exitCodeWith({ DKRON_HTTP_ADDR: `:${port}`, PATH: data })).toBe(0);
     server.close();
 
     const { certificate: cert, key } = serverPair(newAuthority(), 'n0');
