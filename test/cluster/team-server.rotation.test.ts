@@ -46,7 +46,7 @@ async function prepare(folder: TemporaryFolder) {
       const isReady = async () => (await fetch(`http://127.0.0.1:${apiPort}/health/ready`)).ok;
       await waitUntil(() => isReady().catch(() => false), { what: 'the server is ready', deadlineMs: 120_000 });
       const [, program, ...words] = server.healthcheck.test;
-      await execute(program, words, { env });
+      await execute(program, words, { cwd, env });
       await carillon(apply.command.map((word: string) => (word.startsWith('/') ? inImage(word) : word)));
       await work();
     } finally {
