@@ -67,7 +67,9 @@ describe('with a Docker engine,', { ...needsFeature('npm run campaign docker', c
   beforeEach(() => {
     folder = new TemporaryFolder();
   });
-  afterEach(async () => {
+  afterEach(async ({ task }) => {
+    if (task.result?.state === 'fail')
+      console.error((await attempt('docker ps --all --quiet | xargs -rn 1 docker logs --tail 30 2>&1')).stdout);
     await engine.clear();
     folder.remove();
   }, timeout);
