@@ -31,7 +31,7 @@ function load() {
   const { Script } = require('node:vm');
   const loaded = {};
   new Script('(exports, require) => {' + bytes + '\\n}', { filename }).runInThisContext()(loaded, require);
-  return loaded.default;
+  return loaded;
 }
 for (const name of ${JSON.stringify(Object.keys(require('yaml')))})
   Object.defineProperty(exports, name, { enumerable: true, get: () => (parser ??= load())[name] });
