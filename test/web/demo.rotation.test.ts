@@ -25,7 +25,8 @@ const views = [
   ['why-wide-light', 'jobs/sales-report/why', 'orders-export failed'],
   ['chain-wide-light', 'jobs/catalogue-embeddings/chain', 'cache-warm'],
   ['nights-wide-light', 'jobs/sales-report/nights', 'too many connections'],
-  ['job-nodes-wide-light', 'jobs/tmp-cleanup', 'db1, shop1'],
+  ['job-nodes-wide-light', 'jobs/tmp-cleanup', 'Read-only file system'],
+  ['reminders-wide-light', 'jobs/trial-reminder', 'trial-4756'],
   ['heartbeat-wide-light', 'jobs/office-nas-backup', 'copied 1,204 files'],
 ] as const;
 
@@ -69,6 +70,19 @@ async function exploreDays(page: Page): Promise<void> {
   await selected.getByText('could not obtain a lock').waitFor();
 }
 
+/** A job without tags, like that of the README, runs once. The cleanup really fails on one node. */
+async function checkNewRuns(url: string): Promise<void> {
+  const headers = { 'content-type': 'application/json' };
+  const post = async (target: string, body = {}) =>
+    (await fetch(`${url}/v1/${target}`, { method: 'POST', headers, body: JSON.stringify(body) })).json();
+  const settings = await (await fetch(`${url}/v1/settings`)).json();
+  expect(settings).toMatchObject({ untagged_jobs: 'one', clock_change: 'once', catchup_window: 'half_interval' });
+  await post('jobs', { name: 'backup', schedule: '@manually', command: 'true' });
+  expect(await post('jobs/backup/runs?wait=60')).toMatchObject({ attempts: [{ success: true }] });
+  expect(await post('jobs/tmp-cleanup@db1/runs?wait=60')).toMatchObject({ state: 'failed' });
+  expect(await post('jobs/tmp-cleanup@shop1/runs?wait=60')).toMatchObject({ state: 'succeeded' });
+}
+
 describe('npm run demo', needsBrowser, () => {
   it('shows months with an outage, a chain, a heartbeat and two hosts, and leaves nothing behind', {
     timeout: 600_000,
@@ -106,6 +120,7 @@ describe('npm run demo', needsBrowser, () => {
       }
       const answer = await fetch(`${url}/v1/jobs/backup-billing-db/runs?wait=0`, { method: 'POST' });
       expect(await answer.json()).toMatchObject({ attempts: [{ node_name: 'db1' }] });
+      await checkNewRuns(url);
       expect([...complaints, ...barriers]).toEqual([]);
     } finally {
       await browser.close();

@@ -77,10 +77,12 @@ function lastNightMs({ zone, nowMs }: Demo): number {
  * - Two months ago, the monthly invoices were only sent by a rerun.
  * - Four days ago, a report was disabled.
  * - Three days ago, the disk of a backup was full. Its run was repeated.
+ * - For three days, the cleanup has been failing on the database host.
  * - Two days ago, a job got retries, and a retry of another one succeeded.
  * - Last night, the export of the orders failed, which blocked the sales report. Then the server was down for 83
  *   minutes. Nobody has repeated these runs.
  * - For five hours, an import has been failing. Somebody is working on it.
+ * - The shop has planned reminders for the next days. The first one is due in five minutes.
  */
 export function playHistory(store: Store, demo: Demo): void {
   const { days, frequentDays, zone, nowMs } = demo;
@@ -103,9 +105,11 @@ export function playHistory(store: Store, demo: Demo): void {
       'no orders were exported',
     ],
   };
-  const behave = (name: string, atMs: number): Behaviour => {
-    const { seconds = 0, lines = [], error } = shopJobs.find((job) => job.name === name) ?? {};
-    const [isFailing = () => error !== undefined && atMs > nowMs - 5 * HOUR, ...errorLines] = failures[name] ?? [];
+  const behave = (name: string, atMs: number, node: string): Behaviour => {
+    const { seconds = 0, lines = [], error, failingNode } = shopJobs.find((job) => job.name === name) ?? {};
+    const isBroken =
+      failingNode === undefined ? atMs > nowMs - 5 * HOUR : node === failingNode && atMs > nowMs - 3 * DAY;
+    const [isFailing = () => error !== undefined && isBroken, ...errorLines] = failures[name] ?? [];
     const growth = name === 'backup-users-db' ? 2 ** ((atMs - nowMs) / (100 * DAY)) : 1;
     // Durations vary by a fifth, without a visible pattern.
     const durationMs = seconds * SECOND * growth * (0.8 + 0.4 * (Math.abs(Math.sin(atMs) * 10_000) % 1));
@@ -140,10 +144,17 @@ export function playHistory(store: Store, demo: Demo): void {
   server.at(nightMs + 20 * SECOND, () => server.crash());
   server.at(nightMs + 83 * MINUTE, () => server.restart());
   server.at(nowMs - 50 * MINUTE, () => server.acknowledge('jonas', 'ad-spend-import', 'I have asked for a new token'));
+  server.at(nowMs - 20 * MINUTE, () => planReminders(server, nowMs + 5 * MINUTE));
   server.run();
 }
 
-/** These jobs handle the data of one day or month. For all others, a later run makes earlier ones unnecessary. */
+function planReminders(server: VirtualServer, firstMs: number): void {
+  const minuteMs = firstMs - (firstMs % MINUTE);
+  for (const [at, customer] of ['4711', '4718', '4725', '4730', '4742', '4756'].entries())
+    server.plan('shop', 'trial-reminder', `trial-${customer}`, minuteMs + at * 11 * HOUR, { customer });
+}
+
+/** These jobs handle the data of one day, month or customer. For all others, a later run makes earlier ones unnecessary. */
 const needsEachRun: ReadonlySet<string> = new Set([
   'audit-export',
   'invoice-mail',
@@ -151,6 +162,7 @@ const needsEachRun: ReadonlySet<string> = new Set([
   'prices-export',
   'sales-mail',
   'sales-report',
+  'trial-reminder',
 ]);
 
 function definitionOf(job: ShopJob, { node, databaseNode }: Demo): object {

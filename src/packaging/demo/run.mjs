@@ -71,7 +71,8 @@ Open ${url}/ui/
 The shop and its history are made up. From now on, its jobs really run, but they only print and sleep.
 Last night, an export failed and the server was down. Open Problems, and repeat the missing runs.
 The page of backup-users-db shows each day of the last months, and that the job is getting slower.
-The job tmp-cleanup runs on each node, independently. Its page has a row for each result.
+The job tmp-cleanup runs on each node, independently, and is failing on db1. Its page has a row for each result.
+The job trial-reminder has a planned run for each customer. The first one starts in five minutes.
 The job office-nas-backup is a heartbeat. Its page has the lines with which you can ping it.
 For the command line: export CARILLON_API=${url}
 
@@ -92,7 +93,7 @@ async function demonstrate(folder) {
   writeFileSync(config, '{}');
   const common = ['agent', `--config=${config}`, '--drain-timeout=0s', '--stop-grace=1s'];
   const server = [
-    ...['--server', '--bootstrap-expect=1', `--node-name=${node}`, '--data-dir=data', '--untagged-jobs=one'],
+    ...['--server', '--bootstrap-expect=1', `--node-name=${node}`, '--data-dir=data'],
     ...[`--http-addr=${host}:${http}`, `--bind-addr=${host}:${gossip}`, `--rpc-port=${rpc}`],
   ];
   const agent = [

@@ -9,6 +9,8 @@ export interface ShopJob {
   readonly lines: readonly string[];
   /** Set if the job fails now, so that its script fails too. */
   readonly error?: readonly string[];
+  /** Set if it only fails on this node. */
+  readonly failingNode?: string;
 }
 
 const job = (
@@ -102,7 +104,12 @@ export const shopJobs: readonly ShopJob[] = [
     'wrote the report',
   ),
   job('similar-items', 'Search', after('catalogue-embeddings'), 120, 'updated the neighbours of 212,479 items'),
-  job('tmp-cleanup', 'Platform', { schedule: '0 45 5 * * *', per_node: true }, 3, 'removed 1,318 files, 640 MB'),
+  {
+    ...job('tmp-cleanup', 'Platform', { schedule: '0 45 5 * * *', per_node: true }, 3, 'removed 1,318 files, 640 MB'),
+    error: ['rm: cannot remove /var/tmp/dumps: Read-only file system'],
+    failingNode: 'db1',
+  },
+  job('trial-reminder', 'Marketing', { schedule: '@manually', params: [{ name: 'customer' }] }, 1, 'sent the reminder'),
   job('stock-levels', 'Platform', '0 */20 * * * *', 2, 'read the stock of 3 warehouses'),
 ];
 
@@ -111,11 +118,12 @@ export const isHeartbeat = ({ settings }: ShopJob): boolean => 'heartbeat' in se
 
 export const scriptPath = ({ name }: ShopJob): string => `jobs/${name}.sh`;
 
-export function scriptOf({ seconds, lines, error }: ShopJob): string {
+export function scriptOf({ seconds, lines, error, failingNode }: ShopJob): string {
   const print = (line: string): string => `echo '${line}'`;
-  const body =
-    error === undefined
-      ? [...lines.slice(0, -1).map(print), `sleep ${seconds}`, ...lines.slice(-1).map(print)]
-      : [...error.map(print), 'exit 1'];
-  return ['# A made-up job of the demonstration.', ...body, ''].join('\n');
+  const script = (body: readonly string[]): string => ['# A made-up job of the demonstration.', ...body, ''].join('\n');
+  const success = [...lines.slice(0, -1).map(print), `sleep ${seconds}`, ...lines.slice(-1).map(print)];
+  if (error === undefined) return script(success);
+  const failure = [...error.map(print), 'exit 1'];
+  if (failingNode === undefined) return script(failure);
+  return script([`if [ "$CARILLON_NODE" = ${failingNode} ]; then`, ...failure, 'fi', ...success]);
 }

@@ -54,7 +54,7 @@ interface Options {
   readonly untilMs: number;
   /** The nodes that match the tags of jobs with `per_node`. */
   readonly nodes: readonly string[];
-  readonly behave: (job: string, nowMs: number) => Behaviour;
+  readonly behave: (job: string, nowMs: number, node: string) => Behaviour;
 }
 
 type Start = Extract<Change, { type: 'executionOpened' }>['start'];
@@ -105,7 +105,14 @@ export class VirtualServer {
     this.#options = options;
     this.#nowMs = wallMs(options.fromMs);
     this.#apply({ type: 'adoptRules', level: commandLevel });
-    this.#apply({ type: 'setClockChange', clockChange: 'once', timezone: options.zone, isChosen: false });
+    // These are the settings of `npm start`. Its flags would have no effect here, because they only apply to a new cluster.
+    this.#apply({ type: 'setUntagged', untagged: 'one' });
+    this.#apply({
+      type: 'adoptScheduleDefaults',
+      timezone: options.zone,
+      clockChange: 'once',
+      catchupWindow: 'half_interval',
+    });
   }
 
   at(atMs: number, happen: () => void): void {
@@ -128,7 +135,8 @@ export class VirtualServer {
     assert(decoded.ok && decoded.unknownKeys.length === 0, 'the jobs of the demonstration must be valid');
     const job = submittedJob(decoded.value);
     const isNew = this.#state.job(job.name) === undefined;
-    const next = job.parentJob === '' ? this.#rules.next(job, this.#nowMs, this.#nowMs) : null;
+    const next =
+      job.parentJob === '' && job.schedule !== '@manually' ? this.#rules.next(job, this.#nowMs, this.#nowMs) : null;
     this.#apply({ type: 'setJob', nowMs: this.#nowMs, job, next, ...this.#signedBy(who), keepsFormer: true });
     if (!isNew) return;
     const names = job.perNode === true ? this.#createInstances(job.name) : [job.name];
@@ -139,6 +147,13 @@ export class VirtualServer {
     const matched = this.#options.nodes.map(nodeName);
     this.#apply({ type: 'matchNodes', nowMs: this.#nowMs, jobs: [{ job, matched, unmatched: [], removed: [] }] });
     return matched.map((node) => instanceName(job, node));
+  }
+
+  /** Plans a run for a time after the end of the history, so that the real server starts it. */
+  plan(who: string, name: string, key: string, atMs: number, params: Readonly<Record<string, string>>): void {
+    const input = { params, command: null, env: null, node: null };
+    const run = { id: key, job: jobName(name), atMs: wallMs(atMs), input, by: who, failure: '' };
+    this.#apply({ type: 'planRun', run, hasKey: true, ...this.#signedBy(who) });
   }
 
   /** Repeats the runs of a job that weren't repeated yet. */
@@ -232,7 +247,7 @@ export class VirtualServer {
       const report = { outcome: 'success', output: new TextEncoder().encode(text) } as const;
       this.#apply({ type: 'ping', nowNs: wallNsOf(this.#nowMs), secret, signal, rid: '', report });
     };
-    const { durationMs, lines } = this.#options.behave(job, this.#nowMs);
+    const { durationMs, lines } = this.#options.behave(job, this.#nowMs, noNode);
     ping('start', '');
     this.at(Math.min(this.#options.untilMs, this.#nowMs + Math.round(durationMs)), () =>
       ping('end', [...lines, ''].join('\n')),
@@ -245,7 +260,7 @@ export class VirtualServer {
   }
 
   #begin(start: Start): void {
-    const behaviour = this.#options.behave(jobOfInstance(start.job), this.#nowMs);
+    const behaviour = this.#options.behave(jobOfInstance(start.job), this.#nowMs, start.node);
     this.#running.set(start, this.#nowMs);
     this.at(Math.min(this.#options.untilMs, this.#nowMs + Math.round(behaviour.durationMs)), () => {
       if (this.#missed === null && this.#running.has(start)) this.#finish(start, resultOf(start.job, behaviour));
