@@ -108,6 +108,11 @@ describe('the page of a chain', needsBrowser, () => {
       expect(await barriersOf(page, 'nights')).toEqual([]);
       await takeAllLooks(page, 'nights');
 
+      await selected.getByRole('button', { name: 'Rerun from here…' }).click();
+      await page.getByText('Then send will run, for this night only.').waitFor();
+      expect(await page.getByRole('dialog').textContent()).not.toContain('left out');
+      await page.getByRole('button', { name: 'Cancel' }).click();
+
       await selected.getByRole('button', { name: 'Mark as done…' }).click();
       await page.getByText('The chain continues with send.').waitFor();
       await page.getByLabel(/^Values to pass on/).fill('total=12');

@@ -88,6 +88,16 @@ export function followingText({ following_runs: following }: Plan, job: string):
   return `Starts${times} after ${runs.some((run) => run.after_pause) ? 'its pause' : 'a success'}`;
 }
 
+/**
+ * Returns the other jobs that run after the rerun of one step, and the runs that don't. The API also reports a blocked
+ * run as left out, because its parent starts it, and not the rerun.
+ */
+export function effectsOf({ steps, following_runs: following, left_out: leftOut }: Plan, job: string) {
+  const later = new Set([...steps, ...following].map((run) => run.job));
+  later.delete(job);
+  return { later: [...later], leftOut: leftOut.filter((run) => !later.has(run.job)) };
+}
+
 const listedGroups = 10;
 
 /** Adds up counts with the same key, and returns the largest sums. */

@@ -5,9 +5,10 @@ import type { NightStep } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
-import { pairTexts } from '../../../format/formats.ts';
+import { countText, pairTexts } from '../../../format/formats.ts';
 import { Notes } from '../../reruns/dialog.tsx';
-import { started } from '../../reruns/start.ts';
+import { effectsOf } from '../../reruns/plan-rows.ts';
+import { type Plan, started } from '../../reruns/start.ts';
 import { listWords, nightWords } from './steps.ts';
 
 interface Props {
@@ -73,9 +74,7 @@ export function RerunStep({ step: { job, for: local }, onClose }: Props) {
       throw refusal;
     }
   };
-  const later = plan?.jobs.filter((one) => one.job !== job).map((one) => one.job) ?? [];
   const inputs = pairTexts(plan?.steps[0]?.parent_input ?? null);
-  const leftOut = plan?.left_out.map((one) => ({ job: one.job, message: `left out: ${one.reason}` })) ?? [];
   return (
     <Frame
       title={`Rerun ${job} for ${nightWords(local)}?`}
@@ -89,13 +88,22 @@ export function RerunStep({ step: { job, for: local }, onClose }: Props) {
           It gets <code>{inputs.join(', ')}</code>.
         </p>
       )}
-      {plan !== undefined && (
-        <p>
-          {later.length === 0 ? 'No other job will run.' : `Then ${listWords(later)} will run, for this night only.`}
-        </p>
-      )}
-      <Notes notes={[...(plan?.notes ?? []), ...leftOut]} />
+      {plan !== undefined && <Effects plan={plan} job={job} />}
     </Frame>
+  );
+}
+
+function Effects({ plan, job }: { readonly plan: Plan; readonly job: string }) {
+  const { later, leftOut } = effectsOf(plan, job);
+  const hidden = plan.hidden_runs;
+  const omissions = leftOut.map((one) => ({ job: one.job, message: `left out: ${one.reason}` }));
+  return (
+    <>
+      {later.length > 0 && <p>Then {listWords(later)} will run, for this night only.</p>}
+      {hidden > 0 && <p>Followed by {countText(hidden, 'run')} of jobs that you may not see.</p>}
+      {later.length + hidden === 0 && <p>No other job will run.</p>}
+      <Notes notes={[...plan.notes, ...omissions]} />
+    </>
   );
 }
 
