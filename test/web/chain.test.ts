@@ -133,6 +133,19 @@ describe('the page of a chain', needsBrowser, () => {
     });
   });
 
+  it('shows a run at the same time in the graph and in the nights, if the job has another time zone', async () => {
+    await create({ name: 'tokyo', timezone: 'Asia/Tokyo' }, { name: 'osaka', schedule: '', parent_job: 'tokyo' });
+    await node().request({ method: 'POST', path: '/v1/jobs/tokyo/run?wait' });
+    await visit('/ui/jobs/tokyo/chain', async (page) => {
+      const time = (await page.getByText(/Run of .*\d\d:\d\d$/).innerText()).slice(-5);
+      await page.getByRole('link', { name: 'Nights' }).click();
+      await page.getByRole('button', { name: new RegExp(`^tokyo, .*, ${time}: Succeeded`) }).click();
+      await page
+        .getByRole('heading', { name: new RegExp(`^tokyo .*, ${time} \\(.* in the job's time zone`) })
+        .waitFor();
+    });
+  });
+
   it('a long chain fits into the window after a phone was rotated', async () => {
     const children = Array.from({ length: 50 }, (_, at) => ({ name: `part-${at}`, schedule: '', parent_job: 'split' }));
     await create({ name: 'split' }, ...children, {

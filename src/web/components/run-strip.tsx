@@ -1,4 +1,5 @@
 import { type HistoryEntry, type Run, stateCounts } from '../format/job-state.ts';
+import { barMs } from '../format/shown-run.ts';
 import type { StateName } from '../format/states.ts';
 
 const barWidth = 4;
@@ -17,15 +18,14 @@ interface Props {
  * succeed have a mark below the bar, and those that didn't start are drawn as a frame.
  */
 export function RunStrip({ entries, places, nowMs }: Props) {
-  const durations = entries.map(({ run }) =>
-    run === null ? 0 : (run.duration_ms ?? Math.max(0, nowMs - Date.parse(run.started_at))),
-  );
+  const durations = entries.map(({ run }) => (run === null ? 0 : barMs(run, nowMs)));
   const longestMs = Math.max(1, ...durations);
   const width = places * step - 1;
   const paths = new Map<StateName, string>();
   for (const [index, { state }] of entries.entries()) {
     const x = (places - 1 - index) * step;
-    const height = Math.max(3, Math.round(((durations[index] ?? 0) / longestMs) * tallest));
+    const share = state === 'lost' ? 0.5 : (durations[index] ?? 0) / longestMs;
+    const height = Math.max(3, Math.round(share * tallest));
     paths.set(state, `${paths.get(state) ?? ''}${barPath(state, x, height)}`);
   }
   return (

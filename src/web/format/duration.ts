@@ -1,4 +1,3 @@
-import type { RecentExecution } from '../../../dist/api-types.d.ts';
 import { locale } from './formats.ts';
 
 const second = 1_000;
@@ -22,10 +21,6 @@ export function duration(ms: number): string {
   if (whole < day - minute / 2) return two(Math.round(whole / minute), 60, 'h', 'min');
   return two(Math.round(whole / hour), 24, 'd', 'h');
 }
-
-/** Returns how long an execution took that has ended, in ms. */
-export const tookMs = (run: Pick<RecentExecution, 'started_at' | 'finished_at'>): number =>
-  Math.max(0, Date.parse(run.finished_at) - Date.parse(run.started_at));
 
 /** Returns the time since `at` in ms, rounded down to whole seconds. */
 export const elapsedMs = (at: string, nowMs: number): number =>

@@ -1,6 +1,7 @@
 import type { ListedJob } from '../../../dist/api-types.d.ts';
 import { jobName } from '../../common/units.ts';
 import { jobOfInstance } from '../../state/jobs/instances/names.ts';
+import { runState } from './shown-run.ts';
 import { type StateName, stateWords } from './states.ts';
 
 export type Run = NonNullable<ListedJob['runs']>[number];
@@ -19,10 +20,6 @@ export function nextRun(job: Pick<ListedJob, 'next' | 'first_due' | 'expires_at'
   if (job.paused_after_failures !== undefined) return { type: 'paused' };
   if (noTimes.includes(at) || (end !== null && Date.parse(at) > Date.parse(end))) return { type: 'never' };
   return { type: 'due', at };
-}
-
-export function runState({ state, stop }: Pick<Run, 'state' | 'stop'>): StateName {
-  return state === 'failed' && stop !== undefined ? 'stopped' : state;
 }
 
 /** Counts the runs by their state: "18 succeeded, 2 failed". */

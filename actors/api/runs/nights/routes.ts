@@ -38,6 +38,7 @@ const stepSchema = named(
   'NightStep',
   objectOf({
     job: text,
+    at: { ...time, description: 'The time whose work the step does.' },
     for: { ...text, description: 'The date and time with which a rerun or `POST /v1/jobs/{job}/done` names the step.' },
     state: {
       ...oneOf([...dueOutcomes, 'repaired', 'marked', 'blocked', 'running']),
@@ -161,6 +162,7 @@ function stepJson(services: Reads, job: JobRecord, step: StoredStep): ShownStep 
   const isOpen = hasInputs && shownState !== 'running' && shownState !== 'blocked';
   return {
     job: job.name,
+    at: timeOf(work.forMs),
     for: localTimeOfRun(rules, dateOfWork(state, wholeOf(work), job)),
     state: shownState,
     marked_by: (shownState === 'marked' && last?.startedBy?.who) || undefined,

@@ -175,10 +175,10 @@ export const teamsOf = ({ owners }: Pick<Cause, 'owners'>): string =>
 
 /** Describes one of several jobs with the same problem: "exit code 1, 3 attempts". */
 export function detailOf({ state, error = '', attempt = 1, failures = 1, ...others }: Problem): string {
-  const { duration_ms: ranMs = 0, late_ms: lateMs = 0, next } = others;
+  const { late_ms: lateMs = 0, next } = others;
   switch (state) {
     case 'lost':
-      return `lost after ${roughly(ranMs)}`;
+      return 'lost, outcome unknown';
     case 'missed':
       return next === undefined ? '' : `next run ${timeOfDay(next)}`;
     case 'late':

@@ -6,11 +6,12 @@ import { useClusterZone } from '../../api/cluster-zone.ts';
 import type { Pause } from '../../api/pauses.ts';
 import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
-import { duration, roughly } from '../../format/duration.ts';
+import { roughly } from '../../format/duration.ts';
 import { nextAttemptWords, repetitionWords } from '../../format/follow-up.ts';
 import { capital, countText, locale } from '../../format/formats.ts';
 import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { scheduleWords } from '../../format/schedule.ts';
+import { shownRun } from '../../format/shown-run.ts';
 import { shownRunStates } from '../../format/states.ts';
 import { clockWords, timeOfDay } from '../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../format/trigger.ts';
@@ -133,7 +134,7 @@ function Run({ state, reason, item, time }: RunProps) {
       ) : (
         <>
           <span className="one-line quiet only-desk">{item.node ?? tagsOf(item)}</span>
-          <span className="quiet number only-wide">{tookOf(item)}</span>
+          <span className="quiet number only-wide">{tookOf(state, item)}</span>
         </>
       )}
     </li>
@@ -173,8 +174,8 @@ const tagsOf = ({ tags }: Item): string =>
     .map(([key, value]) => `${key}=${value.replace(/:\d+$/, '')}`)
     .join(', ');
 
-function tookOf({ duration_ms: tookMs, usual_ms: usualMs }: Item): string {
-  if (tookMs !== undefined) return duration(tookMs);
+function tookOf(state: RunStateName, { duration_ms: tookMs, usual_ms: usualMs }: Item): string {
+  if (state !== 'upcoming' && tookMs !== undefined) return shownRun({ state, duration_ms: tookMs }).took;
   return usualMs === undefined ? '' : `~${roughly(usualMs)}`;
 }
 

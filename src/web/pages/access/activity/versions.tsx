@@ -9,7 +9,8 @@ import { combined, Diff, reversed, type Setting } from '../../../components/diff
 import { RunStrip } from '../../../components/run-strip.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { countText } from '../../../format/formats.ts';
-import { historyOf, isUnwell, nextRun, runState } from '../../../format/job-state.ts';
+import { historyOf, isUnwell, nextRun } from '../../../format/job-state.ts';
+import { runState } from '../../../format/shown-run.ts';
 import { stateWords } from '../../../format/states.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { isExecution } from '../../jobs/job/runs.tsx';
@@ -59,15 +60,12 @@ const isUnderWay = ({ state }: RecentExecution): boolean => state === 'running';
 export function Since({ runs }: { readonly runs: readonly RecentExecution[] }) {
   if (runs.length === 0) return <p className="quiet">No stored runs</p>;
   const failed = runs.filter((run) => isUnwell(runState(run))).length;
-  const bars = runs.map((run) =>
-    run.state === 'running' ? run : { ...run, duration_ms: Date.parse(run.finished_at) - Date.parse(run.started_at) },
-  );
   const count = `${runs.length}${runs.length === maxRetentionCount ? ' or more' : ''} ${runs.length === 1 ? 'run' : 'runs'}`;
   const [only] = runs.length === 1 ? runs : [];
   const result = failed === 0 ? (runs.some(isUnderWay) ? 'none failed' : 'all succeeded') : `${failed} failed`;
   return (
     <>
-      <RunStrip entries={historyOf(bars, [], drawnRuns)} places={Math.min(drawnRuns, runs.length)} nowMs={Date.now()} />
+      <RunStrip entries={historyOf(runs, [], drawnRuns)} places={Math.min(drawnRuns, runs.length)} nowMs={Date.now()} />
       <p className={failed === runs.length ? 'failed' : 'quiet'}>
         {only === undefined ? `${count}, ${result}` : `1 run: ${stateWords[runState(only)].toLowerCase()}`}
       </p>

@@ -1,8 +1,8 @@
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { roughly } from '../../../format/duration.ts';
 import { type HistoryEntry, stateCounts } from '../../../format/job-state.ts';
+import { barMs, shownRun } from '../../../format/shown-run.ts';
 import { type StateName, stateWords } from '../../../format/states.ts';
-import { whenWords } from '../../../format/time-of-day.ts';
 
 interface Props {
   /** The runs to show, latest first. */
@@ -15,17 +15,14 @@ const step = 13;
 const barWidth = 10;
 const ground = 52;
 
-const tookMs = ({ state, started_at, finished_at }: RecentExecution): number =>
-  Math.max(0, (state === 'running' ? Date.now() : Date.parse(finished_at)) - Date.parse(started_at));
-
 /**
  * A bar chart with the durations of the latest runs, in which failures are highlighted. Clicking on a bar selects the
  * run.
  */
 export function History({ entries, selected, select }: Props) {
   const places = Math.max(30, entries.length);
-  // How long a lost run took is unknown, so it must not flatten the others.
-  const longestMs = Math.max(1, ...entries.map(({ run }) => (run === null || run.state === 'lost' ? 0 : tookMs(run))));
+  const nowMs = Date.now();
+  const longestMs = Math.max(1, ...entries.map(({ run }) => (run === null ? 0 : barMs(run, nowMs))));
   const width = places * step - (step - barWidth);
   const summary = stateCounts(entries);
   return (
@@ -42,11 +39,14 @@ export function History({ entries, selected, select }: Props) {
               </path>
             );
           }
-          const height = Math.max(3, Math.round(Math.min(1, tookMs(run) / longestMs) * (ground - 3)));
+          const shown = shownRun(run);
+          // A lost run has no duration, but its bar needs space for the gap that marks it.
+          const share = state === 'lost' ? 0.5 : barMs(run, nowMs) / longestMs;
+          const height = Math.max(3, Math.round(share * (ground - 3)));
           return (
             // There is no keyboard support here, because the same runs can be selected in the table below.
             <g key={run.id} className={`history-run bar-${state}`} onPointerDown={() => select(run.id)}>
-              <title>{`${stateWords[state]}, ${whenWords(Date.parse(run.scheduled_at))}, ${roughly(tookMs(run))}`}</title>
+              <title>{[stateWords[shown.state], shown.due, shown.took].filter(Boolean).join(', ')}</title>
               <rect
                 className={run.id === selected ? 'history-hit here' : 'history-hit'}
                 x={x - 1.5}

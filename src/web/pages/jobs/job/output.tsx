@@ -10,10 +10,11 @@ import { StopButton } from '../../../components/stop-run.tsx';
 import { useLogTimes } from '../../../components/use-log-times.ts';
 import { useNow } from '../../../components/use-now.ts';
 import { useOutput } from '../../../components/use-output.ts';
-import { duration, elapsedMs, roughly, tookMs } from '../../../format/duration.ts';
+import { duration, elapsedMs, roughly } from '../../../format/duration.ts';
 import { awaitedWords, placeWords } from '../../../format/elsewhere.ts';
 import { percent } from '../../../format/formats.ts';
-import { runPath, runState } from '../../../format/job-state.ts';
+import { runPath } from '../../../format/job-state.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
 
@@ -32,7 +33,7 @@ export function OutputPane({ execution }: Props) {
   return (
     <section className="output" aria-label={`Run of ${whenWords(Date.parse(execution.scheduled_at))}`}>
       <div className="output-bar">
-        <State state={runState(execution)} iconOnly />
+        <State state={shownRun(execution).state} iconOnly />
         <Taken execution={execution} />
         {!isRunning && <span className="quiet one-line">{whenWords(Date.parse(execution.started_at))}</span>}
         <span className="quiet one-line only-wide">
@@ -59,7 +60,8 @@ export function OutputPane({ execution }: Props) {
 function Taken({ execution }: Props) {
   const { started_at: started, usual_ms: usualMs = null } = execution;
   const nowMs = useNow(1_000);
-  if (execution.state !== 'running') return <b>{duration(tookMs(execution))}</b>;
+  if (execution.state === 'lost') return <b>Duration unknown</b>;
+  if (execution.state !== 'running') return <b>{shownRun(execution).took}</b>;
   const takenMs = Math.max(0, nowMs - Date.parse(started));
   return (
     <>

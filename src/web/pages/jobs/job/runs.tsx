@@ -6,11 +6,12 @@ import { State } from '../../../components/state.tsx';
 import { askToStop, StopWaiting } from '../../../components/stop-run.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { memory } from '../../../format/bytes.ts';
-import { duration, elapsedMs, tookMs } from '../../../format/duration.ts';
+import { duration, elapsedMs } from '../../../format/duration.ts';
 import { nextAttemptWords, repetitionWords } from '../../../format/follow-up.ts';
 import { capital, countText } from '../../../format/formats.ts';
-import { runState, whyPath } from '../../../format/job-state.ts';
+import { whyPath } from '../../../format/job-state.ts';
 import { errorWords, lostWords } from '../../../format/problem.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../../format/trigger.ts';
 import { waitingSentence } from '../../../format/waiting.ts';
@@ -99,10 +100,10 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
             <tr key={run.id} className={run.id === selected ? 'selected' : undefined}>
               <td>
                 <button className="row-button" type="button" onClick={() => select(run.id)} title="Show output">
-                  <State state={run.started_by?.how === 'done' ? 'marked' : runState(run)} />
+                  <State state={shownRun(run).state} />
                 </button>
               </td>
-              <td>{whenWords(Date.parse(run.scheduled_at))}</td>
+              <td>{shownRun(run).due}</td>
               <td className="quiet">
                 <Took run={run} />
               </td>
@@ -186,7 +187,7 @@ function Took({ run }: { readonly run: RecentExecution }) {
       </>
     );
   }
-  return run.state === 'lost' ? 'unknown' : duration(tookMs(run));
+  return shownRun(run).took;
 }
 
 /**

@@ -17,6 +17,7 @@ import { roughly } from '../../../format/duration.ts';
 import { countText, locale } from '../../../format/formats.ts';
 import { historyOf, isUnwell, jobState, jobStateWords, nextRun } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { zoneLabel } from '../../../format/zone.ts';
 import { dialog } from '../../reruns/start.ts';
@@ -146,9 +147,7 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
       <td className="only-wide">
         <LastRun job={job} isBad={isUnwell(jobState(job))} />
       </td>
-      <td className="only-wide only-broad number quiet">
-        {runs[0]?.duration_ms === undefined ? '' : roughly(runs[0].duration_ms)}
-      </td>
+      <td className="only-wide only-broad number quiet">{runs[0] && shownRun(runs[0], roughly).took}</td>
       <td className="cell-next">
         <NextRun job={job} hasNoNode={hasNoNode} pausedUntil={pausedUntil} />
       </td>

@@ -4,10 +4,11 @@ import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { TimeAxis } from '../../../components/time-axis.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { afterWords } from '../../../format/after.ts';
-import { duration, roughly } from '../../../format/duration.ts';
+import { roughly } from '../../../format/duration.ts';
 import { locale } from '../../../format/formats.ts';
 import { jobPath, runPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { markedWords } from '../../../format/trigger.ts';
 import { zoneLabel } from '../../../format/zone.ts';
@@ -93,7 +94,7 @@ function noteOf(run: ChainRun, job: GraphJob | undefined): string {
   const expected = ended === undefined ? job?.expected : null;
   if (started === undefined) return expected ? `Starts around ${timeOfDay(expected.beginsMs)}` : (reason ?? '');
   const start = `${repeats === undefined ? '' : 'Rerun at '}${timeOfDay(started)}`;
-  if (ended !== undefined) return `${start}, ${duration(Date.parse(ended) - Date.parse(started))}`;
+  if (ended !== undefined) return `${start}, ${shownRun({ ...run, state }).took}`;
   return reason ?? (expected ? `${start}, ends around ${timeOfDay(expected.endsMs)}` : start);
 }
 

@@ -10,7 +10,8 @@ import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
-import { activityPath, jobPath, runPath, runState } from '../../../format/job-state.ts';
+import { activityPath, jobPath, runPath } from '../../../format/job-state.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { useJobActions } from '../../jobs/list/use-job-actions.ts';
 import { Facts } from './facts.tsx';
@@ -54,7 +55,7 @@ export default function ComparePage() {
             <Link className="one-line" href={jobPath(name)}>
               {name}
             </Link>
-            <State state={runState(run)} />
+            <State state={shownRun(run).state} />
           </h1>
           <p className="quiet">Compared with {other === null ? 'the last successful run before it' : 'another run'}</p>
         </div>

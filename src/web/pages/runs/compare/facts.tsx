@@ -6,10 +6,10 @@ import { useLiveQuery } from '../../../api/live.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { Diff, type Setting, settingsTitle } from '../../../components/diff.tsx';
 import { State } from '../../../components/state.tsx';
-import { duration, tookMs } from '../../../format/duration.ts';
 import { countText } from '../../../format/formats.ts';
-import { runPath, runState } from '../../../format/job-state.ts';
+import { runPath } from '../../../format/job-state.ts';
 import { endWords } from '../../../format/problem.ts';
+import { runState, shownRun } from '../../../format/shown-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
 import { isExecution } from '../../jobs/job/runs.tsx';
@@ -39,7 +39,8 @@ const settingRows = 4;
 /** Shows a row for each difference. Everything that is the same is listed in a single line. */
 export function Facts({ comparison: { good, run, settings, output } }: { readonly comparison: Comparison }) {
   const both = [good, run] as const;
-  const longestMs = Math.max(1, ...both.map(tookMs));
+  const lengthOf = (one: typeof run): number => shownRun(one).tookMs ?? 0;
+  const longestMs = Math.max(1, ...both.map(lengthOf));
   const differing = facts.filter(({ of }) => of(good) !== of(run));
   const equal = facts
     .filter(({ of }) => of(good) === of(run))
@@ -54,7 +55,7 @@ export function Facts({ comparison: { good, run, settings, output } }: { readonl
             <td />
             {both.map((one) => (
               <th key={one.id} scope="col">
-                <State state={runState(one)} />
+                <State state={shownRun(one).state} />
                 <Choice run={one} isLeft={one === good} />
               </th>
             ))}
@@ -65,10 +66,10 @@ export function Facts({ comparison: { good, run, settings, output } }: { readonl
             {both.map((one) => (
               <td key={one.id}>
                 <span className="took">
-                  <svg style={{ width: `${(50 * tookMs(one)) / longestMs}%` }} aria-hidden="true">
+                  <svg style={{ width: `${(50 * lengthOf(one)) / longestMs}%` }} aria-hidden="true">
                     <rect className={`bar-${runState(one)}`} width="100%" height="8" rx="2" />
                   </svg>
-                  {one.state === 'running' ? 'running' : duration(tookMs(one))}
+                  {one.state === 'running' ? 'running' : shownRun(one).took}
                 </span>
               </td>
             ))}

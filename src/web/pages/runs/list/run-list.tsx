@@ -7,6 +7,7 @@ import { roughly } from '../../../format/duration.ts';
 import { repetitionWords } from '../../../format/follow-up.ts';
 import { locale } from '../../../format/formats.ts';
 import { runPath, whyPath } from '../../../format/job-state.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { triggerWords } from '../../../format/trigger.ts';
 import { Pages, pageLength } from './pages.tsx';
 import { RunState, reasonOf } from './run-result.tsx';
@@ -145,7 +146,7 @@ interface RowProps {
 }
 
 const Row = memo(function Row({ run, time }: RowProps) {
-  const { job, owner, scheduled_at: at, execution, duration_ms: duration } = run;
+  const { job, owner, scheduled_at: at, execution } = run;
   const reason = [run.started_by ? triggerWords(run) : '', reasonOf(run)].filter((part) => part !== '').join(': ');
   const repetition = repetitionWords(run);
   const why = [reason, repetition].filter((text) => text !== '').join('. ');
@@ -159,7 +160,7 @@ const Row = memo(function Row({ run, time }: RowProps) {
       </td>
       <td className="quiet only-desk one-line">{owner}</td>
       <td>{time(at)}</td>
-      <td className="quiet only-desk">{duration === undefined ? '–' : roughly(duration)}</td>
+      <td className="quiet only-desk">{shownRun({ ...run, state: run.result }, roughly).took || '–'}</td>
       <td className="one-line why" title={why}>
         {why}
       </td>

@@ -2,7 +2,7 @@ import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { shownFailure } from '../../../../state/runs/explanations/shown-failure.ts';
 import { State } from '../../../components/state.tsx';
 import { endWords } from '../../../format/problem.ts';
-import { shownRunStates } from '../../../format/states.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { reasonWords } from '../../../format/trigger.ts';
 import { hostNames } from '../../crontabs/groups.ts';
 
@@ -11,7 +11,7 @@ type Run = Operations['GET /v1/runs']['answer'][number];
 export function RunState({ run }: { readonly run: Run }) {
   if (run.status === 'recovered') return <State state="repaired" label="Repeated" />;
   if (run.missing_nodes !== undefined) return <State state="missed" label="Partly done" />;
-  return <State state={run.blocked ? 'blocked' : shownRunStates[run.result]} />;
+  return <State state={run.blocked ? 'blocked' : shownRun({ ...run, state: run.result }).state} />;
 }
 
 export function reasonOf(run: Run): string {

@@ -4,21 +4,11 @@ import type { NightStep } from '../../../../../dist/api-types.d.ts';
 import { State, StateIcon } from '../../../components/state.tsx';
 import { jobPath } from '../../../format/job-state.ts';
 import { stateWords } from '../../../format/states.ts';
+import { clockWords, minuteWords } from '../../../format/time-of-day.ts';
 import { markedWords } from '../../../format/trigger.ts';
-import {
-  endWords,
-  followersOf,
-  isDone,
-  type Links,
-  localWords,
-  type Night,
-  nightWords,
-  stateOfStep,
-  stepIn,
-} from './steps.ts';
+import { followersOf, isDone, type Links, localWords, type Night, nightWords, stateOfStep, stepIn } from './steps.ts';
 
 interface Props {
-  readonly zone: string;
   readonly jobs: Links;
   readonly nights: readonly Night[];
   readonly selected: { readonly night: Night; readonly step: NightStep } | undefined;
@@ -48,11 +38,11 @@ function move(event: KeyboardEvent<HTMLElement>, row: number, column: number): v
 }
 
 const weekendClass = (night: Night): string | undefined =>
-  /^S/.test(localWords(night.for, { weekday: 'short' })) ? 'weekend' : undefined;
+  /^S/.test(localWords(night.at, { weekday: 'short' })) ? 'weekend' : undefined;
 
 /** A row for each step and a column for each night. The grid is one stop of the Tab key, in which the arrow keys move. */
-export function NightGrid({ zone, jobs, nights, selected, select }: Props) {
-  const isDaily = new Set(nights.map((night) => night.for.slice(0, 10))).size === nights.length;
+export function NightGrid({ jobs, nights, selected, select }: Props) {
+  const isDaily = new Set(nights.map((night) => localWords(night.at, { dateStyle: 'short' }))).size === nights.length;
   const inputs = jobs.find(({ name }) => name === selected?.step.job)?.parents ?? [];
   const followers = followersOf(jobs, selected?.step.job ?? '');
   const roleOf = (job: string): string | undefined => {
@@ -69,7 +59,7 @@ export function NightGrid({ zone, jobs, nights, selected, select }: Props) {
         type="button"
         className={night === selected?.night ? roleOf(job) : undefined}
         title={words}
-        aria-label={`${job}, ${nightWords(night.for)}: ${words}`}
+        aria-label={`${job}, ${nightWords(night.at)}: ${words}`}
         aria-current={isSelected}
         tabIndex={isSelected ? 0 : -1}
         onClick={() => select(night, job)}
@@ -87,9 +77,9 @@ export function NightGrid({ zone, jobs, nights, selected, select }: Props) {
           <tr>
             <th>Step</th>
             {columns.map(([column, night]) => (
-              <th key={column} className={weekendClass(night)} title={nightWords(night.for)}>
-                {localWords(night.for, { weekday: 'short' })}
-                <b>{isDaily ? Number(night.for.slice(8, 10)) : night.for.slice(11, 16)}</b>
+              <th key={column} className={weekendClass(night)} title={nightWords(night.at)}>
+                {localWords(night.at, { weekday: 'short' })}
+                <b>{isDaily ? new Date(night.at).getDate() : clockWords(Date.parse(night.at))}</b>
               </th>
             ))}
           </tr>
@@ -120,7 +110,7 @@ export function NightGrid({ zone, jobs, nights, selected, select }: Props) {
             <th scope="row">All done at</th>
             {columns.map(([column, night]) => (
               <td key={column} className={weekendClass(night)}>
-                <End night={night} zone={zone} />
+                <End night={night} />
               </td>
             ))}
           </tr>
@@ -143,11 +133,11 @@ export function NightGrid({ zone, jobs, nights, selected, select }: Props) {
   );
 }
 
-function End({ night: { steps }, zone }: { readonly night: Night; readonly zone: string }) {
+function End({ night: { steps } }: { readonly night: Night }) {
   if (steps.some(({ state }) => state === 'running')) return 'Running';
   if (steps.some((step) => !isDone(step) && step.state !== 'skipped')) return <b className="failed">Not done</b>;
   const ends = steps.flatMap(({ ended_at: at }) => (at === undefined ? [] : Date.parse(at)));
   if (ends.length === 0) return null;
   const Tag = steps.some(({ state }) => state === 'repaired' || state === 'marked') ? 'b' : 'span';
-  return <Tag title={endWords(Math.max(...ends), zone)}>{endWords(Math.max(...ends), zone, false)}</Tag>;
+  return <Tag title={minuteWords(Math.max(...ends))}>{clockWords(Math.max(...ends))}</Tag>;
 }

@@ -11,7 +11,7 @@ import { jobPath } from '../../../format/job-state.ts';
 import { ChainViews } from '../chain/views.tsx';
 import { NightGrid } from './grid.tsx';
 import { SelectedStep } from './selected-step.tsx';
-import { firstChoice, localWords, type Night, stepIn, zoneOf } from './steps.ts';
+import { firstChoice, localWords, type Night, stepIn } from './steps.ts';
 
 /** Fewer nights fit on a phone. */
 const nightsPerPage = (): number => (matchMedia('(max-width: 720px)').matches ? 5 : 14);
@@ -46,7 +46,6 @@ export default function NightsPage() {
       )
     );
   const { jobs, nights, total } = answer.body;
-  const zone = zoneOf(answer.body);
   const night = nights.find(({ at }) => at === parameters.get('night'));
   const step = night && stepIn(night, parameters.get('step') ?? '');
   const selected = night && step ? { night, step } : firstChoice(nights);
@@ -71,9 +70,7 @@ export default function NightsPage() {
               Chain of <Link href={jobPath(name)}>{name}</Link>
             </span>
           </h1>
-          <p className="quiet">
-            {countText(jobs.length, 'job')} · Times in {zone}
-          </p>
+          <p className="quiet">{countText(jobs.length, 'job')}</p>
         </div>
         <span className="push only-wide" />
         <ChainViews job={name} current="nights" />
@@ -86,15 +83,12 @@ export default function NightsPage() {
             {turn('Earlier nights', 'left', skip + limit < total ? skip + limit : null)}
             {turn('Later nights', 'right', skip > 0 ? Math.max(0, skip - limit) : null)}
           </div>
-          {nights.length > 0 && (
-            <NightGrid zone={zone} jobs={jobs} nights={nights} selected={selected} select={select} />
-          )}
+          {nights.length > 0 && <NightGrid jobs={jobs} nights={nights} selected={selected} select={select} />}
         </section>
         {selected !== undefined && (
           <SelectedStep
             {...selected}
             jobs={jobs}
-            zone={zone}
             // The step stays selected when it is no longer the one that went wrong.
             onAction={() => select(selected.night, selected.step.job)}
             renew={renew}
@@ -106,6 +100,6 @@ export default function NightsPage() {
 }
 
 const monthsOf = (nights: readonly Night[]): string => {
-  const months = nights.map((night) => localWords(night.for, { month: 'long', year: 'numeric' }));
+  const months = nights.map((night) => localWords(night.at, { month: 'long', year: 'numeric' }));
   return [...new Set([months[0], months.at(-1)])].join(' to ');
 };

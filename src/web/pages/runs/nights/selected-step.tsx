@@ -4,12 +4,12 @@ import type { NightStep } from '../../../../../dist/api-types.d.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { State } from '../../../components/state.tsx';
 import { jobPath, runPath } from '../../../format/job-state.ts';
+import { minuteWords } from '../../../format/time-of-day.ts';
 import { markedWords } from '../../../format/trigger.ts';
 import { MarkDone, RerunStep } from './step-dialogs.tsx';
-import { endWords, isDone, type Links, listWords, type Night, nightWords, stateOfStep, stepIn } from './steps.ts';
+import { isDone, type Links, listWords, type Night, stateOfStep, stepIn, stepWords } from './steps.ts';
 
 interface Props {
-  readonly zone: string;
   readonly jobs: Links;
   readonly night: Night;
   readonly step: NightStep;
@@ -26,7 +26,7 @@ const StepState = ({ step, iconOnly = false }: { readonly step: NightStep; reado
 );
 
 /** Shows how a step went in one night and what went into it, and offers to repeat it or to mark it as done. */
-export function SelectedStep({ zone, jobs, night, step, onAction, renew }: Props) {
+export function SelectedStep({ jobs, night, step, onAction, renew }: Props) {
   const { job, state, node, ended_at: ended, note, execution, actions } = step;
   // A dialog keeps its step, whatever is selected when the page is updated.
   const [asked, setAsked] = useState<{ readonly action: 'rerun' | 'done'; readonly step: NightStep } | null>(null);
@@ -47,12 +47,12 @@ export function SelectedStep({ zone, jobs, night, step, onAction, renew }: Props
     <section className="selected-step" aria-label="Selected step">
       <div>
         <h2>
-          <Link href={jobPath(job)}>{job}</Link> <span className="quiet">{nightWords(step.for)}</span>
+          <Link href={jobPath(job)}>{job}</Link> <span className="quiet">{stepWords(step)}</span>
         </h2>
         <p className="state-line">
           <StepState step={step} />
           <span className="quiet">
-            {ended !== undefined && endWords(ended, zone)}
+            {ended !== undefined && minuteWords(ended)}
             {node !== undefined && ` on ${node}`}
           </span>
         </p>
@@ -72,7 +72,7 @@ export function SelectedStep({ zone, jobs, night, step, onAction, renew }: Props
         {parents.length === 0 && <p className="quiet">None: the chain begins with this step.</p>}
         <ul className="step-inputs">
           {parents.map((parent) => (
-            <Input key={parent} zone={zone} job={parent} step={stepIn(night, parent)} />
+            <Input key={parent} job={parent} step={stepIn(night, parent)} />
           ))}
         </ul>
       </div>
@@ -108,17 +108,13 @@ export function SelectedStep({ zone, jobs, night, step, onAction, renew }: Props
 }
 
 interface InputProps {
-  readonly zone: string;
   readonly job: string;
   readonly step: NightStep | undefined;
 }
 
-function Input({ zone, job, step }: InputProps) {
+function Input({ job, step }: InputProps) {
   const { execution, ended_at: ended, values = {} } = step ?? {};
-  const details = [
-    step?.state === 'marked' && markedWords(step.marked_by),
-    ended !== undefined && endWords(ended, zone),
-  ];
+  const details = [step?.state === 'marked' && markedWords(step.marked_by), ended !== undefined && minuteWords(ended)];
   return (
     <li>
       {step === undefined ? <State state="fresh" label="Not run" iconOnly /> : <StepState step={step} iconOnly />}

@@ -1,7 +1,6 @@
 import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
 import { useQuery } from '@tanstack/react-query';
 import { type ReactNode, useId, useState } from 'react';
-import type { NightStep } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
@@ -9,10 +8,10 @@ import { countText, pairTexts } from '../../../format/formats.ts';
 import { Notes } from '../../reruns/dialog.tsx';
 import { effectsOf } from '../../reruns/plan-rows.ts';
 import { type Plan, started } from '../../reruns/start.ts';
-import { listWords, nightWords } from './steps.ts';
+import { listWords, type NamedStep, stepWords } from './steps.ts';
 
 interface Props {
-  readonly step: NightStep;
+  readonly step: NamedStep;
   readonly onClose: () => void;
 }
 
@@ -55,7 +54,8 @@ function Frame({ title, label, refusal, submit, onClose, children }: FrameProps)
 }
 
 /** Shows the plan to repeat a step with the inputs of its night, and starts it. */
-export function RerunStep({ step: { job, for: local }, onClose }: Props) {
+export function RerunStep({ step: named, onClose }: Props) {
+  const { job, for: local } = named;
   const step = { job, for: local };
   const {
     data: plan,
@@ -77,7 +77,7 @@ export function RerunStep({ step: { job, for: local }, onClose }: Props) {
   const inputs = pairTexts(plan?.steps[0]?.parent_input ?? null);
   return (
     <Frame
-      title={`Rerun ${job} for ${nightWords(local)}?`}
+      title={`Rerun ${job} for ${stepWords(named)}?`}
       label="Rerun"
       refusal={error}
       submit={plan === undefined || plan.steps.length === 0 ? undefined : () => start(plan.id)}
@@ -119,7 +119,8 @@ function readValues(text: string): Record<string, string> {
 }
 
 /** Records that a person has done a step, so that the chain continues. */
-export function MarkDone({ step: { job, for: local }, onClose }: Props) {
+export function MarkDone({ step: named, onClose }: Props) {
+  const { job, for: local } = named;
   const id = useId();
   const [values, setValues] = useState('');
   const path = { job };
@@ -137,7 +138,7 @@ export function MarkDone({ step: { job, for: local }, onClose }: Props) {
   });
   return (
     <Frame
-      title={`Mark ${job} as done for ${nightWords(local)}?`}
+      title={`Mark ${job} as done for ${stepWords(named)}?`}
       label="Mark as done"
       refusal={error}
       submit={plan && mark}

@@ -1,13 +1,13 @@
 import type { NightStep, Nights } from '../../../../../dist/api-types.d.ts';
 import { dateFormat } from '../../../format/formats.ts';
-import { type StateName, shownRunStates } from '../../../format/states.ts';
-import { isZone, ownZone } from '../../../format/zone.ts';
+import { shownRun } from '../../../format/shown-run.ts';
+import { type StateName } from '../../../format/states.ts';
+import { clockWords, fieldTime } from '../../../format/time-of-day.ts';
 
 export type Night = Nights['nights'][number];
 export type Links = Nights['jobs'];
 
-export const stateOfStep = ({ state }: NightStep): StateName =>
-  state === 'repaired' || state === 'marked' ? state : shownRunStates[state];
+export const stateOfStep = (step: NightStep): StateName => shownRun(step).state;
 
 export const isDone = ({ state }: NightStep): boolean => ['succeeded', 'repaired', 'marked'].includes(state);
 
@@ -29,20 +29,22 @@ export function firstChoice(nights: readonly Night[]): { readonly night: Night; 
   return night && step && { night, step };
 }
 
-/** Formats a time such as `2026-12-24 01:00:00`. It stays in the zone of the chain, because that names its nights. */
-export const localWords = (local: string, options: Intl.DateTimeFormatOptions): string =>
-  dateFormat({ ...options, timeZone: 'UTC' }).format(Date.parse(`${local.replace(' ', 'T')}Z`));
+/** Formats a part of a time in the browser's time zone, as all other pages do. */
+export const localWords = (at: string, options: Intl.DateTimeFormatOptions): string =>
+  dateFormat(options).format(Date.parse(at));
 
-export const nightWords = (local: string): string =>
-  `${localWords(local, { weekday: 'short', day: 'numeric', month: 'long' })}, ${local.slice(11, 16)}`;
+export const nightWords = (at: string): string =>
+  `${localWords(at, { weekday: 'short', day: 'numeric', month: 'long' })}, ${clockWords(Date.parse(at))}`;
 
-/** Returns the zone in which the page shows all its times, so that they can be compared with the names of the nights. */
-export const zoneOf = ({ timezone }: Nights): string => (isZone(timezone) ? timezone : ownZone);
+export type NamedStep = Pick<NightStep, 'job' | 'at' | 'for'>;
 
-export const endWords = (at: string | number, timeZone: string, hasDay = true): string =>
-  dateFormat({ ...(hasDay && { weekday: 'short' }), hour: '2-digit', minute: '2-digit', timeZone }).format(
-    new Date(at),
-  );
+/** Adds the time in the job's zone if it differs, because that is the date whose work the step does. */
+export function stepWords({ at, for: local }: NamedStep): string {
+  const here = fieldTime(Date.parse(at)).replace('T', ' ');
+  if (local.startsWith(here)) return nightWords(at);
+  const isSameDay = local.startsWith(here.slice(0, 10));
+  return `${nightWords(at)} (${local.slice(isSameDay ? 11 : 0, 16)} in the job's time zone)`;
+}
 
 /** Joins names as in a sentence, and counts them if there are many. */
 export const listWords = (names: readonly string[]): string =>

@@ -3,9 +3,9 @@ import { Link } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { SearchField } from '../../../components/search-field.tsx';
 import { State } from '../../../components/state.tsx';
-import { duration, tookMs } from '../../../format/duration.ts';
 import { dateFormat, locale } from '../../../format/formats.ts';
-import { runPath, runState } from '../../../format/job-state.ts';
+import { runPath } from '../../../format/job-state.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import type { RunProps } from './outcome.tsx';
 
 const clock = dateFormat({ timeStyle: 'medium' });
@@ -38,10 +38,10 @@ export function Attempts({ run, runs }: RunProps) {
         {shown.map((one) => (
           <li key={one.id}>
             <Link href={runPath(one.job_name, one.id)} aria-current={one === run ? 'page' : undefined}>
-              <State state={runState(one)} iconOnly />
+              <State state={shownRun(one).state} iconOnly />
               <span>{one.attempt}</span>
               <span className="one-line">{hasNodes ? one.node_name : clock.format(Date.parse(one.started_at))}</span>
-              <span className="quiet">{one.state === 'running' ? 'Running' : duration(tookMs(one))}</span>
+              <span className="quiet">{one.state === 'running' ? 'Running' : shownRun(one).took}</span>
             </Link>
           </li>
         ))}

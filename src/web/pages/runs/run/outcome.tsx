@@ -3,12 +3,13 @@ import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { UNEXPECTED_STATUS } from '../../../../state/runs/explanations/shown-failure.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { useNow } from '../../../components/use-now.ts';
-import { duration, elapsedMs, roughly, tookMs } from '../../../format/duration.ts';
+import { duration, elapsedMs, roughly } from '../../../format/duration.ts';
 import { awaitedWords } from '../../../format/elsewhere.ts';
 import { repetitionWords } from '../../../format/follow-up.ts';
 import { statusWords } from '../../../format/http-status.ts';
-import { runPath, runState } from '../../../format/job-state.ts';
+import { runPath } from '../../../format/job-state.ts';
 import { endWords, lostWords } from '../../../format/problem.ts';
+import { runState, shownRun } from '../../../format/shown-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { startWords } from '../../../format/trigger.ts';
 
@@ -67,7 +68,7 @@ function Progress({ run }: Pick<RunProps, 'run'>) {
 
 function endOf(run: RecentExecution, runs: readonly RecentExecution[]): string {
   const { attempt, node_name: node } = run;
-  const took = duration(tookMs(run));
+  const took = shownRun(run).took;
   switch (runState(run)) {
     case 'lost':
       return lostWords(run, node);

@@ -11,7 +11,8 @@ import { StopButton } from '../../../components/stop-run.tsx';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
-import { jobPath, runPath, runState } from '../../../format/job-state.ts';
+import { jobPath, runPath } from '../../../format/job-state.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { useJobActions } from '../../jobs/list/use-job-actions.ts';
 import { useProblems } from '../../problems/count.tsx';
@@ -69,7 +70,7 @@ function Run({ run, runs }: RunProps) {
             <Link className="one-line" href={jobPath(job)}>
               {job}
             </Link>
-            <State state={runState(run)} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />
+            <State state={shownRun(run).state} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />
           </h1>
           <RunEnd run={run} runs={runs} />
         </div>

@@ -6,11 +6,12 @@ import { Progress } from '../../../components/progress.tsx';
 import { State } from '../../../components/state.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { bytes, memory } from '../../../format/bytes.ts';
-import { duration, tookMs } from '../../../format/duration.ts';
+import { duration } from '../../../format/duration.ts';
 import { placeWords } from '../../../format/elsewhere.ts';
 import { capital, locale, pairTexts, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
-import { activityPath, jobChainPath, jobPath, runPath, runState, whyPath } from '../../../format/job-state.ts';
+import { activityPath, jobChainPath, jobPath, runPath, whyPath } from '../../../format/job-state.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
 import { Attempts } from './attempts.tsx';
@@ -86,9 +87,9 @@ interface ResponseProps {
 /** The response to the request of an HTTP job. */
 function Response({ run, status, job }: ResponseProps) {
   const facts: readonly Fact[] = [
-    ['Status', <State key="status" state={runState(run)} label={statusWords(status)} />],
+    ['Status', <State key="status" state={shownRun(run).state} label={statusWords(status)} />],
     ['Expected', job?.executor_config?.expectCode],
-    ['Duration', duration(tookMs(run))],
+    ['Duration', shownRun(run).took],
     ['Size', run.response_bytes !== undefined && bytes(run.response_bytes)],
   ];
   return (
@@ -241,7 +242,7 @@ function LastGood({ run, runs }: RunProps) {
         <Link className="link" href={runPath(good.job_name, good.id)}>
           {whenWords(Date.parse(good.scheduled_at))}
         </Link>
-        , {duration(tookMs(good))}, {placeWords(good.node_name)}.{' '}
+        , {shownRun(good).took}, {placeWords(good.node_name)}.{' '}
         <Link className="link" href={`${runPath(run.job_name, run.id)}/compare`}>
           Compare
         </Link>

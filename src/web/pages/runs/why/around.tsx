@@ -1,7 +1,7 @@
 import { Link } from 'wouter';
 import { State } from '../../../components/state.tsx';
-import { duration } from '../../../format/duration.ts';
 import { whyPath } from '../../../format/job-state.ts';
+import { shownRun } from '../../../format/shown-run.ts';
 import { briefTime } from './local-time.ts';
 import { type Explanation, pathOf, stateOfAnswer, wordsOf } from './outcomes.ts';
 
@@ -41,7 +41,7 @@ export function Around({ explanation: { job, at, around } }: { readonly explanat
                   <State state={stateOfAnswer(one)} label={wordsOf(one)} />
                 </Link>
               </td>
-              <td className="number quiet">{one.duration_ms === undefined ? '–' : duration(one.duration_ms)}</td>
+              <td className="number quiet">{shownRun({ ...one, state: stateOfAnswer(one) }).took || '–'}</td>
             </tr>
           ))}
         </tbody>

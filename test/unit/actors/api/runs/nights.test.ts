@@ -64,7 +64,7 @@ it.each(['a', 'b', 'd'])(
 it('a rerun stays in its night, and the date of a step names it for both actions', () => {
   const [repeated, marked] = [withFailedPrices(), withFailedPrices()];
   const step = nightsOf(repeated, 'mail').nights[1]?.steps[1];
-  expect(step).toMatchObject({ for: '2027-03-03 01:00:00', actions: ['rerun', 'done'] });
+  expect(step).toMatchObject({ at: '2027-03-03T01:00:00Z', for: '2027-03-03 01:00:00', actions: ['rerun', 'done'] });
   repeated.rerun({ step: { job: 'prices', for: step?.for } });
   marked.ask('POST', '/v1/jobs/prices/done', { for: step?.for, values: { file: 'by-hand.csv' } });
   for (const world of [repeated, marked]) world.pass(10);

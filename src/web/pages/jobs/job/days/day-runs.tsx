@@ -5,9 +5,9 @@ import type { ServerEvent } from '../../../../api/event-stream.ts';
 import { useLiveQuery } from '../../../../api/live.ts';
 import { Problem } from '../../../../components/dialog-parts.tsx';
 import { Segments } from '../../../../components/segments.tsx';
-import { duration } from '../../../../format/duration.ts';
 import { countText, dateFormat } from '../../../../format/formats.ts';
 import { runPath, whyPath } from '../../../../format/job-state.ts';
+import { shownRun } from '../../../../format/shown-run.ts';
 import { RunState, reasonOf } from '../../../runs/list/run-result.tsx';
 
 const PAGE_LENGTH = 10;
@@ -57,7 +57,7 @@ export function DayRuns({ job, line: { from, to, runs: counts, deleted_runs: del
             </Link>
             <RunState run={run} />
             <span className="quiet one-line" title={reasonOf(run)}>
-              {reasonOf(run) || (run.duration_ms !== undefined && duration(run.duration_ms))}
+              {reasonOf(run) || shownRun({ ...run, state: run.result }).took}
             </span>
           </li>
         ))}
