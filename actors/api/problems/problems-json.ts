@@ -11,6 +11,7 @@ import {
 import type { Problem } from '../../../src/state/problems/records.ts';
 import { timeOf } from '../server/answers.ts';
 import { downTogetherJson, foldNodesDown } from './down-together.ts';
+import { withoutBlocked } from './fold-blocked.ts';
 import { problemListLimits } from './limits.ts';
 import type { OwnedJob, ProblemWithJobs } from './open-problems.ts';
 import { type ProblemState, problemStates, type problemsSchema } from './problem-schemas.ts';
@@ -39,6 +40,8 @@ export interface ProblemView {
   /** The range of jobs to list for each kind of problem. If `end` is 0, the response only contains counters. */
   readonly start: number;
   readonly end: number;
+  /** Whether a blocked job only appears with its cause. */
+  readonly isFolded: boolean;
 }
 
 /** Programs may have stored the ID that an earlier release has derived from the cause. */
@@ -58,7 +61,7 @@ export const noProblems = (): Record<ProblemState, number> => ({
 
 export function problemsJson(
   all: readonly ProblemWithJobs[],
-  { prefix, owner, cause: id, job, start, end }: ProblemView,
+  { prefix, owner, cause: id, job, start, end, isFolded }: ProblemView,
   situation: Situation,
 ): Omit<ValueOf<typeof problemsSchema>, 'no_leader_since' | 'settings' | 'active'> {
   const selected = all.flatMap(({ problem, jobs: every }) => {
@@ -75,7 +78,8 @@ export function problemsJson(
   const wanted = [...foldNodesDown(selected)];
   const nameOf = ({ jobs }: ProblemWithJobs): string => jobs[0]?.job ?? '';
   wanted.sort((a, b) => a.rank - b.rank || b.problem.lastMs - a.problem.lastMs || (nameOf(a) < nameOf(b) ? -1 : 1));
-  const shown = wanted.filter(({ jobs }) => jobs.length > 0);
+  const withJobs = wanted.filter(({ jobs }) => jobs.length > 0);
+  const shown = isFolded ? withoutBlocked(situation.state, withJobs, prefix) : withJobs;
   const open = shown.filter(({ acknowledged }) => acknowledged === undefined);
   const listed = [
     ...open.slice(0, problemListLimits.listedCauses),

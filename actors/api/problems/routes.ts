@@ -1,5 +1,5 @@
 import type { JobName } from '../../../src/common/units.ts';
-import { text } from '../../../src/encoding/json-schema.ts';
+import { flag, text } from '../../../src/encoding/json-schema.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
@@ -29,6 +29,10 @@ const listProblems = route('GET /v1/problems', {
     owner: { ...text, default: '', description: 'Only list jobs of this owner.' },
     cause: { ...text, default: '', description: 'Only list jobs whose problem has the cause with this `id`.' },
     job: { ...text, default: '', description: 'Only list the problems of this job, with all jobs that have them.' },
+    fold: {
+      ...flag,
+      description: 'Leave out the problem of a blocked job if another problem lists that job as `blocked`.',
+    },
     timezone: timezoneOfTexts,
     ...pageWithin(limits.pagedProblemJobs),
   },
@@ -41,10 +45,18 @@ const listProblems = route('GET /v1/problems', {
   errors: ['query_invalid'],
   handle({ query, caller }, services: ProblemServices) {
     const { state, cluster, rules, nowMs } = services;
-    const { owner, cause, job, _start: start = 0 } = query;
+    const { owner, cause, job, fold: isFolded = false, _start: start = 0 } = query;
     const times = new LocalTimes(zoneOfTexts(rules, query.timezone, undefined), nowMs(), 'minute');
     const last = start + (cause === '' ? problemLimits.listedProblems : problemListLimits.listedProblemJobs);
-    const view = { prefix: caller?.jobs ?? '', owner, cause, job, start, end: Math.min(query._end ?? last, last) };
+    const view = {
+      prefix: caller?.jobs ?? '',
+      owner,
+      cause,
+      job,
+      isFolded,
+      start,
+      end: Math.min(query._end ?? last, last),
+    };
     const isCounted = (job: JobName): boolean =>
       isListed(caller, job) && (owner === '' || services.jobOwner(job) === owner);
     return ({ answer }) =>

@@ -28,6 +28,7 @@ import { includesPlans, unrepeatedInProblem } from '../../../src/state/problems/
 import { actionsOfListed, runActions } from '../../../src/state/runs/actions/actions.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
+import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { expiryOf } from '../../../src/state/runs/unrepeated/expiry.ts';
 import { latestForEachNode } from '../../../src/state/runs/unrepeated/later-work.ts';
@@ -46,6 +47,7 @@ import { timeOf } from '../server/answers.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { BlockedRows } from './blocked-rows.ts';
 import type { DateSources } from './repeated-params.ts';
 import { repeatedParams } from './repeated-params.ts';
 
@@ -124,6 +126,9 @@ class JobTally {
   selected = 0;
   /** Number of runs that a rerun would start. */
   repeatable = 0;
+  /** The parents for which the selected runs wait, and the number of runs that wait for none. */
+  readonly parents = new Set<JobName>();
+  unblocked = 0;
   readonly progress;
   readonly #state: Reads;
   /** For a job with `latest_only`: the runs whose place no later one has taken so far. */
@@ -143,12 +148,15 @@ class JobTally {
     // A blocked run starts by itself after its parents.
     const own = selected.filter(({ blockedBy = [] }) => blockedBy.length === 0);
     if (own.length > 0) this.#countRepeatable(own);
+    this.unblocked += own.length;
+    for (const { job } of selected.flatMap(({ blockedBy = [] }) => blockedBy)) this.parents.add(job);
   }
 
   addUnread({ runs, blocked }: UnreadCounts): void {
     if (runs === 0) return;
     this.listed += runs;
     this.selected += runs;
+    this.unblocked += runs - blocked;
     const job = this.#state.job(this.oldest.job);
     if (job?.latestOnly !== true && job?.heartbeat === null) this.repeatable += runs - blocked;
   }
@@ -249,6 +257,12 @@ export const unrepeatedSchema = named(
     is_heartbeat: optional({ ...flag, description: 'Set if the run can only be repeated where the job runs.' }),
     is_earlier: optional({ ...flag, description: 'Set if the job has succeeded since, and has no `latest_only`.' }),
     job_runs: optional({ ...count, description: 'Only with `by_job`: the number of listed runs of this job.' }),
+    owner: optional({ ...text, description: 'Only with `fold`: the owner of the job.' }),
+    blocks: optional({
+      ...listOf(text),
+      description: 'Only with `fold`: the first omitted jobs that wait for this job.',
+    }),
+    for: optional({ ...text, description: 'Only with `blocks`: the date with which the run can be marked as done.' }),
     actions: { ...listOf(oneOf(runActions)), description: 'What users can do with the run.' },
   }),
 );
@@ -277,6 +291,12 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
   };
 }
 
+function foldedRowJson({ state, rules }: DateSources, run: UnrepeatedRun, blocks: readonly JobName[]) {
+  const job = state.job(run.job);
+  if (blocks.length === 0) return { owner: job?.owner };
+  return { owner: job?.owner, blocks, for: localTimeOfRun(rules, dateOfWork(state, run.purpose, job)) };
+}
+
 const listUnrepeated = route('GET /v1/not-repeated-runs', {
   id: 'getNotRepeatedRuns',
   summary: 'List the runs whose work is not done, because they failed, were missed or were blocked.',
@@ -291,6 +311,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
       ...flag,
       description: 'List only the oldest run of each job, with `job_runs`, and the oldest of them first.',
     },
+    fold: { ...flag, description: 'With `by_job`: omit a job if all its runs are blocked by other listed jobs.' },
     limit: { ...integer(0, runLimits.listedLaunches), default: 100, description: 'Maximum number of runs.' },
   },
   answers: {
@@ -300,6 +321,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         runs: listOf(unrepeatedSchema),
         total: { ...count, description: 'Number of listed runs, regardless of `limit`.' },
         jobs: { ...count, description: 'Number of their jobs.' },
+        folded_jobs: optional({ ...count, description: 'Only with `fold`: how many of these jobs are omitted.' }),
         repeatable: { ...count, description: 'Number of listed runs that a rerun starts itself.' },
         earlier: { ...count, description: 'Number of runs with `is_earlier`, regardless of the parameter `earlier`.' },
         earlier_with_input: {
@@ -321,7 +343,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
   },
   errors: ['query_invalid', 'problem_not_found'],
   handle(
-    { query: { job, owner = '', problem, earlier, by_job: isByJob, limit }, caller },
+    { query: { job, owner = '', problem, earlier, by_job: isByJob, fold, limit }, caller },
     services: Pick<Services, 'state' | 'rules' | 'after'>,
   ) {
     const { state, after } = services;
@@ -338,6 +360,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
       let latest: UnrepeatedRun[] = [];
       const counts = { total: 0, jobs: 0, repeatable: 0, earlier: 0, earlier_with_input: 0, older: 0 };
       const runsOfJob = new Map<JobName, number>();
+      const blockedRows = isByJob && fold ? new BlockedRows() : undefined;
       const cut = (): UnrepeatedRun[] =>
         latest.sort((a, b) => (isByJob ? a.atMs - b.atMs : b.atMs - a.atMs)).slice(0, limit);
       let read = 0;
@@ -346,7 +369,15 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         latest.push(...runs);
         if (latest.length > 2 * limit) latest = cut();
       };
-      const addJob = ({ oldest, oldestSelected, progress, selected, repeatable }: JobTally): void => {
+      const addJob = ({
+        oldest,
+        oldestSelected,
+        progress,
+        selected,
+        repeatable,
+        parents,
+        unblocked,
+      }: JobTally): void => {
         if (job !== undefined) manualMs = findManualSuccess(state, oldest.job, oldest.atMs);
         if (oldestSelected === undefined) return;
         counts.repeatable += repeatable;
@@ -356,7 +387,8 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
           counts.older += countUnrepeated(progress) - (progress.unrepeated?.listed ?? 0);
         if (!isByJob) return;
         runsOfJob.set(oldest.job, selected);
-        list([oldestSelected]);
+        if (blockedRows === undefined || unblocked > 0) list([oldestSelected]);
+        else blockedRows.add({ oldest: oldestSelected, parents: [...parents] });
       };
       let tally: JobTally | undefined;
       for (const part of selected) {
@@ -377,11 +409,18 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
         if (!isByJob) list(runs);
       }
       if (tally !== undefined) addJob(tally);
+      const folded = blockedRows && (yield* blockedRows.fold(state, runsOfJob, (run) => list([run])));
       const runs = yield* mapInSlices(cut(), RUNS_PER_SLICE, (run) => ({
         ...unrepeatedJson(services, run),
         job_runs: runsOfJob.get(run.job),
+        ...(blockedRows && foldedRowJson(services, run, blockedRows.blockedBy(run.job))),
       }));
-      return { runs, ...counts, manual_success_at: manualMs === undefined ? undefined : timeOf(manualMs) };
+      return {
+        runs,
+        ...counts,
+        folded_jobs: folded,
+        manual_success_at: manualMs === undefined ? undefined : timeOf(manualMs),
+      };
     }
     return ({ answer }) => runInSlices(read(), after, answer);
   },
