@@ -146,6 +146,44 @@ describe('the page of a chain', needsBrowser, () => {
     });
   });
 
+  it('Problems shows blocked jobs with their cause, and its menus mark work as done or dismiss it', async () => {
+    const failing = { executor_config: { command: 'false' } };
+    await create(
+      { name: 'orders', owner: 'Data', ...failing },
+      { name: 'sales', owner: 'Finance', schedule: '', parent_job: 'orders' },
+      { name: 'letter', owner: 'Finance', schedule: '', parent_job: 'sales', ...failing },
+    );
+    await node().request({ method: 'POST', path: '/v1/jobs/orders/run?wait' });
+    await visit('/ui/runs?range=day', async (page) => {
+      const notDone = page.getByRole('region', { name: 'Not done' });
+      const rows = notDone.getByRole('row').filter({ hasText: /orders|sales|letter/ });
+      await page.getByRole('link', { name: /not done/ }).click();
+      await rows.getByText('Blocks sales, letter').waitFor();
+      expect(await notDone.locator('th').allTextContents()).toEqual([
+        'Job',
+        'Result',
+        'Due',
+        'Note',
+        'Owner',
+        'Actions',
+      ]);
+      expect(await rows.count()).toBe(1);
+      expect(await page.getByText(/Blocked by orders|Dismiss/).count()).toBe(0);
+      expect(await barriersOf(page, 'not done')).toEqual([]);
+
+      await page.getByRole('button', { name: 'More for orders' }).click();
+      await page.getByRole('menuitem', { name: 'Mark as done…' }).click();
+      await page.getByRole('button', { name: 'Mark as done', exact: true }).click();
+      await rows
+        .filter({ hasText: /^letterFailed/ })
+        .getByRole('button', { name: 'More for letter' })
+        .click();
+      await page.getByRole('menuitem', { name: 'Dismiss…' }).click();
+      await page.getByRole('button', { name: 'Dismiss 1 run' }).click();
+      await expect.poll(() => rows.count()).toBe(0);
+    });
+  });
+
   it('a long chain fits into the window after a phone was rotated', async () => {
     const children = Array.from({ length: 50 }, (_, at) => ({ name: `part-${at}`, schedule: '', parent_job: 'split' }));
     await create({ name: 'split' }, ...children, {

@@ -93,7 +93,6 @@ describe('work that was not done', needsBrowser, () => {
 
       await page.goto('/ui/runs?range=day');
       await region(page, 'Summary').getByText('9runs not done').waitFor();
-      await region(page, 'Not done').getByText('9 runs of 3 jobs').waitFor();
       await takePicture(page, 'unrepeated-runs');
 
       await page.goto('/ui/problems');

@@ -65,6 +65,7 @@ describe('the Problems page', needsBrowser, () => {
     await visit('/ui/problems', async (page) => {
       const missing = problem(page, 'curl: (22) error: 404');
       await missing.getByText(/^feed-uk failed (?:twice )?at .* · Catalogue$/).waitFor();
+      await missing.getByRole('button', { name: 'Output of feed-uk' }).click();
       await missing.getByText('GET /uk.csv').waitFor();
       await missing.getByRole('button', { name: 'Rerun' }).waitFor();
       await missing.getByRole('link', { name: 'View log' }).click();

@@ -50,8 +50,11 @@ describe('the Runs page', needsBrowser, () => {
       );
       await verdict.getByRole('link', { name: /did not start/ }).click();
       await shows(rows(page), [/Missed/, /Missed/]);
-      await region(page, 'Not done').getByRole('button', { name: 'Rerun 13 runs' }).waitFor();
+      expect(await region(page, 'Not done').count()).toBe(0);
+      await verdict.getByRole('link', { name: /runs not done/ }).click();
+      await region(page, 'Not done').getByRole('button', { name: 'Rerun all…' }).waitFor();
       await page.getByRole('button', { name: '9 earlier runs' }).waitFor();
+      await page.goBack();
       await verdict.getByRole('link', { name: 'View problems' }).click();
       await page.getByRole('button', { name: 'Rerun 4 jobs' }).waitFor();
     });
@@ -65,13 +68,14 @@ describe('the Runs page', needsBrowser, () => {
         const [run] = await response.json();
         await route.fulfill({ response, json: [{ ...run, result: 'succeeded', status: 'succeeded', ...missing }] });
       });
-      await page.route('**/v1/reruns/plan', async (route) => {
+      await page.route('**/v1/reruns/plan?*', async (route) => {
         const plan = await (await route.fetch()).json();
         await route.fulfill({ json: { ...plan, steps: plan.steps.map((step: object) => ({ ...step, ...missing })) } });
       });
       await page.reload();
       await shows(rows(page), [/Partly done.*Not done on web2/s]);
-      await region(page, 'Not done').getByRole('button', { name: 'Rerun 13 runs' }).click();
+      await page.getByRole('link', { name: /runs not done/ }).click();
+      await region(page, 'Not done').getByRole('button', { name: 'Rerun all…' }).click();
       await page
         .getByText(/, not done on web2/)
         .first()

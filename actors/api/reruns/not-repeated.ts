@@ -262,7 +262,11 @@ export const unrepeatedSchema = named(
       ...listOf(text),
       description: 'Only with `fold`: the first omitted jobs that wait for this job.',
     }),
-    for: optional({ ...text, description: 'Only with `blocks`: the date with which the run can be marked as done.' }),
+    step: optional({
+      ...objectOf({ at: time, for: text }),
+      description:
+        'Only with `blocks`: the time whose work the run does, and the date with which it can be marked as done.',
+    }),
     actions: { ...listOf(oneOf(runActions)), description: 'What users can do with the run.' },
   }),
 );
@@ -294,7 +298,8 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
 function foldedRowJson({ state, rules }: DateSources, run: UnrepeatedRun, blocks: readonly JobName[]) {
   const job = state.job(run.job);
   if (blocks.length === 0) return { owner: job?.owner };
-  return { owner: job?.owner, blocks, for: localTimeOfRun(rules, dateOfWork(state, run.purpose, job)) };
+  const step = { at: timeOf(run.purpose.forMs), for: localTimeOfRun(rules, dateOfWork(state, run.purpose, job)) };
+  return { owner: job?.owner, blocks, step };
 }
 
 const listUnrepeated = route('GET /v1/not-repeated-runs', {

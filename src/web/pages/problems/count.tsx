@@ -25,14 +25,14 @@ export function ProblemCount() {
 
 /** Loads the number of problems. All pages show it, so the request is not repeated often. */
 export const useProblemCounts = (): LiveQuery<Problems> =>
-  useLiveQuery(route, { _end: 0 }, { concerns, restMs: 10_000, pollMs });
+  useLiveQuery(route, { _end: 0, fold: true }, { concerns, restMs: 10_000, pollMs });
 
 /**
  * Loads the problems of a team or, without `owner`, of all teams. `restMs` is the minimum time between two requests,
  * because every finished execution may change the result.
  */
 export const useProblems = (restMs: number, owner = ''): LiveQuery<Problems> =>
-  useLiveQuery(route, owner === '' ? {} : { owner }, { concerns, restMs, pollMs });
+  useLiveQuery(route, { fold: true, ...(owner !== '' && { owner }) }, { concerns, restMs, pollMs });
 
 /** Loads some of the jobs that have the same problem. */
 export const useProblemJobs = (

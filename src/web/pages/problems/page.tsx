@@ -14,6 +14,7 @@ import { NotRepeated } from '../reruns/not-repeated.tsx';
 import { Queues } from '../runs/list/queues.tsx';
 import { Acknowledged } from './acknowledge.tsx';
 import { countOf, useProblems, useRenewProblems } from './count.tsx';
+import { NotDoneTable } from './not-done.tsx';
 import { NodeProblems, Resolved } from './other-problems.tsx';
 import { OutagePage } from './outage.tsx';
 import { ProblemList } from './problem-list.tsx';
@@ -105,7 +106,7 @@ function ProblemsView() {
             <Acknowledged causes={body.causes.filter(({ acknowledged }) => acknowledged !== null)} renew={renew} />
           )}
           {tab === 'resolved' && <Resolved owner={team} />}
-          <NotRepeated scope={{ owner: team, by_job: true }} />
+          <NotRepeated scope={{ owner: team }} List={NotDoneTable} />
         </div>
       </div>
     </>

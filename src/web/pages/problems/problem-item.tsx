@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { useLiveQuery } from '../../api/live.ts';
+import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { useNow } from '../../components/use-now.ts';
 import { countText } from '../../format/formats.ts';
@@ -11,7 +12,17 @@ import { AcknowledgeButton } from './acknowledge.tsx';
 import { ProblemJobs } from './problem-jobs.tsx';
 import { Solution } from './solution.tsx';
 import { WithJob } from './with-job.tsx';
-import { type Cause, effectOf, hasPage, problemPath, stateOfCause, teamsOf, textOf, titleOf } from './words.ts';
+import {
+  blocksWords,
+  type Cause,
+  effectOf,
+  hasPage,
+  problemPath,
+  stateOfCause,
+  teamsOf,
+  textOf,
+  titleOf,
+} from './words.ts';
 
 export type Fate = 'Resolved' | 'Acknowledged';
 
@@ -28,11 +39,13 @@ interface Props {
 /** A problem with its cause, its team, an excerpt of the output, and the button that solves it. */
 export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
   const [refusal, setRefusal] = useState('');
+  const [isOpen, setOpen] = useState(false);
   const nowMs = useNow(15_000);
   const title = titleOf(cause);
   const effect = effectOf(cause, nowMs);
   const teams = teamsOf(cause);
   const team = teams === '' ? '' : ` · ${teams}`;
+  const output = <Output cause={cause} about={textOf(title)} />;
   return (
     <li className="problem" data-row tabIndex={-1}>
       <State state={fate === null ? stateOfCause(cause) : 'fresh'} iconOnly {...(fate && { label: fate })} />
@@ -43,10 +56,25 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
             <WithJob {...effect} />
             {cause.state === 'missed' && <OtherRuns cause={cause} owner={owner} />}
             {team}
+            {hasOutput(cause) && (
+              <button
+                className="opener"
+                type="button"
+                aria-label={`Output of ${cause.latest.job}`}
+                title="Output"
+                aria-expanded={isOpen}
+                onClick={() => setOpen(!isOpen)}
+              >
+                <Icon name="right" />
+              </button>
+            )}
           </p>
         ) : (
-          <ProblemJobs cause={cause} owner={owner} summary={`${effect.words}${team}`} />
+          <ProblemJobs cause={cause} owner={owner} summary={`${effect.words}${team}`}>
+            {output}
+          </ProblemJobs>
         )}
+        {isOpen && cause.job_count === 1 && output}
         <Blocked jobs={cause.blocked} />
         {refusal !== '' && (
           <p className="refused" role="alert">
@@ -64,7 +92,6 @@ export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
           <span className="quiet">{fate}</span>
         )}
       </div>
-      <Output cause={cause} about={textOf(title)} />
     </li>
   );
 }
@@ -75,17 +102,13 @@ function OtherRuns({ cause, owner }: Pick<Props, 'cause' | 'owner'>) {
   return repeatable > (cause.latest.count ?? 1) ? `. In all, ${countText(repeatable, 'run')} are not done` : null;
 }
 
-const namedBlockedJobs = 3;
-
 /** The later jobs of chains that won't start. */
 function Blocked({ jobs }: { readonly jobs: Cause['blocked'] }) {
   if (jobs.length === 0) return null;
-  const names = jobs.slice(0, namedBlockedJobs).map(({ job }) => job);
   const run = jobs.find((one) => one.run !== undefined)?.run;
   return (
     <p>
-      Blocks {names.join(', ')}
-      {jobs.length > names.length && ' and others'}.{' '}
+      {blocksWords(jobs.map(({ job }) => job))}.{' '}
       {run !== undefined && (
         <Link className="link" href={chainPath(run)}>
           View chain
@@ -95,13 +118,15 @@ function Blocked({ jobs }: { readonly jobs: Cause['blocked'] }) {
   );
 }
 
+const hasOutput = ({ state, context, latest }: Cause): boolean =>
+  latest.execution !== undefined && (context.length > 0 || ['slow', 'failed', 'partially_failed'].includes(state));
+
 /** Lines of the output of the latest run, and a link to the whole output. */
 export function Output({ cause, about }: { readonly cause: Cause; readonly about: string }) {
   const { state, context, latest } = cause;
   const { job, execution } = latest;
-  if (execution === undefined) return null;
+  if (execution === undefined || !hasOutput(cause)) return null;
   if (state === 'slow') return <LiveOutput job={job} execution={execution} about={about} />;
-  if (context.length === 0 && state !== 'failed' && state !== 'partially_failed') return null;
   return <Lines lines={context} href={runPath(job, execution)} label="View log" about={about} />;
 }
 

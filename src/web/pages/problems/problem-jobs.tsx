@@ -1,4 +1,4 @@
-import { useContext, useState } from 'react';
+import { type ReactNode, useContext, useState } from 'react';
 import { Link } from 'wouter';
 import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
@@ -18,10 +18,12 @@ interface Props {
   /** The selected team, or an empty string. */
   readonly owner: string;
   readonly summary: string;
+  /** Shown above the jobs. */
+  readonly children?: ReactNode;
 }
 
 /** All jobs that have a problem in common. They are loaded when the user opens the list. */
-export function ProblemJobs({ cause, owner, summary }: Props) {
+export function ProblemJobs({ cause, owner, summary, children }: Props) {
   const [isOpen, setOpen] = useState(false);
   /** The indexes at which the loaded parts of the list start. */
   const [starts, setStarts] = useState([0]);
@@ -33,6 +35,7 @@ export function ProblemJobs({ cause, owner, summary }: Props) {
         {summary}
         <Icon name="right" />
       </summary>
+      {isOpen && children}
       {isOpen && starts.map((start) => <JobsPart key={start} cause={cause} owner={owner} start={start} />)}
       {isOpen && left > 0 && (
         <button className="link" type="button" onClick={() => setStarts([...starts, loaded])}>

@@ -167,6 +167,11 @@ function timesOf({ at, since, failures, scheduled_at: due }: Problem): string {
   return `${first} and ${isToday(lastAt) && !isToday(since) ? 'today ' : ''}${timeOfDay(lastAt)}`;
 }
 
+const namedBlockedJobs = 3;
+
+export const blocksWords = (jobs: readonly string[]): string =>
+  `Blocks ${jobs.slice(0, namedBlockedJobs).join(', ')}${jobs.length > namedBlockedJobs ? ' and others' : ''}`;
+
 const namedTeams = 3;
 
 /** The owners of the jobs: "Finance, Platform", "7 teams". */

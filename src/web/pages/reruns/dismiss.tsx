@@ -15,6 +15,9 @@ interface Props {
   readonly asked: Asked;
   /** The number of runs that the user sees. If more are selected by now, the server refuses the request. */
   readonly count: number;
+}
+
+interface ButtonProps extends Props {
   /** The job, if there is only one. */
   readonly job?: string | undefined;
   readonly className: string;
@@ -22,7 +25,26 @@ interface Props {
   readonly about?: string;
 }
 
-export function DismissButton({ asked, count, job, className, about }: Props) {
+export function DismissButton({ asked, count, job, className, about }: ButtonProps) {
+  const { ask, isBusy, dialog } = useDismissal({ asked, count });
+  return (
+    <>
+      <ActionButton
+        needs="operator"
+        className={className}
+        disabled={isBusy}
+        onClick={ask}
+        {...(job !== undefined && { job })}
+      >
+        Dismiss{about !== undefined && <span className="only-reader">: {about}</span>}
+      </ActionButton>
+      {dialog}
+    </>
+  );
+}
+
+/** The caller renders `dialog`, which has the question or the server's refusal, outside of any menu. */
+export function useDismissal({ asked, count }: Props) {
   const [isAsking, setAsking] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
   const [withBlocked, setWithBlocked] = useState(false);
@@ -40,17 +62,8 @@ export function DismissButton({ asked, count, job, className, about }: Props) {
   const dismiss = async (): Promise<void> => {
     await request('POST /v1/not-repeated-runs/dismiss', { body }).finally(() => queries.invalidateQueries());
   };
-  return (
+  const dialog = (
     <>
-      <ActionButton
-        needs="operator"
-        className={className}
-        disabled={isBusy}
-        onClick={() => setAsking(true)}
-        {...(job !== undefined && { job })}
-      >
-        Dismiss{about !== undefined && <span className="only-reader">: {about}</span>}
-      </ActionButton>
       <Problem error={error} />
       {isAsking && (
         <Confirm
@@ -83,4 +96,5 @@ export function DismissButton({ asked, count, job, className, about }: Props) {
       )}
     </>
   );
+  return { ask: () => setAsking(true), isBusy, dialog };
 }

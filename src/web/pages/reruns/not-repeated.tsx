@@ -9,13 +9,12 @@ import { useWho } from '../../api/session.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { FormLink } from '../../components/form-link.tsx';
-import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { capital, countText, locale, pairTexts } from '../../format/formats.ts';
 import { jobPath, whyPath } from '../../format/job-state.ts';
+import { shownRun } from '../../format/shown-run.ts';
 import { type StateName, shownRunStates } from '../../format/states.ts';
-import { minuteWords, timeOfDay, whenWords } from '../../format/time-of-day.ts';
 import { DismissButton } from './dismiss.tsx';
 import { type Asked, rerunOrAsk } from './start.ts';
 
@@ -28,12 +27,13 @@ export interface Scope {
   readonly earlier?: boolean;
   /** Whether each job has one row, so that one that is due often doesn't hide the others. */
   readonly by_job?: boolean;
+  /** Whether a blocked job only appears in the row of its cause. */
+  readonly fold?: boolean;
 }
 
-/** Number of runs or jobs that are listed at first, and number that each click adds. */
+/** Number of runs that are listed at first, and number that each click adds. */
 const fewRuns = 5;
-const fewJobs = 20;
-const moreRuns = 100;
+export const moreRuns = 100;
 
 /** Loads the runs whose work wasn't done. */
 export const useNotRepeated = (scope: Scope, limit = fewRuns) =>
@@ -91,10 +91,12 @@ interface Props {
   readonly hasButton?: boolean;
   /** Whether the runs from before a success are listed without a further click. */
   readonly isWhole?: boolean;
+  /** Shows the runs. By default, each has a row. */
+  readonly List?: (props: Props) => ReactNode;
 }
 
 /** Answers which work is not done, and offers to repeat or dismiss it. Shows nothing if all work was done. */
-export function NotRepeated({ scope, isWhole = false, ...props }: Props) {
+export function NotRepeated({ scope, isWhole = false, List = Runs, ...props }: Props) {
   const [showsEarlier, setShowsEarlier] = useState(isWhole);
   // All runs of a problem belong together.
   const current = scope.problem === undefined ? { ...scope, earlier: false } : scope;
@@ -102,8 +104,8 @@ export function NotRepeated({ scope, isWhole = false, ...props }: Props) {
   const hasEarlier = earlier > 0 && scope.problem === undefined;
   return (
     <>
-      <Runs scope={current} {...props} />
-      {hasEarlier && showsEarlier && <Runs scope={{ ...scope, earlier: true }} {...props} hasButton />}
+      <List scope={current} {...props} />
+      {hasEarlier && showsEarlier && <List scope={{ ...scope, earlier: true }} {...props} hasButton />}
       {hasEarlier && (
         <p className="quiet">
           {!showsEarlier && (
@@ -145,14 +147,13 @@ export function rerunLabel(list: {
 }
 
 function Runs({ scope, className = '', hasButton = true }: Props) {
-  const [limit, setLimit] = useState(scope.by_job === true ? fewJobs : fewRuns);
+  const [limit, setLimit] = useState(fewRuns);
   const { answer } = useNotRepeated(scope, limit);
   const all = useAskedFor(scope);
   if (answer === undefined || answer.body.total === 0) return null;
   const { runs, total, jobs, older } = answer.body;
   const asked = total === 1 && runs.length === 1 ? { runs } : all;
   const job = jobs === 1 ? runs[0]?.job : undefined;
-  const left = (scope.by_job === true ? jobs : total) - runs.length;
   const title = scope.earlier === true ? 'Earlier runs' : 'Not done';
   const label = rerunLabel(answer.body);
   const counts = countText(total, 'run') + (jobs > 1 ? ` of ${countText(jobs, 'job')}` : '');
@@ -164,99 +165,57 @@ function Runs({ scope, className = '', hasButton = true }: Props) {
     >
       <div className="section-head">
         <h2>{title}</h2>
-        <span className="quiet">{scope.by_job === true ? 'Runs that were due and still have to succeed' : counts}</span>
+        <span className="quiet">{counts}</span>
         <span className="push" />
         <DismissButton asked={asked} count={total} job={job} className="button low plain" />
         {hasButton && label !== null && (
           <RerunButton asked={asked} job={job} className="button low">
-            {scope.by_job === true ? 'Rerun all…' : label}
+            {label}
           </RerunButton>
         )}
       </div>
       <ul>
-        {runs.map((run) =>
-          scope.by_job === true ? (
-            <JobRow key={run.job} run={run} scope={scope} />
-          ) : (
-            <Row
-              key={`${run.job} ${run.scheduled_at} ${run.id}`}
-              run={run}
-              hasJob={scope.job === undefined}
-              isAlone={total === 1}
-            />
-          ),
-        )}
+        {runs.map((run) => (
+          <Row
+            key={`${run.job} ${run.scheduled_at} ${run.id}`}
+            run={run}
+            hasJob={scope.job === undefined}
+            isAlone={total === 1}
+          />
+        ))}
       </ul>
-      {left > 0 && runs.length < listedLaunches && (
-        <button
-          className="row-button link"
-          type="button"
-          onClick={() => setLimit(Math.min(listedLaunches, runs.length + moreRuns))}
-        >
-          Show {Math.min(left, moreRuns).toLocaleString(locale)} more
-        </button>
-      )}
-      {older > 0 && <p className="quiet">Not listed: {countText(older, 'older run')} of jobs that are due often.</p>}
+      <MoreRows shown={runs.length} total={total} older={older} setLimit={setLimit} />
     </section>
   );
 }
 
-const stateOf = ({ stopped, skipped, state }: NotRepeatedRun): StateName => {
+interface MoreProps {
+  readonly shown: number;
+  readonly total: number;
+  /** Number of runs that are only counted. */
+  readonly older: number;
+  readonly setLimit: (limit: number) => void;
+}
+
+export const MoreRows = ({ shown, total, older, setLimit }: MoreProps) => (
+  <>
+    {shown < Math.min(total, listedLaunches) && (
+      <button
+        className="row-button link"
+        type="button"
+        onClick={() => setLimit(Math.min(listedLaunches, shown + moreRuns))}
+      >
+        Show {Math.min(total - shown, moreRuns).toLocaleString(locale)} more
+      </button>
+    )}
+    {older > 0 && <p className="quiet">Not listed: {countText(older, 'older run')} of jobs that are due often.</p>}
+  </>
+);
+
+export const stateOf = ({ stopped, skipped, state }: NotRepeatedRun): StateName => {
   if (stopped) return 'stopped';
   return skipped ? 'skipped' : shownRunStates[state];
 };
-
-/** The runs of one job, which are represented by the oldest one until the row is opened. */
-function JobRow({ run, scope }: { readonly run: NotRepeatedRun; readonly scope: Scope }) {
-  const { job, scheduled_at: at, job_runs: count = 1, actions } = run;
-  const [isOpen, setOpen] = useState(false);
-  const ofJob = { job, ...(scope.earlier !== undefined && { earlier: scope.earlier }) };
-  const all = useAskedFor(ofJob);
-  const asked = count === 1 ? { runs: [run] } : all;
-  const details = count === 1 ? detailsOf(run) : '';
-  return (
-    <li className="owed-job">
-      <Link className="name one-line" href={jobPath(job)}>
-        {job}
-      </Link>
-      <Link href={whyPath(job, at)} title="Why?">
-        <State state={stateOf(run)} />
-      </Link>
-      {count === 1 ? (
-        <span>{minuteWords(at)}</span>
-      ) : (
-        <button className="opener" type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-          {countText(count, 'run')} since {timeOfDay(at)}
-          <Icon name="right" />
-        </button>
-      )}
-      <span className="quiet one-line" title={details}>
-        {details}
-      </span>
-      <span className="row-actions">
-        <DismissButton asked={asked} count={count} job={job} className="button low plain" about={job} />
-        {actions.includes('rerun') && (
-          <RerunButton asked={asked} job={job} className="button low">
-            Rerun<span className="only-reader">: {job}</span>
-          </RerunButton>
-        )}
-      </span>
-      {isOpen && count > 1 && <RunsOfJob scope={ofJob} />}
-    </li>
-  );
-}
-
-function RunsOfJob({ scope }: { readonly scope: Scope }) {
-  const { runs = [], total = 0 } = useNotRepeated(scope, moreRuns).answer?.body ?? {};
-  return (
-    <ul>
-      {runs.map((run) => (
-        <Row key={`${run.scheduled_at} ${run.id}`} run={run} hasJob={false} isAlone={false} />
-      ))}
-      {total > runs.length && <li className="quiet">The page of the job lists the earlier ones.</li>}
-    </ul>
-  );
-}
 
 interface RowProps {
   readonly run: NotRepeatedRun;
@@ -266,7 +225,8 @@ interface RowProps {
 
 function Row({ run, hasJob, isAlone }: RowProps) {
   const { job, scheduled_at: at } = run;
-  const [when, details] = [whenWords(Date.parse(at)), detailsOf(run)];
+  const when = shownRun(run).due;
+  const details = detailsOf(run);
   return (
     <li>
       <State state={stateOf(run)} />
@@ -292,7 +252,7 @@ function Row({ run, hasJob, isAlone }: RowProps) {
   );
 }
 
-const detailsOf = ({ key, params, nodes, reason }: NotRepeatedRun): string =>
+export const detailsOf = ({ key, params, nodes, reason }: NotRepeatedRun): string =>
   [
     key && `Key ${key}`,
     pairTexts(params ?? null).join(', '),

@@ -10,7 +10,6 @@ import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { ActivityLink } from '../../access/activity/link.tsx';
-import { NotRepeated } from '../../reruns/not-repeated.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { CopyLink } from './copy-link.tsx';
 import { Filters } from './filters.tsx';
@@ -95,7 +94,6 @@ function Report({ summary, view, change, team }: ComponentProps<typeof RunList>)
       <RunChart summary={summary} selected={view.selected} onSelect={(selected) => change({ selected })} />
       {isWhole && (
         <>
-          <NotRepeated scope={{ owner: team }} className="panel" />
           <RunList summary={summary} view={view} change={change} team={team} />
           <Teams teams={summary.teams} />
         </>

@@ -10,8 +10,9 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
   const { jobs, runs, before, not_repeated: unrepeated } = summary;
   const total = runs.succeeded + runs.failed + runs.missed + runs.stopped;
   const usual = before.succeeded + before.failed;
-  const ofAllTimes = useNotRepeated({ owner: team }).answer?.body.total ?? 0;
+  const ofAllTimes = useNotRepeated({ owner: team }, 0).answer?.body.total ?? 0;
   const failingNow = useJobCount('failed', team) + useJobCount('partially_failed', team);
+  const problems = team === '' ? '/problems' : `/problems?owner=${encodeURIComponent(team)}`;
   const failing = (
     <>
       <Figure count={jobs.failing} className="failed" />
@@ -29,7 +30,7 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
   return (
     <section className="verdict" aria-label="Summary">
       {jobs.failing === 0 ? <span>{failing}</span> : <ViewLink result="failed">{failing}</ViewLink>}
-      <span>{missing}</span>
+      {ofAllTimes === 0 ? <span>{missing}</span> : <Link href={`${problems}#not-done`}>{missing}</Link>}
       <span>
         <Figure count={jobs.recovered} />
         {jobs.recovered === 1 ? 'job failed, and works' : 'jobs failed, and work'} again
@@ -56,7 +57,7 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
         </span>
       )}
       {failingNow + jobs.failing + jobs.missed > 0 && (
-        <Link className="button" href="/problems">
+        <Link className="button" href={problems}>
           View problems
         </Link>
       )}

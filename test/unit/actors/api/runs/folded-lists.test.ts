@@ -24,7 +24,7 @@ it('a failed step and the jobs that it blocks are one problem and one row', () =
   ]);
   expect(problemsOf(world, 'fold&_end=0').open.causes).toBe(1);
   expect(rowsOf(world, '&limit=1')).toMatchObject({
-    runs: [{ job: 'orders', owner: 'Data', blocks: ['report', 'mail'], for: '2027-03-02 02:00:00' }],
+    runs: [{ job: 'orders', owner: 'Data', blocks: ['report', 'mail'], step: { for: '2027-03-02 02:00:00' } }],
     total: 3,
     jobs: 3,
     folded_jobs: 2,
