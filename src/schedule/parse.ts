@@ -256,7 +256,7 @@ function mixedHash(name: string, stream: string): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-const hashItem = /^H(?:\(([0-9]{1,2})-([0-9]{1,2})\))?(?:\/([0-9]{1,3}))?$/;
+export const hashItem = /^H(?:\(([0-9]{1,2})-([0-9]{1,2})\))?(?:\/([0-9]{1,3}))?$/;
 
 /**
  * Replaces `H`, `H(a-b)`, `H/n` and `H(a-b)/n` with values derived from the job's name. In contrast to `~`, each field

@@ -34,6 +34,8 @@ export type MissedRuns = NonNullable<ListedJob['missed_runs']>[number];
 
 /** A bar in a chart of the latest runs. A run that didn't start has no `run`. */
 export interface HistoryEntry<One> {
+  /** When the run started. For missed runs in a row, the last of their due times. */
+  readonly atMs: number;
   readonly state: StateName;
   readonly run: One | null;
 }

@@ -5,6 +5,7 @@ import { describeSchedule } from '../../schedule/kinds.ts';
 import { afterWords } from './after.ts';
 import { locale } from './formats.ts';
 import { readRepeat, repeatWords } from './schedule-text.ts';
+import { spreadWords } from './spread-schedule.ts';
 
 interface Timed {
   readonly schedule: string;
@@ -72,7 +73,7 @@ function timesWords(spec: string): string | null {
   }
   const [, pause, from, to] = /^@every\s+(\S+)\s+from\s+(\S+)(?:\s+to\s+(\S+))?$/i.exec(spec) ?? [];
   if (pause !== undefined) return `Every ${pauseWords(pause)} from ${from}${to === undefined ? '' : ` to ${to}`}`;
-  return cronWords(spec);
+  return spreadWords(spec, timesWords) ?? cronWords(spec);
 }
 
 /** Schedules with more times of day than this are described by their pattern, for example "Every 6 hours". */
@@ -134,7 +135,7 @@ function cronWords(spec: string): string | null {
 const timesOnly = /^At \d\d:\d\d(?::\d\d)?(?:(?:,|,? and) \d\d:\d\d(?::\d\d)?)*$/;
 
 function describe(spec: string): string | null {
-  // `H` and `~` can't be described, because their values depend on the job's name.
+  // The library knows neither `H` nor `~`, whose values depend on the job's name.
   if (/[~H]/.test(spec.replace(/THU|MARCH/gi, ''))) return null;
   try {
     const words = describeCron(spec, { use24HourTimeFormat: true, verbose: false }).replace(/^On the hour, e/, 'E');

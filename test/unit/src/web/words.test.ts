@@ -225,7 +225,14 @@ describe('the description of a schedule', () => {
     ['0 30 1 * * MON-FRI', 'Weekdays at 01:30'],
     ['0 0 9 * * MON every 2 weeks from 2027-01-04', 'At 09:00, only on Monday, every 2 weeks from 4 Jan 2027'],
     ['0 0 9 * * * every 1 week from 2027-01-04', 'At 09:00, every week from 4 Jan 2027'],
-    ['H H * * * *', null],
+    ['H 2 * * *', 'Daily between 02:00 and 02:59'],
+    ['0 H(10-30) H(1-4) * * MON-FRI', 'Weekdays between 01:10 and 04:30'],
+    ['0 H 2 * * THU', 'Weekly on Thu between 02:00 and 02:59'],
+    ['0 H * * * *', 'Hourly, with a fixed delay of up to 59 min'],
+    ['0 H/15 * * * *', 'Every 15 minutes, with a fixed delay of up to 14 min'],
+    ['0 H 2,14 * * *', 'Daily at 02:00 and 14:00, with a fixed delay of up to 59 min'],
+    ['0 0 2 H * *', 'Monthly on day 1 at 02:00, with a fixed delay of up to 27 d'],
+    ['0 H 2 1 H *', null],
     ['~ 0 4 * * *', null],
     ['not a schedule', null],
   ])('for %s is: %s', (spec, words) => {
@@ -234,7 +241,7 @@ describe('the description of a schedule', () => {
 
   it('the schedule of a child job is described by the name of its parent', () => {
     expect(scheduleWords({ schedule: '@hourly', parent_job: 'a' })).toBe('After a');
-    expect(scheduleWords({ schedule: 'H H * * * *', parent_job: '' })).toBe('H H * * * *');
+    expect(scheduleWords({ schedule: '~ 0 4 * * *', parent_job: '' })).toBe('~ 0 4 * * *');
   });
 });
 

@@ -3,6 +3,7 @@ import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { allows } from '../../../api/job-actions.ts';
+import { everyJob } from '../../../api/job-selection.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
@@ -13,6 +14,7 @@ import { definingJob, jobPath } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { zoneLabel } from '../../../format/zone.ts';
+import { openPauseDialog } from '../../pauses/pause-selection.ts';
 import { JobMenu } from '../list/job-menu.tsx';
 import type { ActionKind } from '../list/use-job-actions.ts';
 import { shortCommandOf } from './facts.tsx';
@@ -102,6 +104,7 @@ export function JobHead({ job, start, runWith, backfill, rename }: Props) {
         name={name}
         onRunWith={isStartable ? runWith : undefined}
         onBackfill={allows(job, 'backfill') ? backfill : undefined}
+        onPause={disabled ? undefined : () => openPauseDialog({ ...everyJob, names: [name] })}
         onDisable={disabled ? undefined : () => start('disable')}
         onRename={rename}
         onDelete={() => start('delete')}

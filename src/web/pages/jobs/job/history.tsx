@@ -3,6 +3,8 @@ import { roughly } from '../../../format/duration.ts';
 import { type HistoryEntry, stateCounts } from '../../../format/job-state.ts';
 import { barMs, shownRun } from '../../../format/shown-run.ts';
 import { type StateName, stateWords } from '../../../format/states.ts';
+import { minuteWords } from '../../../format/time-of-day.ts';
+import { BarDates } from './bar-dates.tsx';
 
 interface Props {
   /** The runs to show, latest first. */
@@ -59,6 +61,7 @@ export function History({ entries, selected, select }: Props) {
           );
         })}
       </svg>
+      <BarDates labels={entries.toReversed().map(({ atMs }) => minuteWords(atMs))} places={places} />
     </div>
   );
 }

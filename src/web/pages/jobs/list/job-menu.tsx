@@ -11,6 +11,8 @@ interface Props {
   readonly onDelete: () => void;
   /** Undefined in lists, and if the job is disabled. */
   readonly onDisable?: (() => void) | undefined;
+  /** Opens the dialog to pause the job. Undefined in lists, and if the job is disabled. */
+  readonly onPause?: (() => void) | undefined;
   /** Opens the dialog to run the job with options. */
   readonly onRunWith?: (() => void) | undefined;
   /** Opens the dialog for a backfill. Undefined if the job has no schedule. */
@@ -48,7 +50,7 @@ export function JobMenu(props: Props) {
 const buttonClass = ({ isLarge = false }: Props): string => (isLarge ? 'button square' : 'button square plain low');
 
 function OpenedMenu(props: Props) {
-  const { name, onDelete, onDisable, onRunWith, onBackfill, onRename, isLarge = false } = props;
+  const { name, onDelete, onDisable, onPause, onRunWith, onBackfill, onRename, isLarge = false } = props;
   const [, navigate] = useLocation();
   const mayChange = useRefusal('operator', name) === null && !isInstanceName(name);
   const mayRun = useRefusal('runner', name) === null;
@@ -107,6 +109,11 @@ function OpenedMenu(props: Props) {
               </MenuItem>
             )}
             <MenuSeparator className="menu-line" />
+            {onPause !== undefined && (
+              <MenuItem className="menu-item" onClick={() => fromButton(onPause)}>
+                Pause…
+              </MenuItem>
+            )}
             {onDisable !== undefined && (
               <MenuItem className="menu-item" onClick={onDisable}>
                 Disable

@@ -14,6 +14,7 @@ export function DayBars({ job }: { readonly job: string }) {
     key: date,
     href: `${jobPath(job)}?day=${date}`,
     title: `${formatDate(date)}: ${describeCounts(runs, hasParents)}`,
+    date: formatDate(date, { day: 'numeric', month: 'short' }),
     failed: (runs.failed ?? 0) + (runs.lost ?? 0) + (runs.failed_again ?? 0),
     absent: runs.missed ?? 0,
     total: Object.values(runs).reduce((sum, count) => sum + count, 0),

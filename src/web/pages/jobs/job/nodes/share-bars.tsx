@@ -1,5 +1,6 @@
 import { Link } from 'wouter';
 import { percent } from '../../../../format/formats.ts';
+import { BarDates } from '../bar-dates.tsx';
 
 const fewestBars = 30;
 
@@ -7,6 +8,7 @@ export interface ShareBar {
   readonly key: string;
   readonly href: string;
   readonly title: string;
+  readonly date: string;
   readonly failed: number;
   /** How many did not start. */
   readonly absent: number;
@@ -24,7 +26,8 @@ interface Props {
 export function ShareBars({ bars, caption, absentLabel }: Props) {
   const worst = Math.max(0.01, ...bars.map(({ failed, absent, total }) => (failed + absent) / total));
   const top = Math.ceil(worst * 100) / 100;
-  const width = `${100 / Math.max(fewestBars, bars.length)}%`;
+  const places = Math.max(fewestBars, bars.length);
+  const width = `${100 / places}%`;
   const part = (share: number, className: string) =>
     share > 0 && <i className={className} style={{ height: `${(share / top) * 100}%` }} />;
   return (
@@ -34,7 +37,7 @@ export function ShareBars({ bars, caption, absentLabel }: Props) {
         <span>{percent(top)}</span>
         <span>0</span>
       </span>
-      <div>
+      <div className="share-bars">
         {bars.map(({ key, href, title, failed, absent, total }) => (
           <Link key={key} href={href} tabIndex={-1} title={title} style={{ width }}>
             {part(failed / total, 'share-failed')}
@@ -42,6 +45,7 @@ export function ShareBars({ bars, caption, absentLabel }: Props) {
           </Link>
         ))}
       </div>
+      <BarDates labels={bars.map(({ date }) => date)} places={places} />
       <p>
         <span>{caption}:</span>
         <i className="share-failed" /> Failed

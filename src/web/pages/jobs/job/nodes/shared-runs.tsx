@@ -46,18 +46,17 @@ function countsOf(run: SharedRun): string {
 
 /** One bar for each run, with the share of its nodes that failed or were away. */
 export function RunBars({ job, runs }: Props) {
-  const oldest = runs.at(-1);
-  if (oldest === undefined) return null;
+  if (runs.length === 0) return null;
   const bars = runs.toReversed().map((run) => ({
     key: run.run,
     href: pathOf(job, run),
     title: `${minuteWords(run.scheduled_at)}: ${countsOf(run)}`,
+    date: minuteWords(run.scheduled_at),
     failed: run.failed,
     absent: run.away,
     total: nodesOf(run),
   }));
-  const since = minuteWords(oldest.scheduled_at).replace('Today ', '');
-  return <ShareBars bars={bars} caption={`Share of nodes since ${since}`} absentLabel="Away" />;
+  return <ShareBars bars={bars} caption="Share of nodes" absentLabel="Away" />;
 }
 
 /** One row for each run, and for due times that were missed or skipped. */

@@ -1,0 +1,22 @@
+import { describe, expect, it } from 'vitest';
+import { needsBrowser } from './support/browser.ts';
+import { startInterface } from './support/interface.ts';
+
+describe('the top of the page of a job', needsBrowser, () => {
+  const { node, visit, create } = startInterface();
+
+  it('describes a spread schedule, dates the bars, and pauses only this job', async () => {
+    await create({ name: 'backup', schedule: '0 H 2 * * *' }, { name: 'backup-too', schedule: '@daily' });
+    await node().request({ method: 'POST', path: '/v1/jobs/backup/run?wait' });
+    await visit('/ui/jobs/backup', async (page) => {
+      await page.getByText('Daily between 02:00 and 02:59').waitFor();
+      expect(await page.locator('.bar-dates').textContent()).toMatch(/^\w+ \d\d:\d\d/);
+      await page.getByRole('button', { name: 'More for backup' }).click();
+      await page.getByRole('menuitem', { name: 'Pause…' }).click();
+      await page.getByRole('button', { name: 'Pause schedules' }).click();
+      await page.getByRole('heading', { level: 1, name: /Paused until/ }).waitFor();
+    });
+    const { text } = await node().request({ method: 'GET', path: '/v1/schedule-pauses' });
+    expect(JSON.parse(text)).toMatchObject([{ selector: { names: ['backup'] } }]);
+  });
+});
