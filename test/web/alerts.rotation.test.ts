@@ -79,7 +79,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
     await page.getByRole('button', { name: 'Close' }).click();
   }
 
-  const hintOn = (page: Page) => page.getByText('Nobody is notified about failures of 1 job.');
+  const hintOn = (page: Page) => page.getByText('Nobody gets alerts about failures of 1 job.');
 
   it('Jobs leads to Settings, where the URL of Slack is pasted, becomes the default and is tested', async () => {
     await ask('POST', '/v1/jobs', {
@@ -129,7 +129,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       await page.getByText('Channel ops, a default recipient').waitFor();
       await takePicture(page, 'alerts-job');
       await page.goto(`/ui/problems/${(await ask('GET', '/v1/problems')).causes[0].id}`);
-      await page.getByRole('region', { name: 'Notified' }).getByText('Channel ops').waitFor();
+      await page.getByRole('region', { name: 'Alerts' }).getByText('Channel ops').waitFor();
     });
     expect(await ask('GET', '/v1/jobs/export')).not.toHaveProperty('notify');
   });
@@ -180,7 +180,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       await page.getByRole('link', { name: title }).waitFor();
       await takePicture(page, 'alerts-problems');
       await page.getByRole('link', { name: 'error: no such table', exact: true }).click();
-      await page.getByText('was not notified: the server responded with 404').waitFor();
+      await page.getByText('got no alert: the server responded with 404').waitFor();
       await takePicture(page, 'alerts-problem');
       await page.goBack();
       await page.getByRole('link', { name: title }).click();
@@ -225,7 +225,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       await page.getByRole('button', { name: 'Save' }).click();
       await page.getByText('Default recipients: Nobody').waitFor();
       await page.getByRole('link', { name: 'Jobs', exact: true }).first().click();
-      const hint = page.getByText('Nobody is notified about failures of 3 jobs.');
+      const hint = page.getByText('Nobody gets alerts about failures of 3 jobs.');
       await hint.waitFor();
       await page.getByRole('button', { name: 'Dismiss' }).click();
       await hint.waitFor({ state: 'detached' });

@@ -65,7 +65,7 @@ describe('the job form', needsBrowser, () => {
         'What should happen?',
         'When?',
         'Where?',
-        'Who is notified?',
+        'Who gets alerts?',
         'More settings',
       ]);
       await select(page, 'Run a container');
@@ -90,8 +90,8 @@ describe('the job form', needsBrowser, () => {
       await page.getByRole('radio', { name: 'Minutes', checked: true }).waitFor();
       await page.getByLabel('Every', { exact: true }).selectOption('15 minutes');
       await page.getByLabel('Name', { exact: true }).fill('pinged');
-      await page.getByLabel("Team's email").fill('ops@example.com');
-      await open(page, 'Alarms');
+      await page.getByLabel("Owner's email").fill('ops@example.com');
+      await open(page, 'Further alerts');
       await page.getByLabel('A run takes longer than').pressSequentially('10 min');
       await page.getByLabel('No success for').fill('1 day 2 h');
       await open(page, 'Parameters');
@@ -442,7 +442,7 @@ describe('the job form', needsBrowser, () => {
       await page.getByLabel('Node selection').selectOption('Same node while it is up');
       await page.getByLabel('Retry on another node').check();
       await page.getByLabel('Recipients, one per line').fill('nobody');
-      await page.getByRole('group', { name: 'Notify when' }).getByLabel('the job succeeds again').check();
+      await page.getByRole('group', { name: 'Alert when' }).getByLabel('the job succeeds again').check();
       await page.getByLabel('Recipients, one per line').blur();
       await page.getByText(/^"Recipients": /).waitFor();
       await page.getByLabel('Recipients, one per line').fill('me@example.com\nwebhook:http://127.0.0.1:9/a,b\n');

@@ -476,7 +476,7 @@ describe('a job in the web UI', needsBrowser, () => {
           'Retries|2',
           'Retry interval|10m',
           'If the previous run is active|Skip the new run',
-          'Notify when|A run fails after all retries|The job succeeds again',
+          'Alert when|A run fails after all retries|The job succeeds again',
           'Recipients|Email to ops@example.com|Channel chat (only late)',
           'Processors, log|Yes',
         ]),

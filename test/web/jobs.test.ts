@@ -287,7 +287,7 @@ describe('the Jobs page', needsBrowser, () => {
     await visit('/ui/jobs?q=team-', async (page) => {
       const listed = page.locator('tr[data-job]');
       await page.getByRole('button', { name: 'Disabled 2' }).waitFor();
-      await page.getByRole('button', { name: 'All teams' }).press('Enter');
+      await page.getByRole('button', { name: 'All owners' }).press('Enter');
       await page.getByRole('menuitem', { name: 'Finance' }).press('Enter');
       await page.waitForURL('**/ui/jobs?q=team-&owner=Finance');
       await expect.poll(() => listed.count()).toBe(2);
@@ -295,9 +295,9 @@ describe('the Jobs page', needsBrowser, () => {
       await expect.poll(() => listed.count()).toBe(1);
       await page.getByRole('navigation').getByRole('link', { name: 'Runs' }).press('Enter');
       await page.getByRole('button', { name: 'Finance' }).press('Enter');
-      await page.getByRole('menuitem', { name: 'All teams' }).press('Enter');
+      await page.getByRole('menuitem', { name: 'All owners' }).press('Enter');
       await page.getByRole('navigation').getByRole('link', { name: 'Jobs' }).press('Enter');
-      await page.getByRole('button', { name: 'All teams' }).waitFor();
+      await page.getByRole('button', { name: 'All owners' }).waitFor();
     });
   });
 

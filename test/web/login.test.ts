@@ -69,13 +69,13 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await page.getByRole('link', { name: 'Live' }).waitFor();
     expect(await page.evaluate('document.cookie')).toBe('');
 
-    await page.getByLabel('Team', { exact: true }).fill('Ann');
+    await page.getByLabel('Owner', { exact: true }).fill('Ann');
     expect((await asAdmin('DELETE', '/v1/tokens/ann')).status).toBe(200);
     // The next request shows the login. The preview of the change may have sent one already, which blocks real clicks.
     await page.getByText('Save changes').dispatchEvent('click');
     await logIn(await tokenFor('ann2', 'operator'));
     await login.waitFor({ state: 'detached' });
-    expect(await page.getByLabel('Team', { exact: true }).inputValue()).toBe('Ann');
+    expect(await page.getByLabel('Owner', { exact: true }).inputValue()).toBe('Ann');
     await page.getByRole('button', { name: 'Save changes' }).click();
     await page.waitForURL('**/ui/jobs/guarded');
 
@@ -110,7 +110,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     const { page, complaints } = await openPage(browser, node.url);
     expect((await page.request.post('/v1/login', { data: { token: admin } })).status()).toBe(200);
     await page.goto('/ui/settings#webhooks');
-    const section = page.getByRole('region', { name: 'Notifications' });
+    const section = page.getByRole('region', { name: 'Alerts' });
     const dialog = page.getByRole('dialog');
     const press = (name: string): Promise<void> => dialog.getByRole('button', { name, exact: true }).click();
     await section.getByRole('button', { name: 'Add channel' }).click();

@@ -21,7 +21,7 @@ describe('paused schedules', needsBrowser, () => {
           await page.getByRole('button', { name: 'Pause…' }).press('Enter');
           const dialog = page.getByRole('dialog', { name: 'Pause schedules' });
           await dialog.getByText('1 job is selected.').waitFor();
-          expect(await dialog.getByLabel('Team', { exact: true }).inputValue()).toBe('billing');
+          expect(await dialog.getByLabel('Owner', { exact: true }).inputValue()).toBe('billing');
           await dialog.getByLabel('Reason').fill('<b>Database</b> maintenance');
           await dialog.getByRole('button', { name: '4 hours' }).press('Enter');
           expect(await barriersOf(page, 'dialog')).toEqual([]);
@@ -87,7 +87,7 @@ describe('paused schedules', needsBrowser, () => {
     await visit(`/ui/${name}?owner=Support`, async (page) => {
       await page.getByRole('button', { name: 'Pause schedules…' }).click();
       const dialog = page.getByRole('dialog', { name: 'Pause schedules' });
-      expect(await dialog.getByLabel('Team', { exact: true }).inputValue()).toBe('Support');
+      expect(await dialog.getByLabel('Owner', { exact: true }).inputValue()).toBe('Support');
     });
   });
 
@@ -114,8 +114,8 @@ describe('paused schedules', needsBrowser, () => {
       await page.getByRole('dialog').getByRole('combobox').fill('Pause schedules');
       await page.getByRole('option', { name: /^Pause schedules/ }).click();
       const dialog = page.getByRole('dialog', { name: 'Pause schedules' });
-      await dialog.getByText('One team').click();
-      await dialog.getByLabel('Team', { exact: true }).selectOption('accounting');
+      await dialog.getByText('One owner').click();
+      await dialog.getByLabel('Owner', { exact: true }).selectOption('accounting');
       await dialog.getByText('1 job is selected.').waitFor();
     });
   });

@@ -28,7 +28,7 @@ describe('the Problems page', needsBrowser, () => {
       .getByRole('listitem')
       .filter({ has: page.getByRole('heading', { name: title }) });
 
-  const selectTeam = async (page: Page, team: string, before = 'All teams'): Promise<void> => {
+  const selectTeam = async (page: Page, team: string, before = 'All owners'): Promise<void> => {
     await page.getByRole('button', { name: before, exact: true }).click();
     await page.getByRole('menuitem', { name: team }).click();
     await page.getByRole('button', { name: team, exact: true }).waitFor();
@@ -98,7 +98,7 @@ describe('the Problems page', needsBrowser, () => {
       await other.close();
       await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Runs' }).click();
       await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Problems' }).click();
-      await page.getByRole('button', { name: 'All teams' }).waitFor();
+      await page.getByRole('button', { name: 'All owners' }).waitFor();
       await problem(page, 'error: no invoices').waitFor();
     });
   });
@@ -207,7 +207,7 @@ describe('the Problems page', needsBrowser, () => {
       await full.getByRole('button', { name: /^Acknowledge/ }).click();
       await page.getByLabel('Note').fill('<b>New disk</b> ordered');
       await page.getByLabel('Your name').fill('Mira Voss');
-      await page.getByText(/^Nobody gets emails or chat messages about this problem/).waitFor();
+      await page.getByText(/^Nobody gets alerts by email or chat about this problem/).waitFor();
       expect(await barriersOf(page, 'acknowledge')).toEqual([]);
       await takePicture(page, 'problems-acknowledge');
       await page.getByRole('button', { name: 'Acknowledge', exact: true }).click();

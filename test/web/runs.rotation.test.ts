@@ -96,7 +96,7 @@ describe('the Runs page', needsBrowser, () => {
       await page.mouse.move(xOf(2.9), box.y + 40);
       await page.mouse.up();
       await page.getByText('19:00–21:00: 46 runs, 13 failed').waitFor();
-      await choose(page, 'All teams', 'Platform');
+      await choose(page, 'All owners', 'Platform');
       await choose(page, 'Not succeeded', 'Failed');
       await region(page, 'Runs').getByRole('button', { name: 'Job' }).click();
       await shows(rows(page), [/archive-logs/, /backup-media/]);
@@ -192,7 +192,7 @@ describe('the Runs page', needsBrowser, () => {
 
   it('counts runs by team, with links to the runs of each team', async () => {
     await visit(night, async (page) => {
-      const teams = region(page, 'By team');
+      const teams = region(page, 'By owner');
       const data = teams.getByRole('row').filter({ hasText: 'Data' });
       await data.waitFor();
       expect(await textOf(data)).toBe('Data 97 1 0 1');
@@ -212,24 +212,24 @@ describe('the Runs page', needsBrowser, () => {
         await route.fulfill({ json: { ...(await answer.json()), teams } });
       });
       await page.reload();
-      const others = region(page, 'By team').getByRole('row').filter({ hasText: 'No team' });
+      const others = region(page, 'By owner').getByRole('row').filter({ hasText: 'No owner' });
       await others.waitFor();
-      expect(await textOf(others)).toBe('No team 5 2 0 0');
+      expect(await textOf(others)).toBe('No owner 5 2 0 0');
       expect(await others.getByRole('link').count()).toBe(0);
     });
   });
 
   it('the Runs page filters by team on the server, and other pages keep the selected team', async () => {
     await visit(night, async (page) => {
-      await region(page, 'By team').getByRole('link', { name: 'Finance' }).waitFor();
+      await region(page, 'By owner').getByRole('link', { name: 'Finance' }).waitFor();
       const owners: (string | null)[] = [];
       page.on('request', (request) => {
         const { pathname, searchParams } = new URL(request.url());
         if (pathname.startsWith('/v1/runs')) owners.push(searchParams.get('owner'));
       });
-      await choose(page, 'All teams', 'Data');
+      await choose(page, 'All owners', 'Data');
       await region(page, 'Summary').getByText('of 97 runs succeeded').waitFor();
-      await shows(region(page, 'By team').locator('tbody tr'), [/^Data\s+97/]);
+      await shows(region(page, 'By owner').locator('tbody tr'), [/^Data\s+97/]);
       // An event may have repeated the previous request just before the user selected the team.
       expect(new Set(owners.slice(owners.indexOf('Data')))).toEqual(new Set(['Data']));
       await page

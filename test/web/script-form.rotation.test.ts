@@ -51,7 +51,7 @@ describe('scripts in the job form', needsBrowser, () => {
       await commandIn(page).fill(`echo "length \${#PROD_DB}"; until [ -e ${gate} ]; do sleep 0.1; done`);
       await page.getByText('On n0, the only node').waitFor();
       await page.getByRole('button', { name: 'Choose nodes…' }).click();
-      await page.getByLabel('Host', { exact: true }).selectOption('n0');
+      await page.getByLabel('Node', { exact: true }).selectOption('n0');
       await open(page, 'Environment');
       await page.getByLabel('Add a secret').selectOption('prod-db');
       await takePicture(page, 'script-secrets');

@@ -122,7 +122,7 @@ describe('tasks of users', needsBrowser, () => {
       await change('reminders', { retries: 2 });
       await visit('/ui/runs', async (page) => {
         await page.getByText('Last 24 h', { exact: true }).click();
-        await page.getByRole('button', { name: 'All teams' }).first().click();
+        await page.getByRole('button', { name: 'All owners' }).first().click();
         await page.getByRole('menuitem', { name: 'Billing' }).click();
         await page.getByRole('link', { name: 'reminders' }).first().waitFor();
         await page.getByRole('link', { name: 'other-team' }).first().waitFor({ state: 'detached' });
@@ -157,16 +157,16 @@ describe('tasks of users', needsBrowser, () => {
   it('an operator keeps new runs off a node during maintenance with one click, and undoes it with another', async () => {
     await visit(isPhone ? `/ui/nodes?node=${node().name}` : '/ui/nodes', async (page) => {
       const { name } = node();
-      await page.getByRole('button', { name: `Start no new runs on ${name}` }).click();
-      await page.getByText(/^No new runs since \d\d:\d\d$/).waitFor();
+      await page.getByRole('button', { name: `Cordon ${name}` }).click();
+      await page.getByText(/^Cordoned: no new runs since \d\d:\d\d$/).waitFor();
       const refused = await ask('POST', '/v1/jobs/first/run');
       expect(refused.headers['carillon-error']).toContain(`the node ${name} starts no new jobs`);
       await page.goto('/ui/problems');
       const problem = page.getByRole('listitem').filter({ hasText: `The node ${name} starts no new jobs` });
       await problem.getByRole('link', { name: 'View nodes' }).click();
       if (isPhone) await page.goto(`/ui/nodes?node=${name}`);
-      await page.getByRole('button', { name: `Start new runs again on ${name}` }).click();
-      await page.getByText(/^No new runs since/).waitFor({ state: 'detached' });
+      await page.getByRole('button', { name: `Uncordon ${name}` }).click();
+      await page.getByText(/^Cordoned: no new runs since/).waitFor({ state: 'detached' });
       await expect.poll(async () => (await ask('POST', '/v1/jobs/first/run')).status).toBe(200);
     });
   });

@@ -364,11 +364,11 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
       await page.getByRole('button', { name, exact: true }).click();
       await page.locator('.node-runs a').first().waitFor();
       await look(`fleet ${name}`);
-      await seen(`Start no new runs on ${name}`).click();
-      await page.getByText(/^No new runs since/).waitFor();
+      await seen(`Cordon ${name}`).click();
+      await page.getByText(/^Cordoned: no new runs since/).waitFor();
       await look(`fleet cordoned ${name}`);
-      await seen(`Start new runs again on ${name}`).click();
-      await page.getByText(/^No new runs since/).waitFor({ state: 'detached' });
+      await seen(`Uncordon ${name}`).click();
+      await page.getByText(/^Cordoned: no new runs since/).waitFor({ state: 'detached' });
       await seen(`Drain ${name}`).click();
       await dialogOf(page).waitFor();
       await look(`fleet drain ${name}`);

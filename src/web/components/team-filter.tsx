@@ -9,9 +9,9 @@ export function TeamFilter() {
   return (
     <MenuProvider>
       <MenuButton className={team === '' ? 'chip' : 'chip set'}>
-        {team === '' ? 'All teams' : team} <Icon name="down" />
+        {team === '' ? 'All owners' : team} <Icon name="down" />
       </MenuButton>
-      <Menu className="menu" gutter={4} portal unmountOnHide aria-label="Team">
+      <Menu className="menu" gutter={4} portal unmountOnHide aria-label="Owner">
         <Teams select={select} />
       </Menu>
     </MenuProvider>
@@ -25,6 +25,6 @@ export function TeamFilter() {
 const Teams = ({ select }: { readonly select: (team: string) => void }) =>
   ['', ...useTeamNames()].map((team) => (
     <MenuItem key={team} className="menu-item" onClick={() => select(team)}>
-      {team === '' ? 'All teams' : team}
+      {team === '' ? 'All owners' : team}
     </MenuItem>
   ));

@@ -98,7 +98,10 @@ function pagesOf(go: Go): readonly Command[] {
     setting('Variables'),
     setting('Calendars', { also: 'holidays' }),
     setting('Pools'),
-    setting('Notifications', { also: 'email webhooks slack summaries' }),
+    page('Alerts', 'settings', '/settings#notifications', {
+      kind: 'Settings',
+      also: 'notifications channels email webhooks slack summaries',
+    }),
     setting('Tokens', { needs: 'admin' }),
     setting('Backups', { needs: 'admin', also: 'restore' }),
     page('Help', 'help', '/docs/README'),

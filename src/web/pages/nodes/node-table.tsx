@@ -362,6 +362,8 @@ function DeadNode({ name, since, columns }: DeadProps) {
   );
 }
 
+export const cordonHint = 'A cordoned node starts no new runs. Its active runs continue.';
+
 interface ActionOnNode {
   readonly node: string;
   readonly onDone: () => void;
@@ -393,9 +395,14 @@ export function CordonButton({
           {error}
         </span>
       )}
-      <ActionButton className={look} disabled={isBusy} onClick={() => attempt(() => change().then(onDone))}>
-        {cordon === undefined ? 'Start no new runs' : 'Start new runs again'}
-        <span className="only-reader"> on {node}</span>
+      <ActionButton
+        className={look}
+        title={cordon === undefined ? cordonHint : undefined}
+        disabled={isBusy}
+        onClick={() => attempt(() => change().then(onDone))}
+      >
+        {cordon === undefined ? 'Cordon' : 'Uncordon'}
+        <span className="only-reader"> {node}</span>
       </ActionButton>
     </>
   );
@@ -414,7 +421,7 @@ function CordonedNode({ cordon: { node, by, since }, columns }: CordonedProps) {
       <td colSpan={columns}>
         <span className="state disabled">
           <Icon name="paused" />
-          No new runs since {timeOfDay(since)}
+          Cordoned: no new runs since {timeOfDay(since)}
           {by !== 'local' && `, set by ${by}`}
         </span>
         {lost !== null && (

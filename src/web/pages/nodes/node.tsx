@@ -9,7 +9,7 @@ import { usePathNames } from '../../components/use-path-names.ts';
 import { useTitle } from '../../components/use-title.ts';
 import { isLive, isServer, memberState, tagsOf } from '../../format/member.ts';
 import { NodeJobs } from './node-jobs.tsx';
-import { CordonButton } from './node-table.tsx';
+import { CordonButton, cordonHint } from './node-table.tsx';
 
 /** Answers whether the host of a node can be rebooted now, and how its jobs do there. */
 export default function NodePage() {
@@ -48,6 +48,7 @@ export default function NodePage() {
           )}
         </div>
         <span className="push only-wide" />
+        {member && isLive(member) && <span className="quiet small cordon-hint">{cordonHint}</span>}
         {member && isLive(member) && <CordonButton node={member} onDone={renewAll} look="button" />}
         <Link className="button" href={`/schedule?node=${encodeURIComponent(node)}&frequent=true`}>
           View schedule

@@ -9,7 +9,7 @@ import { countText, locale } from '../../format/formats.ts';
 import { isLive, isServer, toleranceOf } from '../../format/member.ts';
 import { AddNode } from './add-node.tsx';
 import { Agents } from './agents.tsx';
-import { NodeTable } from './node-table.tsx';
+import { cordonHint, NodeTable } from './node-table.tsx';
 
 const nameOrder = new Intl.Collator(locale, { numeric: true });
 
@@ -96,6 +96,7 @@ export default function NodesPage() {
             onDone={onDone}
           />
           {agents.length > 0 && <Agents agents={agents} loads={loads} onDone={onDone} />}
+          <p className="panel quiet small cordon-hint">{cordonHint}</p>
         </>
       )}
     </>

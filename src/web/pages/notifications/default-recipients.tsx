@@ -55,7 +55,7 @@ function Edit({ recipients, channels, onClose }: EditProps) {
           label: named.length === 0 ? 'Email addresses' : 'Email addresses, and other recipients',
           value: others.join(', '),
           isOptional: true,
-          hint: 'They are notified when a job without recipients fails or works again',
+          hint: 'They get an alert when a job without recipients fails or works again',
         },
       ]}
       submit={save}

@@ -42,7 +42,7 @@ export function Notifications() {
       <div>
         <Section
           id="notifications"
-          title="Notifications"
+          title="Alerts"
           about="Channels for alerts"
           columns={['Type', 'Last delivery']}
           rows={rows}
@@ -57,7 +57,7 @@ export function Notifications() {
               Emails need a <DocLink page="guide/alerts#email">mail server</DocLink>.{' '}
             </>
           )}
-          Messages only contain links if the servers have a <code>public-url</code>.
+          Alerts only contain links if the servers have a <code>public-url</code>.
         </p>
         {webhooks.dialog}
         {tested !== null && <SendTest channel={tested} onClose={() => setTested(null)} />}
@@ -66,7 +66,7 @@ export function Notifications() {
         <Section
           id="summaries"
           title="Summaries"
-          about="A daily message about all runs"
+          about="A daily summary of all runs"
           columns={['Contents', 'Sends to']}
           rows={summaries.rows}
           error={summaries.error?.message ?? null}

@@ -33,7 +33,7 @@ export function useSummaries() {
             act={() => request('DELETE /v1/summaries/{summary}', { path: { summary: name } })}
             onDone={renew}
           >
-            Its recipients will no longer get this message.
+            Its recipients will no longer get this summary.
           </Remove>
         </>
       ),

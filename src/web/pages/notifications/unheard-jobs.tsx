@@ -32,7 +32,7 @@ export function UnheardJobs() {
   };
   return (
     <Notice action={{ label: 'Dismiss', run: dismiss }}>
-      Nobody is notified about failures of {countText(count, 'job')}.{' '}
+      Nobody gets alerts about failures of {countText(count, 'job')}.{' '}
       {isAdmin ? (
         <Link className="link" href={notificationsPath}>
           Set up alerts

@@ -46,7 +46,7 @@ export function useWebhooks() {
       <>
         <RowButton verb="Edit" name={webhook.name} run={() => setStep({ type: 'edit', webhook })} />
         <Remove verb="Delete" name={webhook.name} act={() => remove(channel)} onDone={renew}>
-          Jobs that use this channel will no longer send notifications to it.
+          Jobs that use this channel will no longer send alerts to it.
           {channel.is_default && ' It is also removed from the default recipients.'}
         </Remove>
       </>
@@ -124,7 +124,7 @@ const nameField = { name: 'name', label: 'Name', hint: 'Lower-case letters, digi
 /** A new channel can become a default recipient. This is proposed while there is none. */
 function useDefaultOffer(): SettingField {
   const isFirst = (useDefaultRecipients() ?? []).length === 0;
-  return { name: 'isDefault', label: 'Notify it about all jobs that have no recipients', isChecked: isFirst };
+  return { name: 'isDefault', label: 'Send it the alerts of all jobs that have no recipients', isChecked: isFirst };
 }
 
 async function checkNewName(name: string): Promise<void> {
@@ -154,8 +154,11 @@ function AddWebhook({ recipe, renew, onClose }: FormProps & { readonly recipe: R
     });
     if (isDefault !== undefined) await makeDefault(name);
     renew();
-    const use = isDefault === undefined ? 'Select it in the form of a job' : 'Jobs without recipients now notify it';
-    return `Added ${name}. ${use}. To check that messages arrive, send a test.`;
+    const use =
+      isDefault === undefined
+        ? 'Select it in the form of a job'
+        : 'Jobs without recipients now send their alerts to it';
+    return `Added ${name}. ${use}. To check that alerts arrive, send a test.`;
   };
   return (
     <FormDialog

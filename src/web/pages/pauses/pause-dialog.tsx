@@ -110,13 +110,13 @@ interface JobFieldsProps {
 
 const scopes = [
   ['all', 'All'],
-  ['team', 'One team'],
+  ['team', 'One owner'],
   ['some', 'Selection'],
 ] as const;
 
 const properties = [
   ['jobs', 'Names that begin with', 'backup-'],
-  ['owner', 'Team', 'billing'],
+  ['owner', 'Owner', 'billing'],
   ['tag', 'Tag', 'role=db'],
   ['metadata', 'Metadata', 'tier=gold'],
 ] as const;
@@ -148,12 +148,12 @@ function JobFields({ scope, setScope, selection, setSelection }: JobFieldsProps)
       </fieldset>
       {scope === 'team' && (
         <Select
-          aria-label="Team"
+          aria-label="Owner"
           required
           value={selection.owner}
           onChange={(owner) => setSelection({ ...everyJob, owner })}
         >
-          <option value="">Select a team</option>
+          <option value="">Select an owner</option>
           {[...new Set([...teams, selection.owner])]
             .filter((owner) => owner !== '')
             .map((owner) => (

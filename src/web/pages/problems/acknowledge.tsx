@@ -25,7 +25,7 @@ export const AcknowledgeButton = ({ about, onClick }: { readonly about: string; 
     <ActionButton
       className="button low"
       onClick={onClick}
-      title="Stop the messages about this problem while someone is working on it"
+      title="Stop the alerts about this problem while someone is working on it"
     >
       Acknowledge<span className="only-reader">: {about}</span>
     </ActionButton>
@@ -130,7 +130,7 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
           </label>
         )}
         <p className="quiet">
-          Nobody gets emails or chat messages about this problem while it is acknowledged. They resume if it affects
+          Nobody gets alerts by email or chat about this problem while it is acknowledged. They resume if it affects
           more jobs, or returns after its end.
         </p>
         <Problem error={error} />

@@ -173,7 +173,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               ))}
             </Section>
           )}
-          <Section title="Notified">
+          <Section title="Alerts">
             <Notified recipients={problem.notified} />
           </Section>
           <Section title="What happened">
@@ -231,13 +231,13 @@ const Section = ({
 );
 
 function Notified({ recipients }: { readonly recipients: ProblemAccount['notified'] }) {
-  if (recipients.length === 0) return <p className="quiet">Nobody was notified.</p>;
+  if (recipients.length === 0) return <p className="quiet">Nobody got an alert.</p>;
   return recipients.map(({ to, at, undelivered }) => (
     <p key={`${to} ${at}`} className="notified">
       {at !== null && <span className="quiet">{timeOfDay(at)}</span>} {recipientWords(to)}{' '}
       {undelivered !== undefined && (
         <span className="refused">
-          {at === null ? 'was not notified' : 'gets no further messages'}: {undelivered}
+          {at === null ? 'got no alert' : 'gets no further alerts'}: {undelivered}
         </span>
       )}
     </p>
@@ -325,7 +325,7 @@ function effectOf({
 }: ProblemAccount): string {
   if (kind === 'channel')
     return resolvedAt === null
-      ? 'Repair the channel, and send a test. It then gets the messages about problems that it has missed.'
+      ? 'Repair the channel, and send a test. It then gets the alerts about problems that it has missed.'
       : 'The channel works again, or is no longer used.';
   if (kind === 'delivery') return 'Refused webhooks start no run, and most senders do not repeat them.';
   if (kind === 'refusal')

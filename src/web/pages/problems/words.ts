@@ -174,9 +174,9 @@ export const blocksWords = (jobs: readonly string[]): string =>
 
 const namedTeams = 3;
 
-/** The owners of the jobs: "Finance, Platform", "7 teams". */
+/** The owners of the jobs: "Finance, Platform", "7 owners". */
 export const teamsOf = ({ owners }: Pick<Cause, 'owners'>): string =>
-  owners.length > namedTeams ? `${number(owners.length)} teams` : owners.join(', ');
+  owners.length > namedTeams ? `${number(owners.length)} owners` : owners.join(', ');
 
 /** Describes one of several jobs with the same problem: "exit code 1, 3 attempts". */
 export function detailOf({ state, error = '', attempt = 1, failures = 1, ...others }: Problem): string {

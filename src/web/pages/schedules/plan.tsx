@@ -122,7 +122,7 @@ export function MoveJobs({ load, period, planning, renew }: Props) {
                 <th className="cell-due">Due</th>
                 <th className="only-wide">Duration</th>
                 <th className="only-wide">Nodes</th>
-                <th className="only-wide">Team</th>
+                <th className="only-wide">Owner</th>
               </tr>
             </thead>
             <tbody>

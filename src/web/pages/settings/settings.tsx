@@ -15,7 +15,7 @@ import { Variables } from '../variables/variables.tsx';
 import { ClusterDefaults } from './cluster.tsx';
 
 const allParts: readonly (readonly [id: string, label: string, part: () => ReactNode])[] = [
-  ['notifications', 'Notifications', Notifications],
+  ['notifications', 'Alerts', Notifications],
   ['cluster', 'Cluster', ClusterDefaults],
   ['tokens', 'Tokens', Tokens],
   ['login-groups', 'Login groups', LoginGroups],

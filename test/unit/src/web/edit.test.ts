@@ -419,7 +419,7 @@ describe('adding the first recipient to a job', () => {
   });
 });
 
-it("the team's email is notified in addition to the default recipients, unless the user has chosen others", () => {
+it("the owner's email is notified in addition to the default recipients, unless the user has chosen others", () => {
   const typed = (before: Record<string, unknown>, email: string) =>
     withEvents(withTeamRecipients({ ...before, owner_email: email }, before), before, true);
   const filled = ['a', 'a@b', 'a@b.c'].reduce(typed, {});

@@ -115,13 +115,13 @@ export const recipientsField: Field = {
   label: 'Recipients, one per line',
   kind: 'lines',
   width: 'full',
-  empty: "the team's email, or the default recipients",
+  empty: "the owner's email, or the default recipients",
   example: 'ops@example.com',
 };
 export const exceptField: Field = { path: 'calendars.except', label: 'Skip days in', kind: 'lines', width: 'half' };
 export const ownerField: Field = {
   path: 'owner',
-  label: 'Team',
+  label: 'Owner',
   width: 'half',
   hint: 'The team or person that owns the job',
   words: (name) => name,
@@ -358,7 +358,7 @@ const sections: readonly Section[] = [
     ],
   },
   {
-    title: 'Alarms',
+    title: 'Further alerts',
     none: 'None. They are sent to the recipients above',
     fields: [
       {
@@ -685,16 +685,16 @@ const sections: readonly Section[] = [
     hasProcessors: true,
   },
   {
-    title: 'Team, notifications',
+    title: 'Owner, alerts',
     none: 'Nobody',
     question: 'who',
     fields: [
       ownerField,
-      { path: 'owner_email', label: "Team's email", width: 'half', words: (address) => address },
+      { path: 'owner_email', label: "Owner's email", width: 'half', words: (address) => address },
       recipientsField,
       {
         path: 'notify.on',
-        label: 'Notify when',
+        label: 'Alert when',
         kind: 'choices',
         width: 'full',
         applies: hasRecipients,

@@ -88,13 +88,16 @@ export function FormView({ form, isNew, changed }: Props) {
       <ActionFields form={form}>{fieldsOf('what')}</ActionFields>
       <ScheduleFields form={form}>{fieldsOf('when')}</ScheduleFields>
       {!isWatched && <RunOnFields form={form} />}
-      <Line label="Who is notified?">
+      <Line label="Who gets alerts?">
         <div className="fields">{fieldsOf('who')}</div>
       </Line>
       <div className="folds">
         <Folded
           title="More settings"
-          words={summary.join('. ') || (isWatched ? 'Alarms, dates, labels' : 'Alarms, secrets, parameters, limits')}
+          words={
+            summary.join('. ') ||
+            (isWatched ? 'Further alerts, dates, labels' : 'Further alerts, secrets, parameters, limits')
+          }
           {...stateOf(more.flatMap(pathsOf))}
         >
           {more.map((section) => (

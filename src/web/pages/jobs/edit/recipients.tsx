@@ -30,7 +30,7 @@ export function Recipients({ form }: { readonly form: FormState }) {
   ];
   const inherited = defaults.map(withoutUrlPath).map(recipientWords).join(', ');
   const fallback = defaults.length === 0 ? 'nobody' : `the default recipients: ${inherited}`;
-  const empty = textAt(form.draft, 'owner_email') === '' ? fallback : "the team's email";
+  const empty = textAt(form.draft, 'owner_email') === '' ? fallback : "the owner's email";
   return (
     <FieldView field={{ ...recipientsField, empty }} form={form}>
       <p>

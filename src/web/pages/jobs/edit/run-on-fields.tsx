@@ -79,12 +79,12 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
     <Line label="Where?">
       <div className="inline">
         <Select
-          aria-label="Host"
+          aria-label="Node"
           value={isWithParent ? ofParent : host}
           onChange={selectHost}
           options={hosts.map((name) => [name, name])}
         >
-          <option value="">Any host</option>
+          <option value="">Any node</option>
           {(form.kind === 'parent' || isWithParent) && <option value={ofParent}>{whereParentRan}</option>}
         </Select>
         {!isWithParent && (host === '' || runOn.count !== null) && (
@@ -106,7 +106,7 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
             set({ ...runOn, tags: Object.fromEntries(tags) });
           }}
           label="Add tag"
-          placeholder="key=value, or a host"
+          placeholder="key=value, or a node"
           suggestions={[...[...new Set(members.flatMap(tagsOf))].sort(), ...hosts]}
           onAdd={add}
         />

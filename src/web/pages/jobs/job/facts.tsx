@@ -123,7 +123,7 @@ function useGeneralRecipients({ name, notify, owner_email: email }: Job): readon
   const { source, recipients = [] } = useJobRecipients(name).answer?.body ?? {};
   if (source === 'default') lines.unshift(...recipients.map(({ to }) => `${recipientWords(to)}, a default recipient`));
   const list = lines.map((line) => <div key={line}>{line}</div>);
-  return [hasOwn ? ['Also notified', list.length > 0 && list] : ['Notified', list.length > 0 ? list : 'Nobody']];
+  return [hasOwn ? ['Alerts also go to', list.length > 0 && list] : ['Alerts', list.length > 0 ? list : 'Nobody']];
 }
 
 /** Whether the value can have many lines. */

@@ -72,7 +72,7 @@ export function JobHead({ job, start, runWith, backfill, rename }: Props) {
           {zone !== '' && <>, {zone}</>}
           {owner !== '' && (
             <>
-              {' · Team '}
+              {' · Owner '}
               <Link
                 className="link short"
                 href={`/jobs?owner=${encodeURIComponent(owner)}`}

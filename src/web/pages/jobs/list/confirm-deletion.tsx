@@ -31,18 +31,20 @@ export function ConfirmDeletion({ names, loaded, onConfirm, onClose }: Props) {
       {owing.slice(0, NAMED_JOBS).map((job) => (
         <p key={job.name}>
           <b>
-            {job.name} still owes {countText(owedRunsOf(job), 'run')}.
+            {job.name} has {countText(owedRunsOf(job), 'run')} not done.
           </b>
         </p>
       ))}
       {owing.length > NAMED_JOBS && (
-        <p>{countText(owing.length - NAMED_JOBS, 'more job owes', 'more jobs owe')} runs.</p>
+        <p>{countText(owing.length - NAMED_JOBS, 'more job has', 'more jobs have')} runs that are not done.</p>
       )}
-      {known.length < names.length && <p>Selected jobs that the list hasn't shown yet may owe runs.</p>}
+      {known.length < names.length && (
+        <p>Selected jobs that the list hasn't shown yet may have runs that are not done.</p>
+      )}
       <p>
         You can restore the {isOne ? 'job' : 'jobs'}
-        {owing.length > 0 && ' and the owed work'} under Activity, but not the stored runs and their output. Active runs
-        continue.
+        {owing.length > 0 && ' and the work that is not done'} under Activity, but not the stored runs and their output.
+        Active runs continue.
       </p>
     </Confirm>
   );

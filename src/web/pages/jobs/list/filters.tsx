@@ -53,7 +53,7 @@ export const Filters = memo(function Filters({ filter, change, searchBox, loaded
         />
         <TextChip
           label="Metadata"
-          hint="team=web"
+          hint="tier=gold"
           value={filter.metadata}
           set={(metadata) => change({ metadata })}
           suggest={valuesOf(({ metadata }) => pairTexts(metadata))}
@@ -80,7 +80,7 @@ function SearchBox({ filter, change, searchBox }: Omit<Props, 'loaded'>) {
     return () => clearTimeout(timer);
   });
   return (
-    <SearchField ref={searchBox} label="Search jobs" placeholder="Name, team or tag" value={text} onChange={setText}>
+    <SearchField ref={searchBox} label="Search jobs" placeholder="Name, owner or tag" value={text} onChange={setText}>
       {text === '' && <kbd className="only-wide">/</kbd>}
     </SearchField>
   );

@@ -251,7 +251,7 @@ function Head({ isSelectable, isAllSelected, selectAll, filter, sortBy }: Props)
         {heading('last_run', 'Last run')}
         <th className="number only-broad">Duration</th>
         {heading('next', 'Next run', 'head-next')}
-        <th className="only-broad">Team</th>
+        <th className="only-broad">Owner</th>
         <th className="only-broad">
           <span className="only-reader">Actions</span>
         </th>

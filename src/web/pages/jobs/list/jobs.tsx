@@ -265,7 +265,7 @@ function NothingFound({ filter, change }: NothingProps) {
         </p>
         {filter.owner !== '' && (
           <button className="button low" type="button" onClick={() => change({ owner: '' })}>
-            Search all teams
+            Search all owners
           </button>
         )}
         <button className="button low" type="button" onClick={() => change(noFilter)}>

@@ -29,7 +29,7 @@ export function RunTable({ sort, isDescending = false, sortBy, children }: Props
         <tr>
           <th className="cell-result">Result</th>
           {heading('job', 'Job', 'cell-job')}
-          {heading('owner', 'Team', 'cell-team only-desk')}
+          {heading('owner', 'Owner', 'cell-team only-desk')}
           {heading('scheduled_at', 'Scheduled', 'cell-time')}
           <th className="cell-duration only-desk">Duration</th>
           <th>Reason</th>

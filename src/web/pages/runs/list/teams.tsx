@@ -10,12 +10,12 @@ export const Teams = memo(function Teams({ teams }: { readonly teams: RunSummary
   return (
     <section className="panel" aria-labelledby="teams">
       <div className="section-head">
-        <h2 id="teams">By team</h2>
+        <h2 id="teams">By owner</h2>
       </div>
       <table className="by-team">
         <thead>
           <tr>
-            <th>Team</th>
+            <th>Owner</th>
             <th className="number">Runs</th>
             <th className="number">Failing</th>
             <th className="number">Not run</th>
@@ -26,7 +26,7 @@ export const Teams = memo(function Teams({ teams }: { readonly teams: RunSummary
           {teams.map(({ owner, runs, failing, missed, recovered }) => (
             <tr key={owner}>
               <td>
-                {owner === '' ? <span className="quiet">No team</span> : <ViewLink team={owner}>{owner}</ViewLink>}
+                {owner === '' ? <span className="quiet">No owner</span> : <ViewLink team={owner}>{owner}</ViewLink>}
               </td>
               <td className="number">{runs.toLocaleString(locale)}</td>
               <Count team={owner} count={failing} result="failed" />
