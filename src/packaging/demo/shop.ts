@@ -28,6 +28,8 @@ const job = (
 });
 
 const after = (...jobs: readonly string[]) => (jobs.length === 1 ? { parent_job: jobs[0] } : { after: { jobs } });
+/** With the default window, a daily job would catch up after the outage of the last night. */
+const onTime = (schedule: string) => ({ schedule, catchup: { policy: 'all', window: '1m' } });
 const coloured = (code: number, text: string): string => `\u001b[${code}m${text}\u001b[0m`;
 
 export const shopJobs: readonly ShopJob[] = [
@@ -45,8 +47,8 @@ export const shopJobs: readonly ShopJob[] = [
     error: ['fetching 12 campaigns', 'error: the API token has expired', 'create a new token in the ads console'],
   },
   job('analytics-rollup', 'Data', '0 */15 * * * *', 25, 'reading 1,204,311 events', 'updated 14 tables'),
-  job('api-token-sweep', 'Security', '0 0 4 * * *', 1, 'revoked 3 unused tokens'),
-  job('audit-export', 'Security', '0 30 3 * * *', 12, 'exporting 48,102 records', 'uploaded the archive'),
+  job('api-token-sweep', 'Security', onTime('0 0 4 * * *'), 1, 'revoked 3 unused tokens'),
+  job('audit-export', 'Security', onTime('0 30 3 * * *'), 12, 'exporting 48,102 records', 'uploaded the archive'),
   job('backup-billing-db', 'Platform', '0 40 */6 * * *', 31, 'dumping 62 tables', 'saved 2.1 GB'),
   job('backup-users-db', 'Platform', '0 0 3 * * *', 45, 'dumping 18 tables', 'saved 3.4 GB'),
   job('cache-warm', 'Search', after('catalogue-search-index'), 48, 'requested the 5,000 most popular pages'),
