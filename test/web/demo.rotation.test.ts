@@ -110,6 +110,11 @@ describe('npm run demo', needsBrowser, () => {
         barriers.push(...(await barriersOf(page, name)));
         await takePicture(page, name);
       }
+      await page.goto('/ui/nodes/db1');
+      const cleanup = page.getByRole('row', { name: /^tmp-cleanup/ });
+      await expect.poll(() => cleanup.allTextContents()).toEqual([expect.stringMatching(/Failed.*\d runs/)]);
+      await page.goto('/ui/problems');
+      await page.getByRole('row', { name: /^orders-export.*Blocks sales-report, sales-mail/ }).waitFor();
       await exploreDays(page);
       for (const [look, options] of allLooks) {
         await showAs(page, options);

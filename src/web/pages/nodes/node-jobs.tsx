@@ -5,7 +5,7 @@ import { State } from '../../components/state.tsx';
 import { FromNow } from '../../components/times.tsx';
 import { roughly } from '../../format/duration.ts';
 import { countText } from '../../format/formats.ts';
-import { jobPath, runPath } from '../../format/job-state.ts';
+import { definingJob, jobPath, runPath } from '../../format/job-state.ts';
 import { minuteWords } from '../../format/time-of-day.ts';
 import { RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
 
@@ -20,7 +20,7 @@ interface Props {
 /** One row for each job of a node: those with work that is not done, then running ones, and then by their next run. */
 export function NodeJobs({ work, search, onSearch }: Props) {
   const { owed, running, due, only_here: bound } = work;
-  const jobs = [...new Set([owed, running, due, bound].flatMap(({ rows }) => rows.map(({ job }) => job)))];
+  const jobs = [...new Set([owed, running, due, bound].flatMap(({ rows }) => rows.map(({ job }) => definingJob(job))))];
   const isCut = due.has_more || [owed, running, bound].some(({ total, rows }) => total > rows.length);
   return (
     <section className="panel" aria-label="Jobs">
@@ -68,8 +68,14 @@ interface RowProps {
   readonly work: Work;
 }
 
+/** Some lists name a job with `per_node`, and others its instance on this node. */
+const isOf =
+  (job: string) =>
+  (row: { readonly job: string }): boolean =>
+    definingJob(row.job) === job;
+
 function Row({ job, work }: RowProps) {
-  const isOwn = (row: { readonly job: string }): boolean => row.job === job;
+  const isOwn = isOf(job);
   const success = work.results?.find(isOwn)?.last_success;
   const next = work.due.rows.find(isOwn);
   const owed = work.owed.rows.find(isOwn)?.total_of_job ?? 0;
@@ -106,8 +112,8 @@ function Row({ job, work }: RowProps) {
 
 /** If only some runs of the job are listed, the dialog shows the plan for all of them. */
 function Rerun({ job, work }: RowProps) {
-  const wholeJob = useAskedFor({ job });
-  const listed = work.owed.rows.filter((row) => row.job === job);
+  const listed = work.owed.rows.filter(isOf(job));
+  const wholeJob = useAskedFor({ job: listed[0]?.job ?? job });
   const runs = listed.filter(({ id }) => id !== undefined);
   if (runs.length === 0) return null;
   const areAllListed = listed.length === listed[0]?.total_of_job;
@@ -122,13 +128,13 @@ function Rerun({ job, work }: RowProps) {
 }
 
 function LastResult({ job, work }: RowProps) {
-  const running = work.running.rows.find((row) => row.job === job);
-  const result = work.results?.find((row) => row.job === job);
-  const { state = 'fine' } = work.states?.find((row) => row.job === job) ?? {};
+  const running = work.running.rows.find(isOf(job));
+  const result = work.results?.find(isOf(job));
+  const { state = 'fine' } = work.states?.find(isOf(job)) ?? {};
   const overdue = state === 'overdue' && <State state="late" label="Overdue" />;
   if (running !== undefined)
     return (
-      <Link href={runPath(job, running.execution)}>
+      <Link href={runPath(running.job, running.execution)}>
         {overdue || <State state="running" />}{' '}
         <span className="quiet">
           started <FromNow at={running.started_at} />
@@ -141,7 +147,7 @@ function LastResult({ job, work }: RowProps) {
     return <State state={state} />;
   if (result === undefined) return null;
   return (
-    <Link href={runPath(job, result.execution)}>
+    <Link href={runPath(result.job, result.execution)}>
       <State state={result.state} />{' '}
       {result.state !== 'succeeded' && <span className="quiet">{minuteWords(result.at)}</span>}
     </Link>
