@@ -217,6 +217,7 @@ describe('the Problems page', needsBrowser, () => {
       await page.getByRole('radio', { name: 'Acknowledged' }).press('Space');
       const acknowledged = page.getByRole('region', { name: 'Acknowledged' });
       await acknowledged.getByText(/^Mira Voss, \d\d:\d\d: <b>New disk<\/b> ordered$/).waitFor();
+      await page.getByRole('row', { name: /^dump-a .*Acknowledged by Mira Voss: <b>New disk/ }).waitFor();
       await acknowledged.getByText(/^2 jobs since \d\d:\d\d$/).waitFor();
       await run('dump-c');
       await page.getByText('No acknowledged problems').waitFor();

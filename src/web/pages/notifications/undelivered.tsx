@@ -24,7 +24,7 @@ export function Undelivered({ job }: { readonly job: string }) {
   const { answer, isPrevious } = useJobRecipients(job);
   const recipients = isPrevious ? [] : (answer?.body.recipients ?? []);
   const sentences = recipients.flatMap(({ to, undelivered }) =>
-    undelivered === undefined ? [] : `Notifications to ${to} are not delivered: ${undelivered}.`,
+    undelivered === undefined ? [] : `Alerts to ${to} are not delivered: ${undelivered}.`,
   );
   return [...new Set(sentences)].map((sentence) => (
     <Notice key={sentence} isBad>

@@ -1,10 +1,10 @@
-import { useState } from 'react';
+import { createContext, useContext, useState } from 'react';
 import { Link } from 'wouter';
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
 import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { countText } from '../../format/formats.ts';
-import { jobPath, whyPath } from '../../format/job-state.ts';
+import { definingJob, jobPath, whyPath } from '../../format/job-state.ts';
 import { shownRun } from '../../format/shown-run.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 import {
@@ -19,10 +19,23 @@ import {
   useNotRepeated,
 } from '../reruns/not-repeated.tsx';
 import type { Asked } from '../reruns/start.ts';
-import { blocksWords } from './words.ts';
+import { blocksWords, type Cause } from './words.ts';
 import { WorkMenu } from './work-menu.tsx';
 
 const fewJobs = 20;
+
+/** The problems that the page has loaded. A row says who is already working on that of its job. */
+export const CausesContext = createContext<readonly Cause[]>([]);
+
+function useAcknowledgement(job: string): string {
+  const isOwn = ({ jobs, acknowledged }: Cause): boolean => acknowledged !== null && jobs.includes(definingJob(job));
+  const acknowledged = useContext(CausesContext).find(isOwn)?.acknowledged;
+  if (acknowledged == null) return '';
+  const { who, note } = acknowledged;
+  // Without tokens, the server doesn't know who it was.
+  const by = who === 'local' ? '' : ` by ${who}`;
+  return `Acknowledged${by}${note === '' ? '' : `: ${note}`}`;
+}
 
 /** The page is loaded after the browser has looked for the section that its address names. */
 function scrollIfLinked(section: HTMLElement | null): void {
@@ -86,7 +99,10 @@ function JobRows({ run, scope }: { readonly run: NotRepeatedRun; readonly scope:
   const [isOpen, setOpen] = useState(false);
   const ofJob = { job, ...(scope.earlier !== undefined && { earlier: scope.earlier }) };
   const all = useAskedFor(ofJob);
-  const note = [count === 1 && detailsOf(run), blocks.length > 0 && blocksWords(blocks)].filter(Boolean).join(' · ');
+  const acknowledgement = useAcknowledgement(job);
+  const note = [count === 1 && detailsOf(run), blocks.length > 0 && blocksWords(blocks), acknowledgement]
+    .filter(Boolean)
+    .join(' · ');
   return (
     <tbody>
       <tr>

@@ -14,7 +14,7 @@ import { NotRepeated } from '../reruns/not-repeated.tsx';
 import { Queues } from '../runs/list/queues.tsx';
 import { Acknowledged } from './acknowledge.tsx';
 import { countOf, useProblems, useRenewProblems } from './count.tsx';
-import { NotDoneTable } from './not-done.tsx';
+import { CausesContext, NotDoneTable } from './not-done.tsx';
 import { NodeProblems, Resolved } from './other-problems.tsx';
 import { OutagePage } from './outage.tsx';
 import { ProblemList } from './problem-list.tsx';
@@ -106,7 +106,9 @@ function ProblemsView() {
             <Acknowledged causes={body.causes.filter(({ acknowledged }) => acknowledged !== null)} renew={renew} />
           )}
           {tab === 'resolved' && <Resolved owner={team} />}
-          <NotRepeated scope={{ owner: team }} List={NotDoneTable} />
+          <CausesContext value={body.causes}>
+            <NotRepeated scope={{ owner: team }} List={NotDoneTable} />
+          </CausesContext>
         </div>
       </div>
     </>

@@ -77,7 +77,7 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
           <th>Duration</th>
           <th className="only-wide">Node</th>
           {hasMemory && <th className="only-broad">Memory</th>}
-          <th className="only-wide">Details</th>
+          <th className="only-wide">Note</th>
           <th className="only-wide">
             <span className="only-reader">Actions</span>
           </th>

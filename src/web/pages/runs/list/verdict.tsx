@@ -30,7 +30,13 @@ export function Verdict({ summary, team }: { readonly summary: RunSummary; reado
   return (
     <section className="verdict" aria-label="Summary">
       {jobs.failing === 0 ? <span>{failing}</span> : <ViewLink result="failed">{failing}</ViewLink>}
-      {ofAllTimes === 0 ? <span>{missing}</span> : <Link href={`${problems}#not-done`}>{missing}</Link>}
+      {ofAllTimes === 0 ? (
+        <span>{missing}</span>
+      ) : (
+        <Link className="link" href={`${problems}#not-done`}>
+          {missing}
+        </Link>
+      )}
       <span>
         <Figure count={jobs.recovered} />
         {jobs.recovered === 1 ? 'job failed, and works' : 'jobs failed, and work'} again

@@ -1,7 +1,7 @@
 import type { NightStep, Nights } from '../../../../../dist/api-types.d.ts';
 import { dateFormat } from '../../../format/formats.ts';
 import { shownRun } from '../../../format/shown-run.ts';
-import { type StateName } from '../../../format/states.ts';
+import type { StateName } from '../../../format/states.ts';
 import { clockWords, fieldTime } from '../../../format/time-of-day.ts';
 
 export type Night = Nights['nights'][number];
