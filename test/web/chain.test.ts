@@ -137,7 +137,7 @@ describe('the page of a chain', needsBrowser, () => {
     await create({ name: 'tokyo', timezone: 'Asia/Tokyo' }, { name: 'osaka', schedule: '', parent_job: 'tokyo' });
     await node().request({ method: 'POST', path: '/v1/jobs/tokyo/run?wait' });
     await visit('/ui/jobs/tokyo/chain', async (page) => {
-      const time = (await page.getByText(/Run of .*\d\d:\d\d$/).innerText()).slice(-5);
+      const time = (await page.getByText(/Run of .*\d\d:\d\d$/).textContent())?.slice(-5);
       await page.getByRole('link', { name: 'Nights' }).click();
       await page.getByRole('button', { name: new RegExp(`^tokyo, .*, ${time}: Succeeded`) }).click();
       await page

@@ -243,7 +243,7 @@ describe('the Problems page', needsBrowser, () => {
     await create(job('payroll', 'echo error: no rates; exit 1', 'Payroll'), job('of-audit', 'true', 'Audit'));
     await visit('/ui/problems?owner=Payroll', async (page) => {
       const loaded = (team: string) =>
-        page.waitForResponse((response) => response.url().endsWith(`/problems?owner=${team}`));
+        page.waitForResponse((response) => response.url().endsWith(`/problems?fold=true&owner=${team}`));
       await page.getByText('No problems').waitFor();
       await Promise.all([loaded('Audit'), selectTeam(page, 'Audit', 'Payroll')]);
       // The page only loads the problems of the selected team again when the run has ended.
