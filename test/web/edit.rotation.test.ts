@@ -291,7 +291,7 @@ describe('the job form', needsBrowser, () => {
   });
 
   it('validates a field when it loses the focus', async () => {
-    await create({ name: 'left' });
+    await create({ name: 'left', retries: 1 });
     await visit('/ui/jobs/left/edit', async (page) => {
       await open(page, 'Failures');
       const interval = page.getByLabel('Retry interval');
