@@ -221,6 +221,7 @@ export class Api implements HttpHandler {
     }
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   #route(exchange: Exchange): void {
     const { request } = exchange;
     const { path: rawPath, query } = splitTarget(request.target);

@@ -22,6 +22,7 @@ export const isSetAsServer = (settings: Settings): boolean =>
   (settings.source('connect') !== '--connect' || settings.source('server') === '--server');
 
 /** Reads the settings of an outbound agent, including its name. Null if this node isn't one, or if they are invalid. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function readConnect(host: ConfigHost, settings: Settings, refuse: Refuse): ConnectConfig | null {
   const written = settings.text('register').trim();
   if (settings.list('connect').join('') === '') {

@@ -234,6 +234,7 @@ class PageCheck {
   }
 
   /** Checks all pages of a tree. If `values` is set, all values of the tree are added to it. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   #walk(tree: Tree, compare: CompareKeys, values: Buffer[] | null, checked: RecordsChecked): void {
     const found = { branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 };
     const isEmpty = tree.root > this.#meta.lastPage && tree.entries === 0;

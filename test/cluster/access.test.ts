@@ -84,6 +84,7 @@ describe('every route of the OpenAPI document, on the leader and on followers', 
   it.each(callers)(
     'grants or refuses access as documented for the caller "%s"',
     { ...needsLoopbackRange, timeout: 180_000 },
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
     async (caller) => {
       const differences: string[] = [];
       for (const node of nodes) {

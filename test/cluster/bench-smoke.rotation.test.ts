@@ -92,6 +92,7 @@ const suites = hasAll ? names : names.filter((name) => !similar.includes(name));
 describe('the benchmark', () => {
   it('the benchmark runs its suites and their baselines, and leaves no files behind', {
     timeout: 300_000,
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   }, async () => {
     const only = suites.flatMap((name) => ['--only', name]);
     const { code, stdout, stderr } = await bench('--smoke', '--json', '--seed', '7', ...only);

@@ -23,6 +23,7 @@ const commands = new Map(['a', 'b', 'c'].map((name) => [name, `this is job ${nam
 it('a node detects corruption anywhere in its data before it runs a wrong job', {
   timeout: 120_000 + (isCampaign ? positions : sampled) * 60_000,
 }, async () => {
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   await withNode({ flags: [fewThreads] }, async (node) => {
     const dkron = new DkronClient(node);
     for (const [name, text] of commands) {

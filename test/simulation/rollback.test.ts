@@ -30,6 +30,7 @@ describe('a cluster whose servers are restored from an older copy of their disks
     { servers: 1, lost: 1, made: 0, terms: 'the same term' },
     { servers: 3, lost: 1, made: 0, terms: 'the same term' },
     { servers: 3, lost: 1, made: 3, terms: 'a later term' },
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   ])('runs jobs on its agents again, and none twice, in $terms ($servers servers)', ({ servers, lost, made }) => {
     const fleet = new Fleet(servers, { servers, agents: 2 });
     const { simulation } = fleet;

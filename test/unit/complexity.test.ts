@@ -2,25 +2,23 @@ import { describe, expect, it } from 'vitest';
 import { listFiles, readText } from '../support/repository/source-tree.ts';
 
 const rule = 'noExcessiveCognitiveComplexity';
-/** Lower this number when you remove a file from the list in biome.json. Never raise it. */
-const maxExemptFiles = 66;
+/** Lower this number when you split such a function. Never raise it. The linter itself refuses a needless exemption. */
+const maxExemptFunctions = 63;
 
 describe('the limit for the complexity of functions', () => {
-  const { overrides }: { overrides: readonly { includes: readonly string[] }[] } = JSON.parse(readText('biome.json'));
-  const exempt = overrides.filter((one) => JSON.stringify(one).includes(rule)).flatMap(({ includes }) => includes);
   const files = ['src', 'actors', 'bench', 'test'].flatMap((folder) =>
     listFiles(folder, '.ts', '.tsx', '.mjs', '.cjs'),
   );
+  const comment = new RegExp(`biome-[a-z-]+(?= lint/complexity/${rule})`, 'g');
+  const exemptions = files.flatMap((path) => readText(path).match(comment) ?? []);
 
   it('gets no further exemptions', () => {
-    expect(exempt.length, 'split the function instead').toBeLessThanOrEqual(maxExemptFiles);
+    expect(exemptions.length, 'split the function instead').toBeLessThanOrEqual(maxExemptFunctions);
   });
 
-  it('only exempts existing files, without patterns that would match new ones', () => {
-    expect(exempt.filter((path) => !files.includes(path))).toEqual([]);
-  });
-
-  it('is not disabled by comments', () => {
-    expect(files.filter((path) => readText(path).includes(`lint/complexity/${rule}`))).toEqual([]);
+  it('is never lifted for a whole file, or for a range', () => {
+    const { overrides } = JSON.parse(readText('biome.json'));
+    expect(JSON.stringify(overrides)).not.toContain(rule);
+    expect(exemptions.filter((kind) => kind !== 'biome-ignore')).toEqual([]);
   });
 });

@@ -146,6 +146,7 @@ const RECORDS_PER_SLICE = 50;
 const REQUEST_MS = 2_000;
 
 /** Bulk changes and reruns are stored for a shorter time than their audit records, which they replace until then. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function* allEntries(question: Question): TimeSliced<readonly Entry[]> {
   const { state, caller, matches, limit, isAdmin, isAborted } = question;
   const stored = state.list('bulkChanges');

@@ -235,6 +235,7 @@ export class BackupRestore {
     const frames = parser.push(this.#bytes);
     let header: BackupHeader | null = null;
     const calendars: CalendarRecord[] = [];
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
     const check = (): void => {
       if (this.#isStopped) return;
       try {

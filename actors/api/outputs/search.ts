@@ -103,6 +103,7 @@ function* executionsIn(state: StateReads, runs: readonly RunRef[]): Generator<Ex
 }
 
 /** Searches the outputs of many executions. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function* searchOutputs(state: StateReads, query: OutputQuery): TimeSliced<FoundOutputs> {
   const { pattern, most, isOver, isCancelled } = query;
   const found: FoundOutput[] = [];

@@ -142,6 +142,7 @@ class ConditionSearch {
   }
 
   /** Adds jobs whose crontab lines are run by cron too, or by neither cron nor Carillon. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   *addCrontabLines(index: JobIndex): TimeSliced<void> {
     const { crontabs, state, cluster } = this.#services;
     if (crontabs.watched.size === 0) return;

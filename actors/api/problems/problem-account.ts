@@ -209,6 +209,7 @@ function* readNodeErrors(state: StateReads, jobs: readonly OwnedJob[]) {
   return found;
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function* readAccount(
   sources: DateSources & JobSources,
   problem: Problem,

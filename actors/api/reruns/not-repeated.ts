@@ -361,6 +361,7 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
       isLatestOnly: false,
       sample: unread.sample,
     });
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
     function* read() {
       let latest: UnrepeatedRun[] = [];
       const counts = { total: 0, jobs: 0, repeatable: 0, earlier: 0, earlier_with_input: 0, older: 0 };

@@ -239,6 +239,7 @@ function withTimes(
 type Pass = (child: JobRecord, state: ChainState) => boolean;
 
 /** Adds the jobs that should have followed these runs, but haven't run, and the jobs that follow them. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function* addIdleJobs(
   state: Reads,
   runs: ChainRun[],

@@ -304,6 +304,7 @@ function* addPast(sources: Sources, query: AgendaQuery, names: ReadonlySet<JobNa
   }
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function addRunsOf(
   { state, rules }: Sources,
   { fromMs, toMs, nodes, hasNode }: AgendaQuery,

@@ -268,6 +268,7 @@ export class DispatcherCore {
    * Handles committed changes of the state. Ignores them while this node doesn't lead, because `begin` will read the
    * whole state.
    */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   changed(now: Now, changes: readonly Change[], out: Effect[]): void {
     if (this.#term === null) return;
     this.#placement.plans.stateChanged(changes);

@@ -463,6 +463,7 @@ export function judgeReport(
   const running = new Set(report.running);
   const finished = new Set(report.finished);
   const interrupted = new Map(report.interrupted.map((item) => [item.id, item]));
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   const judge = (execution: OpenExecution): Verdict => {
     const { start, startedAtNs, phase } = execution;
     if (phase === 'ending' || execution.reassignedEpoch === report.epoch || finished.has(start.id))

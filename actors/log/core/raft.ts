@@ -267,6 +267,7 @@ export class RaftCore {
    * Raft's rules about terms and votes (thesis sections 3.3 and 3.4). A message of an earlier term has no effect on this
    * node. A message of a later term first makes it a follower in that term. The role handles the rest.
    */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   #receive(message: RaftMessage): void {
     const state = this.#state;
     const { self, log } = state;

@@ -376,6 +376,7 @@ export class EtcdCore {
     this.#leaderRevision = revision;
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   #watched(event: EtcdWatchEvent, out: EtcdEffect[]): void {
     if (event.type === 'compacted') {
       this.#isWatching = false;

@@ -108,6 +108,7 @@ async function writeFile(source: Source, target: string | null, host: CliHost): 
 
 type Received = Pick<Download, 'header' | 'bytes' | 'keys'>;
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 async function receive(
   { client, hasPreviousFormat }: Source,
   host: CliHost,

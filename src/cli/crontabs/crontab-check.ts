@@ -15,6 +15,7 @@ const DAYS_CHECKED = 7;
  * Compares the times at which cron runs each line with the times at which the imported job runs. Both are calculated in
  * the same time zone, so a note is printed if cron may use another one.
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function checkTimes(sources: readonly CrontabSource[], host: CliHost): void {
   const zones = new IntlZones('UTC');
   const rules = new ScheduleRules(zones, cronExtensions);

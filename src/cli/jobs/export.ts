@@ -65,6 +65,7 @@ export function addExportCommand(jobs: Command, host: CliHost): void {
 async function exportJobs(folder: string, options: ExportOptions, host: CliHost): Promise<void> {
   const { api, json, owner, jobs: prefix = '', secrets } = options;
   const directory = resolvePath(host.config, folder);
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   await withApi(api, host, async (client) => {
     const path = `v1/jobs?_sort=name${secrets ? '&secrets=shown' : ''}`;
     const all = objectsIn(await client.ask({ method: 'GET', path, about: 'list of jobs', timeoutMs: 0 }));

@@ -145,6 +145,7 @@ interface MembersOptions extends ApiOptions, NodeTagOptions, SettingOptions {
 async function listMembers(options: MembersOptions, host: CliHost): Promise<void> {
   const { api, json, adopt, remove } = options;
   const changes = readSettingChanges(options);
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   await withApi(api, host, async (client) => {
     if (adopt !== undefined) await adoptNode(client, adopt, host);
     if (remove !== undefined) await removeNode(client, remove, host);

@@ -55,6 +55,7 @@ export function addProblemsCommand(program: Command, host: CliHost): void {
 }
 
 async function listCauses({ api, json }: ApiOptions, host: CliHost): Promise<void> {
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   await withApi(api, host, async (client) => {
     // The table has a row for each cause, and needs no list of their jobs. With `_end=0`, it wouldn't get the causes.
     const path = json ? 'v1/problems' : 'v1/problems?_end=1';

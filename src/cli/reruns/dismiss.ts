@@ -38,6 +38,7 @@ export function addDismissCommand(jobs: Command, host: CliHost): void {
   addApiOptions(dismiss).action((options: DismissOptions) => dismissRuns(options, host));
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 async function dismissRuns(
   { job, only, owner, problem, earlier, withBlocked, yes, json, api }: DismissOptions,
   host: CliHost,

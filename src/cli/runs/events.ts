@@ -63,6 +63,7 @@ async function showEvents({ api, json, topics, job, from, count }: EventsOptions
   for (const [key, value] of Object.entries(filters)) if (value !== undefined) query.set(key, value);
   const paint = painter(host);
   await withApi(api, host, (client) =>
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
     untilInterrupted(host, async (signal) => {
       let isLost = false;
       let left = count ?? Number.POSITIVE_INFINITY;

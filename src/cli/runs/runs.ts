@@ -131,6 +131,7 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
     status: statuses.replace(runWord('recovered'), 'recovered'),
     ...(reason && { reason }),
   };
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   await withApi(api, host, async (client) => {
     const report =
       json && job === undefined

@@ -216,6 +216,7 @@ class HttpRun {
   }
 
   /** Runs the request. May only be called once. Never rejects, because every failure becomes a failed result. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   async result(outputLimitBytes: number, events: ExecutionEvents): Promise<ExecutionResult> {
     let takenOrigin: string | null = null;
     try {

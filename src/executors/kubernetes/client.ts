@@ -181,6 +181,7 @@ export class KubernetesClient {
   }
 
   /** Returns the changes since `version`. Ends if the API server no longer has all of them. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   async *#changes(
     path: string,
     query: Readonly<Record<string, string>>,

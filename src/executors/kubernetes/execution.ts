@@ -279,6 +279,7 @@ export class KubernetesExecution implements ExecutionHandle {
   }
 
   /** Reads the Job while it has no pod, or after its pod has ended. Returns null if it hasn't ended. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   async #check(job: JobRequests, config: KubernetesConfig, isPatient: boolean): Promise<JobEnd | null> {
     const pod = this.#pod;
     // After the end of the pod, its log remains the end of the output.

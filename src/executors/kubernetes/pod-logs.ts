@@ -77,6 +77,7 @@ export class PodLogs {
   }
 
   /** Reads the log of a container until its end. `over` is aborted when the container has ended. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   async #read(pod: Pod, container: string, write: Write, over: AbortSignal): Promise<void> {
     const signal = this.#signal;
     const path = `${this.#job.pathOf(pod)}/log`;

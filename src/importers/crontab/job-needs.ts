@@ -42,6 +42,7 @@ const folderNeed = (path: string): Need => ({
  * only run them under certain conditions. Words that contain wildcards or substitutions aren't checked either, because
  * only a shell can expand them.
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function needsOf(job: JsonObject): readonly Need[] {
   const config = isJsonObject(job.executor_config) ? job.executor_config : {};
   if (textOf(job, 'executor') !== 'shell') return [];

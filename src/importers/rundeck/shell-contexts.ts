@@ -9,6 +9,7 @@ interface HereDocument {
 const hereDocument = /<<-?[ \t]*((?:'[^'\n]*'|"[^"\n]*"|[^\s;&|<>()])+)/y;
 
 /** Returns the context of each character in a shell script. If its quotes aren't balanced, all are `unknown`. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function shellContexts(script: string): readonly ShellContext[] {
   const contexts = new Array<ShellContext>(script.length).fill('unknown');
   /** The characters that will close the quotes and brackets that are open. */

@@ -37,6 +37,7 @@ import { restoreHealth } from './saved-health.ts';
 type Item<Type extends ImportItem['type']> = Extract<ImportItem, { type: Type }>;
 
 /** Restores a part of a backup. Existing history isn't changed, so the same part can be restored twice. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function applyImport(ledger: Ledger, command: Import, out: Change[], index: LogIndex): CommandResult {
   ledger.raiseLastStamp(command.lastStamp);
   const refusals: ImportRefusal[] = [];

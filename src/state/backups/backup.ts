@@ -519,6 +519,7 @@ function* outboundRecords(snapshot: StoredTables): Generator<OutboundRecord> {
  * Yields all jobs, parents before their children. Only the names of children are held in memory. In between, yields
  * null wherever the actor may handle other messages.
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function* parentsFirst(snapshot: StoredTables): Generator<JobRecord | null> {
   const childrenOf = new Map<string, string[]>();
   /** For each child, how many of its parents haven't been yielded yet. */

@@ -88,6 +88,7 @@ function isOutdated(ledger: Ledger, { job: name, replaces }: BulkChangeItem): bo
 type ItemResult = 'changed' | 'unneeded' | { readonly problem: string };
 
 /** `position`: the number of jobs that the bulk change has handled before this one. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function changeJob(
   ledger: Ledger,
   change: BulkChange,

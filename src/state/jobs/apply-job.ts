@@ -99,6 +99,7 @@ function disabledPeriod(stored: JobRecord | undefined, disabled: boolean, nowMs:
 }
 
 /** Creates or replaces a job. Computed fields are merged as in Dkron. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], index: LogIndex): CommandResult {
   const refusal = refuseParent(ledger, command.job);
   if (refusal !== null) return refusal;
@@ -246,6 +247,7 @@ function mergedFields(submitted: SubmittedJob, stored: JobRecord | undefined) {
  * job gets a later expiry time. Launches that were planned for earlier revisions are ignored, and the job is only due
  * from now on. The intervals of `@every` only restart if the schedule itself changes (guarantee P8).
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | undefined) {
   const job = command.job;
   const textChanged = job.schedule !== (stored?.schedule ?? '');
@@ -377,6 +379,7 @@ export const stopRequester = (ledger: Ledger): Pick<ExecutionRecord, 'stoppedBy'
 type RunningRule = 'kept' | 'stopped' | 'forgotten';
 
 /** Deletes a job and all its records, except for running executions that are still tracked. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRule, out: Change[]): CommandResult {
   const job = ledger.job(name);
   if (job === undefined) return refused('job_not_found', `there is no job ${name}`);

@@ -249,6 +249,7 @@ export function* findMatches(lines: OutputLines, pattern: LinePattern, step: Ste
   let last: FoundMatch | null = null;
   let next: FoundMatch | null = null;
   let latest = { number: 0, count: 0 };
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   yield* lines.search(pattern, ({ number, count }) => {
     marks.add(Math.floor(((number - lines.first) / (lines.end - lines.first)) * 100));
     // A very long line is searched in several parts, so the matches in these parts are added.

@@ -224,6 +224,7 @@ function findInHistory(
       found.set(runStamp ?? atMs, { atMs, result: range.kind, runStamp, own });
     }
   }
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   return [...found.values()].map(({ atMs, result, runStamp, own }): PastRun => {
     const original = own.find((run) => run.result === result) ?? own[0];
     const { input, startedBy: { parents } = { parents: undefined } } = original ?? {};

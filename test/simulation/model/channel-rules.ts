@@ -59,6 +59,7 @@ function* checkProblem(books: Books, breakage: Breakage): Generator<Finding> {
 }
 
 /** Each notice that a channel is broken needs a new refusal of an alert. So notices can't cause further ones. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function* checkNotices(books: Books, breakage: Breakage): Generator<Finding> {
   const { history, timeline } = books;
   const { label, address: own } = recipientOf(breakage);

@@ -133,6 +133,7 @@ function hasJustFailed({ history, timeline }: Books, job: Job, atMs: number): bo
 const owesPlannedRun = ({ timeline }: Books, job: Job, view: JobView | undefined): boolean =>
   timeline.deeds(job, ['plan']).some((deed) => view?.notDone.some(({ order }) => order === planOf(deed).order));
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function* checkStates(books: Books): Generator<Contradiction> {
   const { timeline } = books;
   for (const { atMs, jobs } of books.history.views)

@@ -204,6 +204,7 @@ class RunReader {
     return this.runs.find((run) => completes(run) && hasEnded(run)) ?? given;
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   #resultOf(job: Job, first: Process, processes: readonly Process[], isOnSomeNodes: boolean): Result {
     const timeline = this.#timeline;
     const isOnAll = isOnAllNodes(job);

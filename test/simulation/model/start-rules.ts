@@ -145,6 +145,7 @@ function* checkLimits(books: Books, job: Job, start: Start): Generator<string> {
   }
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function* checkNodes(books: Books, job: Job, start: Start): Generator<string> {
   const { run } = start;
   const { timeline } = books;
@@ -186,6 +187,7 @@ function* checkNodes(books: Books, job: Job, start: Start): Generator<string> {
     yield 'a sticky job moves';
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function* checkAttempts(books: Books, job: Job, { run }: Start): Generator<string> {
   const { timeline } = books;
   if (run.mayBeLate || job.heartbeat !== undefined) return;

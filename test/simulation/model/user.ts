@@ -87,6 +87,7 @@ export class User {
   }
 
   /** Undefined if the action was refused. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   try(action: UserAction): Effect | undefined {
     const client = this.#client;
     const name = client.nameOf(('job' in action && action.job) || '');

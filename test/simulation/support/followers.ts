@@ -110,6 +110,7 @@ export class Followers {
     this.#judgeWaiting(reader, job, watched, known);
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   #judgeLaunch(job: JobRecord, runStamp: bigint, { over }: Watched, parents: readonly JobHistory[]): void {
     const used = this.#parentsOf.get(runStamp) ?? new Map<string, bigint>();
     const wanted = job.after?.when === 'any' ? 1 : parents.length;

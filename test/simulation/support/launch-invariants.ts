@@ -109,6 +109,7 @@ function checkOneLaunchPerDueTime({ job, executions: all, notes }: JobHistory, d
 const textOf = (note: RunNote): string => `${note.kind} ${note.fromMs} to ${note.toMs}: ${note.reason.code}`;
 
 /** P1, "at least one record", and P8: all due times since the schedule took effect are recorded, and no others. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function checkEveryDueTime(history: JobHistory, options: CheckOptions): void {
   const { job, notes } = history;
   if (job.parentJob !== '') return;

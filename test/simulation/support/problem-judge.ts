@@ -189,6 +189,7 @@ class ProblemJudge {
     this.#propose({ type: 'acknowledge', cause, value: this.#random.below(5) === 0 ? null : value, nowMs });
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   #follow(change: Change, all: readonly Change[]): void {
     const isEnabled = (job: JobName): boolean => this.#reader.job(job)?.disabled === false;
     // The problem only stores the latest runs of each job.

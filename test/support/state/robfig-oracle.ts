@@ -126,6 +126,7 @@ export const admitsMinute = (spec: OracleSpec, time: LocalTime): boolean =>
  * Computes the next due time with the same steps as `SpecSchedule.Next` in robfig/cron v3, but with local times from
  * Intl. Returns null if there is none within five years.
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function robfigNext(spec: OracleSpec, clock: IntlClock, after: number): number | null {
   let at = after + 1;
   let cut = false;

@@ -223,6 +223,7 @@ export class JobTimes {
   }
 
   /** Returns everything that is known about the job at the given time. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   at(askedMs: WallMs): Situation {
     const { state, cluster } = this.#sources;
     const job = state.job(this.#name);

@@ -202,6 +202,7 @@ const notStored = (answer: string): Verdict => ({ outcome: 'not_stored', answer,
 const upcoming = (answer: string, decidedBy: FactKind): Verdict => ({ outcome: 'upcoming', answer, decidedBy });
 
 /** Returns why the job had no run at the given time, although nothing went wrong. Null if the job was due. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function verdictOnAbsence(situation: Situation): Verdict | null {
   const { definition, createdLater, deleted, disabledBy, times, atMs, nowMs, due, quarantine } = situation;
   const isFuture = atMs > nowMs;

@@ -162,6 +162,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
   const read = await readJobs(sources, host);
   const prunesSettings = prune === true && selector === undefined;
   if (prunesSettings && read.blankSections.length > 0) throw new CliError(read.blankSections);
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   await withApi(api, host, async (client) => {
     const pruned = prune ? (selector ?? new Map()) : null;
     const relevant = await relevantJobs(client, read, pruned, !dryRun);

@@ -91,6 +91,7 @@ export function addImportCommand(jobs: Command, host: CliHost): void {
   addApiOptions(command).action((path: string | undefined, options: ImportOptions) => importJobs(path, options, host));
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 async function importJobs(path: string | undefined, options: ImportOptions, host: CliHost): Promise<void> {
   if ((path === undefined) !== (options.machine === true)) {
     throw new CliError(

@@ -33,6 +33,7 @@ export const hasInterpreterLine = (script: string): boolean => /^\uFEFF?#![ \t]*
  * defaults. This adds the settings that give them their expected meaning. `isShort`: whether a setting was written in
  * this way. `isInferred`: whether the job doesn't name its executor.
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function withImpliedSettings(
   job: JsonObject,
   isShort: (setting: string) => boolean,

@@ -156,6 +156,7 @@ export const replacesResult = (run: Run): boolean =>
  * result. A failure replaces the first result, for example if the job was skipped because of a pause, and then failed
  * after it. `isStored`: whether ranges may refer to the record of the run.
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function addRun(ranges: OutcomeRange[], run: Run, isStored: boolean): void {
   const { result: kind, scheduledAtMs, waitedFor, absence, reason, runStamp } = run;
   if (waitedFor !== undefined) addOutcome(ranges, { kind: 'waited', waitedFor }, scheduledAtMs);

@@ -289,6 +289,7 @@ class ReportBuilder {
   }
 
   /** `job` is undefined if the job was deleted. Its runs are listed, but nobody has to solve its problems any more. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   add(
     name: JobName,
     job: OwnedJob | undefined,

@@ -34,6 +34,7 @@ import { dropWork, hasStarted, leaveOutNodes } from './drop-work.ts';
  * Assigns nodes to waiting attempts. If an attempt has no node and doesn't wait for one, or if its job was disabled,
  * the attempt is recorded as skipped, and its run may end. Only retries of a disabled job are dropped without a record.
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): CommandResult {
   for (const given of withLatestWorkFirst(ledger, command.items)) {
     const isKnown = ledger.work(given.job, given.stamp) !== undefined;

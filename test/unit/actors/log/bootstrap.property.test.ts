@@ -103,6 +103,7 @@ const answer = (to: VoterId, offer: BootstrapOffer, accepted: boolean): Message 
   effect: { type: 'answer', to: offer.founder, offer, accepted },
 });
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 it('servers form at most one cluster despite lost messages, delays and restarts, and eventually exactly one', () => {
   for (let seed = 1; seed <= 400; seed += 1) {
     const world = new World(seed);

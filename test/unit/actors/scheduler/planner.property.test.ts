@@ -39,6 +39,7 @@ const dueUpTo = (spec: string, untilMs: number): number[] =>
 describe('the planner', () => {
   test('records each due time once despite lost messages, restarts and clock changes', () => {
     fc.assert(
+      // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
       fc.property(fc.subarray(specs, { minLength: 1 }), fc.array(step, { maxLength: 25 }), (chosen, steps) => {
         const world = new PlannerWorld();
         for (const spec of chosen) world.set(jobOf(spec, spec, { catchup }));

@@ -108,6 +108,7 @@ describe('RetentionSchedule', () => {
       }),
     );
     fc.assert(
+      // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const world = new World();
         const { state } = world;

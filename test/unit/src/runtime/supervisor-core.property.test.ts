@@ -110,6 +110,7 @@ const moves = fc.array(
 describe('the supervisor', () => {
   it('follows its rules for any sequence of events, and always reaches a stable state', () => {
     fc.assert(
+      // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
       fc.property(moves, fc.boolean(), (script, calmStart) => {
         const world = new World();
         world.step({ type: 'start' });
