@@ -62,7 +62,7 @@ const awaited: Readonly<Record<WaitCode, (name: string) => string>> = {
   rerun: () => 'a node',
   child: () => 'a node',
   start: () => 'a node',
-  offline_node: () => 'a node that is offline',
+  offline_node: () => 'a node that is offline or cordoned',
   leader: () => 'a leader',
   launch: () => 'the leader to start them',
 };

@@ -384,13 +384,10 @@ export class Nodes {
     return this.#availableOf(node) !== undefined && (node.status === 'reported' || node.link !== 'lost');
   }
 
-  /**
-   * Listed nodes with these tags that are away, although nobody has cordoned them. Empty if the job doesn't run on every
-   * matching node.
-   */
+  /** Listed nodes with these tags that are away or cordoned. Empty if the job doesn't run on every matching node. */
   absent(tags: StringMap | null): readonly NodeRecord[] {
     if (maxNodesOf(tags, this.untagged) !== UNLIMITED) return [];
-    return this.#listedWith(tags).filter((node) => !node.isCordoned && !this.#isPresent(node));
+    return this.#listedWith(tags).filter((node) => !this.#isPresent(node));
   }
 
   /**

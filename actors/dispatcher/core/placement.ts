@@ -13,6 +13,7 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
+import { release012Level } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { neededTags, UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
@@ -44,7 +45,7 @@ import { type HostHolds, missedInHold } from './host-holds.ts';
 import { dispatcherLimits } from './limits.ts';
 import { NodeCapacity, probeQueues, type Queues } from './node-capacity.ts';
 import { NodeQueues } from './node-queues.ts';
-import type { Nodes } from './nodes.ts';
+import type { NodeRecord, Nodes } from './nodes.ts';
 import { PlacementRules } from './placement-rules.ts';
 import { PlanLaunches } from './plan-launches.ts';
 import { PoolPace } from './pool-pace.ts';
@@ -428,9 +429,14 @@ export class Placement {
     return chosen;
   }
 
-  /** Adds the nodes for which a run on all matching nodes waits. A run for a single node can wait as a whole. */
+  /**
+   * Adds the nodes for which a run on all matching nodes waits. The part of a cordoned one is given up at once, and so is
+   * listed as not done. A run for a single node, or only for cordoned ones, waits as a whole.
+   */
   #withAbsent(name: JobName, tags: StringMap | null, chosen: readonly Target[]): RunNodes {
-    const absent = this.#nodes.absent(tags);
+    const hasPart = ({ isCordoned }: NodeRecord): boolean =>
+      !isCordoned || (chosen.length > 0 && (this.#stored.single('ruleLevel') ?? 0) >= release012Level);
+    const absent = this.#nodes.absent(tags).filter(hasPart);
     const job = absent.length === 0 ? undefined : this.#stored.job(name);
     const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes.isHandingOver);
     if (absentNodes.length === 0) return { targets: chosen, absentNodes };
@@ -441,7 +447,9 @@ export class Placement {
 
   #deadNodes(tags: StringMap | null, awaited: readonly NodeName[]): Pick<AssignItem, 'deadNodes'> {
     if (!this.#nodes.hasLongAway) return {};
-    const dead = this.#nodes.absent(tags).filter(({ name, isLongAway }) => isLongAway && !awaited.includes(name));
+    const dead = this.#nodes
+      .absent(tags)
+      .filter(({ name, isLongAway, isCordoned }) => isLongAway && !isCordoned && !awaited.includes(name));
     return dead[0] === undefined ? {} : { deadNodes: { count: dead.length, first: dead[0].name } };
   }
 

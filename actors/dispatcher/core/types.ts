@@ -136,7 +136,7 @@ export interface OpenExecution {
 }
 
 /** The part of the state that the core reads. */
-export type StoredRuns = Pick<StateReader, 'job' | 'get' | 'scan' | 'execution' | 'executionsOfRun'>;
+export type StoredRuns = Pick<StateReader, 'job' | 'get' | 'scan' | 'single' | 'execution' | 'executionsOfRun'>;
 
 /** Work that has no node yet, with the job settings that are needed to choose one. */
 export type WaitingWorkInput = Omit<Extract<Change, { type: 'workOpened' }>, 'type'>;

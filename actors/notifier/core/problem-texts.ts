@@ -409,8 +409,14 @@ function errorsOf(items: readonly NewsItem[]): readonly string[] {
   return [...new Set(errors)];
 }
 
-const countUndone = (sources: TextSources, jobs: readonly AffectedJob[]): number =>
-  jobs.reduce((sum, { job }) => sum + countUnrepeated(sources.job(job) ?? { unrepeated: null }), 0);
+function countUndone(sources: TextSources, jobs: readonly AffectedJob[]): number {
+  const countOf = (name: JobName): number => {
+    const job = sources.job(name);
+    if (job?.perNode !== true) return countUnrepeated(job ?? { unrepeated: null });
+    return sources.rowsOf(name).reduce((sum, { node }) => sum + countOf(instanceName(name, node)), 0);
+  };
+  return jobs.reduce((sum, { job }) => sum + countOf(job), 0);
+}
 
 /** The verb already says that the jobs started late. */
 function lateCauseOf({ cause }: Problem, title: string): string {

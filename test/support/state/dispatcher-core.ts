@@ -9,6 +9,7 @@ export const createDispatcherCore = (): DispatcherCore =>
     job: () => undefined,
     get: () => undefined,
     scan: () => undefined,
+    single: () => undefined,
     execution: () => undefined,
     executionsOfRun: () => [],
   });

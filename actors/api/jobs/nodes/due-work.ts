@@ -73,7 +73,7 @@ export function shortfallsOf({ state, nowMs }: WorkSources, job: JobRecord) {
   };
 }
 
-/** Returns the time of the latest ended run for all nodes, or 0. A node that it left out, such as a cordoned one, is listed nowhere. */
+/** Returns the time of the latest ended run for all nodes, or 0. A node that it didn't expect is listed nowhere. */
 function latestSharedWork(state: StateReads, job: JobRecord): WallMs {
   if (job.perNode === true || followsParentNodes(job)) return wallMs(0);
   const failed = job.failure && state.run({ job: job.name, runStamp: job.failure.runStamp });

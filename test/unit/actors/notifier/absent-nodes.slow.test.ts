@@ -98,3 +98,11 @@ it('an all-clear for several jobs names no single host', async () => {
   fleet.setCordon(webHosts('', 2), false);
   expect(await bothAreDue()).toEqual([expect.stringContaining('Not started on nodes that were away (2 jobs)')]);
 });
+
+it('an all-clear counts the runs that the instances have not done', async () => {
+  const fleet = await fleetOf(2, { perNode: true, latestOnly: false });
+  fleet.setCordon(webHosts('', 2), true);
+  await hours(fleet, 2);
+  fleet.setCordon(webHosts('', 2), false);
+  expect(await hours(fleet, 1)).toEqual([expect.stringContaining('4 failed or missed runs were not done')]);
+});
