@@ -10,6 +10,7 @@ import { openPool } from '../support/http.ts';
 import { Bystander } from './bystander.ts';
 import { figure, type Report } from './figures.ts';
 import { startReminding } from './large-cluster.ts';
+import type { Profiler } from './profiler.ts';
 
 const CONNECTIONS_PER_SERVER = 500;
 const CALM_CONNECTIONS_PER_SERVER = 30;

@@ -18,6 +18,7 @@ import {
   startEnded,
   startLargeCluster,
 } from './large-cluster.ts';
+import type { Profiler } from './profiler.ts';
 import { measureView, views } from './views.ts';
 
 export interface Setting {

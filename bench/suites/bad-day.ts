@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { Report } from '../bad-day/figures.ts';
 import { type LargeCluster, startEnded, startLargeCluster } from '../bad-day/large-cluster.ts';
 import { backlogOf, parts } from '../bad-day/parts.ts';
+import { Profiler } from '../bad-day/profiler.ts';
 import type { ComparisonOptions } from '../frame/options.ts';
 import { type Findings, isMet, type Reading } from '../frame/reading.ts';
 import type { Experiment, Suite } from '../frame/suite.ts';

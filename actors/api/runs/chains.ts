@@ -181,7 +181,8 @@ function runJson(
 ): ValueOf<typeof chainRun> {
   const { runStamp, job, state, dueMs, startMs, endMs, executions, parents, repeats, usualMs } = run;
   const last = executions.at(-1);
-  const retry = state === 'waiting' ? waitingAttemptsOfRun(services.state, { job, runStamp })[0] : undefined;
+  const retry =
+    state === 'waiting' && runStamp !== null ? waitingAttemptsOfRun(services.state, { job, runStamp })[0] : undefined;
   const reason = run.reason || (retry === undefined ? '' : (shownAttempt(services, retry)?.text ?? ''));
   const shownDelay = runStamp === null ? null : delay;
   return {

@@ -121,7 +121,7 @@ function* entriesJson(
 ): TimeSliced<readonly ShownEntry[]> {
   const upcoming = { usualMs: usualDurations(services.state), pauses: services.state.list('schedulePauses') };
   // A thousand items can be the planned runs of one job.
-  const jobOf = oncePerKey((name: JobName) => services.state.job(name));
+  const jobOf = oncePerKey((name: JobName) => services.state.job(name) ?? null);
   const shown: ShownEntry[] = [];
   const described = withDetails(entries);
   let read = 0;
@@ -130,7 +130,7 @@ function* entriesJson(
     const jobs: ShownJob[] = [];
     for (const item of described.has(entry) ? items : []) {
       const job = jobOf(item.job);
-      if (job !== undefined) jobs.push(itemJson(services, job, item, state === 'upcoming' ? upcoming : null));
+      if (job !== null) jobs.push(itemJson(services, job, item, state === 'upcoming' ? upcoming : null));
       read += 1;
       if (read % JOBS_PER_SLICE === 0) yield;
     }
