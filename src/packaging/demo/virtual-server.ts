@@ -151,8 +151,7 @@ export class VirtualServer {
 
   /** Plans a run for a time after the end of the history, so that the real server starts it. */
   plan(who: string, name: string, key: string, atMs: number, params: Readonly<Record<string, string>>): void {
-    const input = { params, command: null, env: null, node: null };
-    const run = { id: key, job: jobName(name), atMs: wallMs(atMs), input, by: who, failure: '' };
+    const run = { id: key, job: jobName(name), atMs: wallMs(atMs), input: { params }, by: who, failure: '' };
     this.#apply({ type: 'planRun', run, hasKey: true, ...this.#signedBy(who) });
   }
 
