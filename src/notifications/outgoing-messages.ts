@@ -175,7 +175,8 @@ export function findWebhookProblem(webhook: Omit<NamedWebhook, 'name'>, nodeName
         if (headers.get('Content-Type') === 'application/json') JSON.parse(body);
       } catch (error) {
         if (error instanceof TemplateError) return error.message;
-        if (error instanceof SyntaxError) return `the body is not valid JSON: ${error.message}`;
+        if (error instanceof SyntaxError)
+          return `the template in "body" gives text that is not valid JSON for a sample alert (${error.message}). Insert values as in {{json .Message}}, or set the header Content-Type to text/plain`;
         throw error;
       }
     }

@@ -8,6 +8,7 @@ import { IntlZones } from '../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import { CliError, type CliHost } from '../program/types.ts';
+import { quantity } from '../show/words.ts';
 
 const DAYS_CHECKED = 7;
 
@@ -57,7 +58,9 @@ export function checkTimes(sources: readonly CrontabSource[], host: CliHost): vo
       const isSame = other < 0 && times.length === expected.length;
       if (!isSame) differing += 1;
       const at = new Date((expected[Math.max(other, 0)] ?? times[expected.length] ?? from) * 1000).toISOString();
-      const result = isSame ? `${times.length} runs, at the same times as in cron` : `DIFFERS from cron at ${at}`;
+      const result = isSame
+        ? `${quantity(times.length, 'run')}, at the same times as in cron`
+        : `DIFFERS from cron at ${at}`;
       host.output.out(`${origin.source}, line ${line}: ${result}\n`);
     }
   }

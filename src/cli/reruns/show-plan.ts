@@ -17,8 +17,12 @@ const runs: Column = { title: 'RUNS', align: 'right' };
 export function showPlan(plan: Plan, host: CliHost): void {
   const paint = painter(host);
   const steps = objectsOf(plan, 'steps');
-  const leftOut = objectsOf(plan, 'left_out');
   const following = objectsOf(plan, 'following_runs');
+  // The API also reports a blocked run as left out, because its parent starts it, and not the rerun.
+  const followers = new Set(following.map(({ job }) => job));
+  const leftOut = objectsOf(plan, 'left_out').filter(
+    ({ job, reason }) => !followers.has(job) || !reason.startsWith('starts when '),
+  );
   const hidden = numberOf(plan, 'hidden_runs');
   const notes = objectsOf(plan, 'notes');
   const tables = [stepsText(steps, paint), followingText(following, paint), leftOutText(leftOut, paint)];

@@ -177,7 +177,7 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
       );
     const counts = isJsonObject(summary.statuses) ? summaryOf(summary.statuses) : '';
     host.output.out(
-      `${counts || `No runs have ended in ${before === undefined ? periodName(since) : 'this period'}`}\n`,
+      `${counts || `No runs have ended that were due in ${before === undefined ? periodName(since) : 'this period'}`}\n`,
     );
     if (summary.partly_done !== undefined)
       host.output.out(
