@@ -1,7 +1,6 @@
 import { type JobName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
-import type { RecordOf } from '../../machine/tables.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import { runLimits } from '../limits.ts';
 import type { Reason } from '../reasons/reasons.ts';
@@ -30,18 +29,8 @@ export type OutcomeReads = Pick<StateReads, 'list' | 'scan' | 'get'> & Partial<P
  * records of the stored ones. Runs that were due before `sinceMs` may be missing. `isCut`: whether the job has run so
  * often that its history was overwritten.
  */
-export function readOutcomes(
-  state: Omit<OutcomeReads, 'list'>,
-  job: JobName,
-  sinceMs = 0,
-  progress = state.get('progress', job),
-) {
-  const records: RecordOf<'history'>[] = [];
-  state.scan('history', `${job}\0`, (_, record) => {
-    records.push(record);
-    return true;
-  });
-  records.sort((a, b) => a.ordinal - b.ordinal);
+export function readOutcomes(state: OutcomeReads, job: JobName, sinceMs = 0, progress = state.get('progress', job)) {
+  const records = state.list('history', `${job}\0`).toSorted((a, b) => a.ordinal - b.ordinal);
   const ranges = records.flatMap((record) => record.ranges);
   const add = (_: string, run: Run): boolean => {
     addRun(ranges, run, true);
