@@ -12,6 +12,7 @@ it.each([{}, { rollout: { at_once: 1 } }, { per_node: true }])(
     await cluster.must('nodes cordon o2');
     await cluster.runTo(70_000);
     expect(await cluster.ask('GET', '/v1/members/o2/work')).toMatchObject({ owed: { total: 1 } });
+    expect(await cluster.ask('GET', '/v1/jobs?not_repeated=true')).toMatchObject([{ name: 'dump' }]);
     await cluster.must('nodes uncordon o2');
     await cluster.must('rerun dump --run --wait');
     expect([cluster.starts.map(({ node }) => node), cluster.messages]).toEqual([['o1', 'o2'], []]);

@@ -39,6 +39,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { mayRunOn } from '../../../src/state/nodes/job-places.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
+import { jobsWithUndoneInstances } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
@@ -177,7 +178,10 @@ const listJobs = route('GET /v1/jobs', {
       owner: owner === '' ? null : owner,
       status: status === '' ? null : status === 'untriggered' ? '' : status,
       disabled: disabled === '' ? null : disabled === 'true',
-      hasUnrepeated: String(query.not_repeated) === 'true',
+      ...(String(query.not_repeated) === 'true' && {
+        hasUnrepeated: true,
+        withUndoneInstances: jobsWithUndoneInstances(services.state),
+      }),
       isBlocked: String(query.blocked) === 'true',
       after: query.after,
       ...slice(query._start, query._end),

@@ -140,6 +140,8 @@ export interface JobQuery {
   readonly disabled: boolean | null;
   /** If set, only jobs with runs that weren't repeated, and only blocked jobs. */
   readonly hasUnrepeated?: boolean;
+  /** These jobs also count as having such runs. */
+  readonly withUndoneInstances?: readonly JobName[];
   readonly isBlocked?: boolean;
   /** Only for the order by name: positions count from the first job that follows this name, which needn't exist. */
   readonly after?: string | undefined;

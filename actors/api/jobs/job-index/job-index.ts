@@ -595,13 +595,24 @@ export class JobIndex {
     return selection;
   }
 
+  #orAmong(condition: Condition, names: readonly JobName[] = []): Condition {
+    const named = new Set<string>(names);
+    return {
+      holds: (slot) => condition.holds(slot) || named.has(this.#columns.names.get(slot)),
+      mark: (marks) => {
+        condition.mark(marks);
+        for (const slot of names.flatMap((name) => this.#slots.get(name) ?? [])) marks[slot] = 1;
+      },
+    };
+  }
+
   /** The cheapest conditions come first. */
   #conditions(filter: Filter): readonly Condition[] {
     const { disabled, status, owner, tags, metadata, search, words = [], prefix, hasUnrepeated, isBlocked } = filter;
     const columns = this.#columns;
     const conditions: Condition[] = [];
     if (disabled !== null) conditions.push(equal(columns.disabled, disabled));
-    if (hasUnrepeated) conditions.push(equal(columns.unrepeated, true));
+    if (hasUnrepeated) conditions.push(this.#orAmong(equal(columns.unrepeated, true), filter.withUndoneInstances));
     if (isBlocked) conditions.push(equal(columns.blocked, true));
     if (status !== null) conditions.push(equal(columns.statuses, status));
     if (owner !== null) conditions.push(equal(columns.owners, owner));
