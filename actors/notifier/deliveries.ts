@@ -259,4 +259,4 @@ const noChannels: NotificationSettings = {
   slackTeams: {},
 };
 
-const testSummary = 'is a test of notifications. No action is required';
+const testSummary = 'is a test of alerts. No action is required';

@@ -11,7 +11,7 @@ import { describeEnding } from './ending-texts.ts';
 export const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
 
 /** The word with which the title of a problem with a channel begins. */
-export const UNDELIVERED_SUBJECT = 'Notifications';
+export const UNDELIVERED_SUBJECT = 'Alerts';
 
 /** Returns a text such as `to webhook:ops`. */
 export const describeChannel = ({ channel, job = '' }: CauseValues<'undelivered'>): string =>

@@ -111,7 +111,7 @@ it('every command of the migration guide works on a host with crontabs', {
           crontab.replace(/^(?=[03])/gm, '#carillon# '),
         );
     }
-    expect(host.read('/run/mails')).toMatch(/^To: ann@example\.com\r\n(?:.*\r\n)+This is a test of notifications/m);
+    expect(host.read('/run/mails')).toMatch(/^To: ann@example\.com\r\n(?:.*\r\n)+This is a test of alerts/m);
     expect(outputs.get('carillon logs web1-report')).toMatch(/\n42 orders\n$/);
     expect(outputs.get('carillon jobs import --machine --check')).toMatch(
       /^ *2 timezone: \S+\n(?:.* runs, at the same times as in cron\n){2}$/,

@@ -105,7 +105,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       await dialog.getByRole('button', { name: 'Add' }).click();
       await dialog.getByRole('button', { name: 'Close' }).click();
       await sendTest(page);
-      await arrival(/This is a test of notifications/);
+      await arrival(/This is a test of alerts/);
       await page
         .getByRole('row')
         .filter({ hasText: 'Slack, default' })
@@ -173,7 +173,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       const executor_config = { shell: 'true', command: 'echo "error: no such table"; exit 1' };
       await ask('POST', '/v1/jobs', { name: 'report', schedule: '@manually', executor: 'shell', executor_config });
       await ask('POST', '/v1/jobs/report/runs');
-      const title = 'Notifications to webhook:ops are not delivered: the server responded with 404';
+      const title = 'Alerts to webhook:ops are not delivered: the server responded with 404';
       await page.getByRole('alert').getByText(title).waitFor({ timeout: 60_000 });
       await takePicture(page, 'alerts-rejected');
       await page.goto('/ui/problems');

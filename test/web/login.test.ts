@@ -126,7 +126,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await section.getByRole('button', { name: 'Send a test to ops' }).click();
     await press('Send');
     await dialog.getByText('Delivered').waitFor();
-    expect(JSON.parse(heard.at(-1) ?? '').attachments[0].title).toContain('This is a test of notifications');
+    expect(JSON.parse(heard.at(-1) ?? '').attachments[0].title).toContain('This is a test of alerts');
     await press('Close');
 
     await section.getByRole('button', { name: 'Edit ops' }).click();
@@ -178,7 +178,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await page.getByRole('button', { name: /^Send a test/ }).press('Enter');
     await page.getByRole('button', { name: 'Send', exact: true }).press('Enter');
     await page.getByText('Delivered').waitFor();
-    expect(heard.at(-1)).toContain('is a test of notifications');
+    expect(heard.at(-1)).toContain('is a test of alerts');
     await page.getByRole('button', { name: 'Close' }).press('Enter');
     for (const [look, options] of looks) {
       await showAs(page, options);

@@ -19,7 +19,7 @@ export async function readUndeliveredText(client: ApiClient, job: string): Promi
   const answer = await client.send({ method: 'GET', path: jobPath(job, '/recipients'), about: `job ${visible(job)}` });
   const recipients = answer.status === 200 ? objectsOf(objectIn(answer), 'recipients') : [];
   const lines = recipients.flatMap(({ to, undelivered }) =>
-    undelivered === undefined ? [] : `${visible(`Notifications to ${to} are not delivered: ${undelivered}`)}\n`,
+    undelivered === undefined ? [] : `${visible(`Alerts to ${to} are not delivered: ${undelivered}`)}\n`,
   );
   return lines.length === 0 ? '' : `\n${lines.join('')}`;
 }

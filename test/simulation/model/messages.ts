@@ -29,7 +29,7 @@ export interface Message {
 export const titleOf = ({ name }: Job): string => `job_${name}`;
 
 /** A notice is a message about channels. */
-export const isNotice = ({ text }: Received): boolean => /Notifications\*? (?:of|to) /.test(text);
+export const isNotice = ({ text }: Received): boolean => /Alerts\*? (?:of|to) /.test(text);
 
 /** Returns what an address was told about the channel with this label. */
 export function noticesOf(received: readonly Received[], address: string, label: string) {

@@ -26,8 +26,8 @@ const hasAbsentPart = (history: History): boolean =>
 export const allowances: readonly Allowance[] = [
   {
     pair: 'child',
-    page: 'reference/work-that-is-not-done.md',
-    sentence: 'stopped ones only with `latest_only: false`, or if the job has a parent or a child',
+    page: 'reference/stopped-runs.md',
+    sentence: 'or if its job runs before or after another job',
     covers: ({ history, first, second }) =>
       endsWith(history, /stop \$w/) && first.length === 0 && second.every((fact) => fact.startsWith('w not done')),
   },
@@ -61,7 +61,7 @@ export const allowances: readonly Allowance[] = [
   {
     pair: 'per_node',
     page: 'reference/chains.md',
-    sentence: 'With `per_node`, the next steps then run on these nodes too. Without it, they only start if',
+    sentence: 'the jobs after the parent then run on these nodes too. Otherwise, these jobs only start if',
     covers: ({ history, first, second }) =>
       hasStep(history, /run \$w --node/) && [...first, ...second].every((fact) => fact.startsWith('c ')),
   },

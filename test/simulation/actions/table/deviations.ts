@@ -43,7 +43,7 @@ export const deviations: readonly Deviation[] = [
     kinds: ['a delivery', 'planned runs'],
     fates: { waiting: 'listed', running: 'listed' },
     page: 'reference/stopped-runs.md',
-    quote: 'Stopped deliveries and planned runs are listed as not done',
+    quote: 'A run that you stop is listed as not done if a webhook started it, if it is a planned run',
   },
   {
     actions: ['stop --waiting during a pause'],
@@ -71,7 +71,7 @@ export const deviations: readonly Deviation[] = [
     kinds: ['a step of a chain'],
     fates: { waiting: 'listed', running: 'listed' },
     page: 'reference/stopped-runs.md',
-    quote: 'If you stop a run of a job that has a parent or a child, it is listed as not done',
+    quote: 'or if its job runs before or after another job',
   },
   {
     actions: stops,
@@ -80,7 +80,7 @@ export const deviations: readonly Deviation[] = [
     fates: { waiting: 'listed' },
     page: 'reference/work-that-is-not-done.md',
     quote:
-      'Work is owed for each due time, request or delivery, and for each node if the job runs on all matching nodes',
+      'Carillon tracks work separately for each due time, request or delivery, and for each node if the job runs on all matching nodes',
   },
   {
     actions: [...stops, 'skip'],
@@ -116,7 +116,7 @@ export const deviations: readonly Deviation[] = [
     kinds: ['a heartbeat'],
     fates: { upcoming: 'done', waiting: 'done' },
     page: 'reference/pings-and-webhooks.md',
-    quote: 'Pings for a paused time are recorded, without an alarm',
+    quote: 'Pings for a paused time are recorded, without an alert',
   },
   {
     actions: ['pause --hold-planned'],

@@ -34,7 +34,7 @@ function run(name: string, error: string | null = 'disk full'): void {
 
 const SLACK = 'http://slack/T0/SECRET';
 const notFound = new SendRefused('the server responded with 404: Cannot POST /T0/SECRET', 404);
-const undelivered = 'Notifications to webhook:ops are not delivered: the server responded with 404';
+const undelivered = 'Alerts to webhook:ops are not delivered: the server responded with 404';
 const failed = 'a failed on n0: exit status 1 (disk full)';
 
 const channelProblems = (): readonly string[] =>
@@ -80,7 +80,7 @@ describe('a default channel that rejects messages', () => {
     await world.pass(60);
     world.errors.clear();
     world.sendTest('webhook:ops');
-    expect(await world.pass(8)).toEqual(['Notifications to webhook:ops no longer fail']);
+    expect(await world.pass(8)).toEqual(['Alerts to webhook:ops no longer fail']);
     expect(textsTo(SLACK)).toEqual([expect.stringContaining('is a test'), expect.stringMatching(/^\*a\* failed/)]);
     expect(channelProblems()).toEqual([]);
     const [, opened, resolved] = world.requests
@@ -120,7 +120,7 @@ describe('a receiver that may work again soon', () => {
     world.errors.set(SLACK, error);
     run('a');
     await world.pass(45);
-    expect(channelProblems()).toEqual([`Notifications to webhook:ops are not delivered: ${reason}`]);
+    expect(channelProblems()).toEqual([`Alerts to webhook:ops are not delivered: ${reason}`]);
   });
 
   it('is no problem if a retry succeeds', async () => {
@@ -172,7 +172,7 @@ it('a URL that rejects a summary is a problem until the summary has another one'
   world.errors.set(SLACK, notFound);
   setDefaults('mail:ann@b.c');
   state.apply({ type: 'setRunSummary', summary: { ...night, to: [`slack:${SLACK}`] } });
-  const title = 'Notifications to slack:http://slack/*** are not delivered: the server responded with 404';
+  const title = 'Alerts to slack:http://slack/*** are not delivered: the server responded with 404';
   expect(await world.pass(90)).toEqual([title]);
   expect(channelProblems()).toEqual([title]);
   state.apply({ type: 'setRunSummary', summary: { ...night, to: ['slack:http://slack/other'] } });
@@ -188,7 +188,7 @@ describe('a URL in a job', () => {
     create('a', notifying(SLACK));
     run('a');
     await world.pass(6);
-    const title = 'Notifications of a to slack:http://slack/*** are not delivered: the server responded with 404';
+    const title = 'Alerts of a to slack:http://slack/*** are not delivered: the server responded with 404';
     expect(channelProblems()).toEqual([title]);
     create('a', notifying('http://slack/other'));
     await world.pass(3);
@@ -220,16 +220,14 @@ describe('emails', () => {
     world.mailServer = 'is down';
     run('a');
     await world.pass(45);
-    expect(channelProblems()).toEqual([
-      'Notifications to the mail server are not delivered: the connection was refused',
-    ]);
+    expect(channelProblems()).toEqual(['Alerts to the mail server are not delivered: the connection was refused']);
   });
 
   it('only have the problem of an address if the mail server rejects it', async () => {
     world.errors.set('bob@b.c', new SendRefused("Can't send mail - all recipients were rejected: 550 unknown"));
     run('a');
     await world.pass(6);
-    const title = 'Notifications of a to mail:bob@b.c are not delivered: the mail server rejected the address';
+    const title = 'Alerts of a to mail:bob@b.c are not delivered: the mail server rejected the address';
     expect(channelProblems()).toEqual([title]);
     expect(state.reader.get('channelStates', 'mail')).toMatchObject({ failure: null });
   });

@@ -58,7 +58,7 @@ describe('a refused webhook', () => {
     world.errors.set('http://slack/x', new SendRefused('the server responded with 404', 404));
     world.state.setJob('pay', { notify: { on: ['failure'], to: ['slack:http://slack/x'] } });
     report(refusal('pay'));
-    expect(await world.pass(15)).toEqual([expect.stringMatching(/^Notifications of pay to slack/)]);
+    expect(await world.pass(15)).toEqual([expect.stringMatching(/^Alerts of pay to slack/)]);
   });
 });
 

@@ -92,7 +92,7 @@ describe('the notifier', () => {
       return notifier.replies.at(-1)?.reply;
     };
     expect(await test('mail:a@b.c')).toEqual({ failure: null });
-    expect(sent).toEqual(['a@b.c: This is a test of notifications. No action is required']);
+    expect(sent).toEqual(['a@b.c: This is a test of alerts. No action is required']);
     expect(await test('slack:night')).toEqual({ failure: expect.stringContaining('night') });
     expect(await test('nobody')).toEqual({ failure: expect.stringContaining('is not a valid recipient') });
     notifier.deliverAsk({ type: 'listChannels' });

@@ -62,9 +62,7 @@ it('status, why, problems show and alerts report a channel that does not deliver
   const channels = channelsOfList(['webhook:ops']).map((channel) => ({ ...channel, ...last }));
   state.apply({ type: 'recordDeliveries', nowMs: state.nowMs, channels, forgotten: [] });
   for (const args of [['status'], ['status', 'a'], ['why', 'a']])
-    expect((await run(...args)).out, args.join()).toContain(
-      `Notifications to webhook:ops are not delivered: ${reason}`,
-    );
+    expect((await run(...args)).out, args.join()).toContain(`Alerts to webhook:ops are not delivered: ${reason}`);
   expect((await run('alerts')).out).toMatch(/^webhook:ops +webhook +yes +failed at \S+: .* 404: no_service$/m);
   const [id = ''] = /^\w{8}(?= .*disk full)/m.exec((await run('problems')).out) ?? [];
   expect((await run('problems', 'show', id)).out).toMatch(/^webhook:ops +none +the server responded with 404$/m);
