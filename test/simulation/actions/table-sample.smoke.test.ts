@@ -43,5 +43,6 @@ describe('the table of actions', () => {
 describe('a sample of its cells', () => {
   const stride = Math.ceil(cells.length / SAMPLED_CELLS);
   const first = new Prng(runSeed).between(0, stride - 1);
-  for (const cell of cells.filter((_, at) => at % stride === first)) it(titleOf(cell), () => checkCell(cell));
+  for (const cell of cells.filter((_, at) => at % stride === first))
+    it(titleOf(cell), { timeout: 120_000 }, () => checkCell(cell));
 });

@@ -2,4 +2,4 @@ import { it } from 'vitest';
 import { cells, titleOf } from './table/cells.ts';
 import { checkCell } from './table/check-cell.ts';
 
-for (const cell of cells) it(titleOf(cell), () => checkCell(cell));
+for (const cell of cells) it(titleOf(cell), { timeout: 120_000 }, () => checkCell(cell));

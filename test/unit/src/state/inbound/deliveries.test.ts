@@ -192,7 +192,7 @@ describe('if deployment 1 has failed and 2 has succeeded', () => {
 
   it('a rerun repeats it with latest_only: false, with its body', () => {
     const world = deployed(false);
-    expect(world.deliver(1)).toMatchObject({ outcome: 'duplicate', reason: expect.stringContaining('jobs rerun') });
+    expect(world.deliver(1)).toMatchObject({ outcome: 'duplicate', reason: expect.stringContaining('carillon rerun') });
     world.rerun();
     world.running();
     const body = world.state.reader.get('deliveryBodies', world.state.running('a')[0]?.input?.delivery ?? '');
