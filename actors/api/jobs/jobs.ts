@@ -39,7 +39,6 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { mayRunOn } from '../../../src/state/nodes/job-places.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
-import { jobsWithUndoneInstances } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
@@ -65,6 +64,7 @@ import { jobSchema, listedJobSchema, submittedJobSchema } from './job-schemas.ts
 import { listWarnings, warningContext } from './job-warnings.ts';
 import { jobListLimits } from './limits.ts';
 import { viewOfInstances } from './nodes/instance-views.ts';
+import { jobsWithUndoneInstances } from './nodes/undone-instances.ts';
 
 const limits = {
   /** Maximum number of latest executions per job in a list of jobs. */

@@ -1,5 +1,4 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
-import { isInstanceName, jobOfInstance } from '../../jobs/instances/names.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -8,7 +7,6 @@ import { eachPurposeOf, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { WorkRef } from '../records.ts';
 import type { UnrepeatedRun } from './records.ts';
 import {
-  allUndoneTotals,
   beforeTime,
   findUndonePlan,
   hasManyUndonePlans,
@@ -131,21 +129,4 @@ export function runsNeedingResults(reads: Reads, child: JobRecord): readonly Unr
   const usesCopies = withCopies === withResults && hasManyUndonePlans(reads, child.name);
   const lists = usesCopies ? 'limited' : listsWith(reads, child.name, 'withResults');
   return unrepeatedRuns(reads, child.name, lists).filter(({ state }) => state !== 'blocked');
-}
-
-/** Returns the jobs with `per_node` of which any instance has listed work. Their own progress doesn't show it. */
-export function jobsWithUndoneInstances(reads: Reads): readonly JobName[] {
-  const jobs = new Set<JobName>();
-  for (const { job } of allUndoneTotals(reads)) if (isInstanceName(job)) jobs.add(jobOfInstance(job));
-  const addFirst = (_: string, { job }: UnrepeatedRun): boolean => {
-    jobs.add(jobOfInstance(job));
-    return false;
-  };
-  const perNode: string[] = [];
-  reads.scan('perNodeJobs', '', (name) => {
-    perNode.push(name);
-    return true;
-  });
-  for (const name of perNode) reads.scan('unrepeated', `${name}@`, addFirst);
-  return [...jobs];
 }
