@@ -15,7 +15,7 @@ interface BlockedRow {
 
 type Reads = Pick<StateReads, 'get' | 'scan'>;
 
-/** A parent's work may have been dismissed. Its row then stands for other work, whose rerun wouldn't start this run. */
+/** False if somebody has dismissed the parent's run that blocks this one. Repeating its other runs wouldn't start this run. */
 const awaitsListedWork = (state: Reads, { blockedBy = [] }: UnrepeatedRun): boolean =>
   blockedBy.every(({ job: name, work }) => {
     const unrepeated = state.get('progress', name)?.unrepeated ?? null;

@@ -207,7 +207,11 @@ export class RunLedger {
   /** Returns the unfinished runs of a job. `most`: their number, if it is known. */
   openRuns(job: JobName, most = Number.POSITIVE_INFINITY, from?: Stamp): readonly Run[] {
     const open: Run[] = [];
-    if (most > 0) this.visit(job, (run) => !isOpenRun(run) || open.push(run) < most, from);
+    const collect = (run: Run): boolean => {
+      if (isOpenRun(run)) open.push(run);
+      return open.length < most;
+    };
+    if (most > 0) this.visit(job, collect, from);
     // `put` needs runs from `get`, because the timeline must know what they replace.
     return open.map((run) => this.get(run) ?? run);
   }

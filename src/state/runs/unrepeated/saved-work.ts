@@ -91,7 +91,10 @@ function openWork(reads: Reads, job: JobRecord, nowMs: WallMs, interrupted: Inte
   if (job.openRuns === 0) return [];
   const open: Run[] = [];
   const waiting: UnplacedWork[] = [];
-  reads.scan('runs', startedRuns(job.name), (_, run) => !isOpenRun(run) || open.push(run) > 0);
+  reads.scan('runs', startedRuns(job.name), (_, run) => {
+    if (isOpenRun(run)) open.push(run);
+    return true;
+  });
   reads.scan('work', `${job.name}\0`, (_, work) => waiting.push(work) > 0);
   return open.flatMap((run) => {
     const purpose = purposeOf(run);
