@@ -11,7 +11,7 @@ import {
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change, JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { PruneItem } from '../../../src/state/runs/command-fields.ts';
-import type { RetentionReads } from '../../../src/state/runs/history/retention.ts';
+import type { RetentionReads } from '../../../src/state/runs/history/needed-runs.ts';
 import { findExpired, hasSurplusExecutions } from '../../../src/state/runs/history/retention.ts';
 import { schedulerLimits } from './limits.ts';
 

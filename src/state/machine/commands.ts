@@ -17,6 +17,7 @@ import { problemCommands } from '../problems/commands.ts';
 import { rerunCommands } from '../reruns/commands.ts';
 import { reviewCycles } from '../runs/chains/changed-joins.ts';
 import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
+import { copyResultsInSteps } from '../runs/chains/passed-results.ts';
 import { runCommands } from '../runs/commands.ts';
 import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
@@ -67,9 +68,12 @@ export const commands = {
         storeLearnedOffsets(ledger, (job) => putAndNotify(ledger, job, 'updated', out));
       // The offsets decide which of the results that still wait belong together.
       if (level >= release08Level && !ledger.hasRules(release08Level)) leaveEarlyRules(ledger, index);
-      const getsNewCycleRules = level >= release012Level && !ledger.hasRules(release012Level);
+      const leavesRelease011 = level >= release012Level && !ledger.hasRules(release012Level);
       ledger.adoptRules(level);
-      if (getsNewCycleRules) reviewCycles(ledger);
+      if (leavesRelease011) {
+        reviewCycles(ledger);
+        copyResultsInSteps(ledger);
+      }
       return DONE;
     },
   }),

@@ -40,9 +40,13 @@ export class ReminderWorld {
     const times = [state.nowMs, monoMs(0), state.nowMs] as const;
     const takeDue = () => startDuePlans(state.reader, state.nowMs) ?? new SweepSteps(state.reader).takeDue(...times);
     for (let command = takeDue(); command !== null; command = takeDue()) state.apply(command);
-    const targets = [{ node: nodeName('n0'), epoch: epoch(1) }];
+
     const due = state.reader.list('work').filter(({ dueAtMs }) => dueAtMs <= state.nowMs);
-    const items = due.map(({ job, stamp }) => ({ job, stamp, targets }));
+    const items = due.map(({ job, stamp, node }) => ({
+      job,
+      stamp,
+      targets: [{ node: node ?? nodeName('n0'), epoch: epoch(1) }],
+    }));
     if (items.length > 0) state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
     return state.running('remind');
   }

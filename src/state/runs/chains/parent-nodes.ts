@@ -6,9 +6,11 @@ import type { TableReader } from '../../machine/overlay.ts';
 import { bindingTag, neededTags, nodeTag, parseTags } from '../../nodes/targets.ts';
 import { isBelated, isPart, isSameWork, purposeOf } from '../launch/purposes.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
-import { keyOfRun, type Run, startedRuns, type WorkRef } from '../records.ts';
+import { keyOfRun, type Run, type RunParent, startedRuns, type WorkRef } from '../records.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/run-ledger.ts';
+import type { CopiedPart, ResultCopy } from '../unrepeated/records.ts';
+import { findUndonePlan, isPlannedWork } from '../unrepeated/undone-plans.ts';
 import { awaitsAll, parentsOf } from './after.ts';
 
 /* `placement: parent`: a child runs where its parent has left its files. Retention keeps the runs that a child needs. */
@@ -26,7 +28,33 @@ export function findParentNodes(
   hasCurrentRules = true,
 ): readonly NodeName[] {
   const parentRun = findParentRun(reads, child, run);
-  if (parentRun === undefined) return [];
+  const stored = parentRun === undefined ? [] : nodesOfParentRun(reads, parentRun, hasCurrentRules);
+  const trigger = findTrigger(reads, child, run);
+  const copied = trigger === undefined ? [] : copiedParts(reads, copiesOf(reads, child.name, run.purpose), trigger);
+  return [...new Set([...stored, ...copied.map(({ node }) => node)])].sort();
+}
+
+export const copiesOf = (
+  reads: Pick<Reads, 'get'>,
+  child: JobName,
+  work: WorkRef | undefined,
+): readonly ResultCopy[] =>
+  work === undefined || !isPlannedWork(work) ? [] : (findUndonePlan(reads, child, work)?.passed ?? []);
+
+export const isCopyOf = (reads: Reads, { run }: ResultCopy, parent: JobName): boolean =>
+  currentName(reads, jobName(run.job)) === currentName(reads, parent);
+
+/** Returns the parts of a parent's run that a child has copied. A repair of some nodes includes the earlier successes. */
+export function copiedParts(reads: Reads, copies: readonly ResultCopy[], parent: RunParent): readonly CopiedPart[] {
+  const own = copies.find(({ runStamp }) => runStamp === parent.runStamp);
+  if (own !== undefined) return own.parts ?? [];
+  const earlier = copies.findLast((copy) => isCopyOf(reads, copy, parent.job));
+  const run = earlier && reads.get('runs', keyOfRun(currentName(reads, parent.job), parent.runStamp));
+  if (earlier?.parts === undefined || run === undefined || !repairsSomeNodes(run)) return [];
+  return earlier.parts.filter(({ hasFailed }) => !hasFailed);
+}
+
+export function nodesOfParentRun(reads: Reads, parentRun: Run, hasCurrentRules = true): readonly NodeName[] {
   const { job, purpose, startedBy } = parentRun;
   // For release 0.11, a step that was marked as done has no nodes.
   if (hasCurrentRules && startedBy?.how === 'done' && purpose !== undefined)
@@ -52,15 +80,22 @@ export function nodesOfRun(reads: Reads, run: Run, further: readonly NodeName[] 
   return [...nodes].sort();
 }
 
+/** Returns the result that decides where a run of the child belongs. */
+function findTrigger(reads: Reads, child: JobRecord, { startedBy }: Pick<Run, 'startedBy'>): RunParent | undefined {
+  const [firstParent] = parentsOf(child);
+  const results = startedBy?.parents ?? [];
+  // With `when: any`, there is only the result that has started the run. The rerun of a blocked job can lack some.
+  return awaitsAll(child) ? results.find(({ job }) => currentName(reads, job) === firstParent) : results[0];
+}
+
 export function findParentRun(
   reads: Reads,
   child: JobRecord,
-  { startedBy, purpose }: Pick<Run, 'startedBy' | 'purpose'>,
+  run: Pick<Run, 'startedBy' | 'purpose'>,
 ): Run | undefined {
+  const { purpose } = run;
   const [firstParent = ''] = parentsOf(child);
-  const results = startedBy?.parents ?? [];
-  // With `when: any`, there is only the result that has started the run. The rerun of a blocked job can lack some.
-  const trigger = awaitsAll(child) ? results.find(({ job }) => currentName(reads, job) === firstParent) : results[0];
+  const trigger = findTrigger(reads, child, run);
   if (trigger !== undefined) {
     const job = currentName(reads, trigger.job);
     return reads.get('runs', keyOfRun(job, trigger.runStamp));
@@ -72,11 +107,13 @@ export function findParentRun(
   return reads.get('runs', keyOfRun(parent.name, parent.latestRun));
 }
 
+const repairsSomeNodes = ({ purpose, series }: Run): boolean =>
+  isBelated(purpose) && (series !== undefined || isPart(purpose));
+
 /** A run that repairs some nodes completes the work that earlier runs have done on the others. */
 function nodesBeforeRepair(reads: Reads, repair: Run): readonly NodeName[] {
   const { job, runStamp, purpose, series } = repair;
-  const isForSomeNodes = series !== undefined || isPart(purpose);
-  if (purpose === undefined || !isBelated(purpose) || !isForSomeNodes) return [];
+  if (purpose === undefined || !repairsSomeNodes(repair)) return [];
   const earlier = runsFor(reads, { name: job }, purpose).filter((run) => run.runStamp < runStamp);
   const successes = earlier.flatMap((run) => attemptsOf(reads, run)).filter(hasSucceeded);
   return [...(series?.succeeded ?? []), ...successes.map(({ node }) => node)];

@@ -7,13 +7,14 @@ import { isWholeRollout } from '../../reruns/run-series.ts';
 import { openParts } from '../absences/absent-parts.ts';
 import { startedByParents } from '../entrance/requests.ts';
 import { isPart, isSameWork, partOf, purposeOf, repairing, wholeOf } from '../launch/purposes.ts';
+import { listsAtOnce } from '../planned/plan-holds.ts';
 import type { EndedRun, Run, RunParent } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import { childrenOf, parentsOf } from './after.ts';
 import type { ChildStart } from './apply-after.ts';
-import { findParentNodes, findParentRun, followsParentNodes, nodesOfRun, runsFor } from './parent-nodes.ts';
+import { copiesOf, findParentNodes, findParentRun, followsParentNodes, nodesOfRun, runsFor } from './parent-nodes.ts';
 
 /*
  * A parent doesn't wait for its absent nodes for long. A child with `placement: parent` then owes the parts of the same
@@ -27,8 +28,11 @@ function parentWorkOf(ledger: Ledger, child: JobRecord, { purpose, follows = [] 
   const [first = '', ...others] = parentsOf(child);
   if (others.length === 0) return { job: jobName(first), work: purpose };
   const run = findParentRun(ledger.reads, child, { startedBy: startedByParents(follows), purpose });
-  const work = run && purposeOf(run);
-  return run === undefined || work == null ? undefined : { job: run.job, work };
+  // Retention may have deleted the run, if the child has a copy.
+  if (run === undefined)
+    return copiesOf(ledger.reads, child.name, purpose).length > 0 ? { job: jobName(first), work: purpose } : undefined;
+  const work = purposeOf(run);
+  return work === null ? undefined : { job: run.job, work };
 }
 
 /** Returns the record of the parts that the parent still owes, although its children have started. */
@@ -93,9 +97,9 @@ export function passOnParts(
       )
         admitNodes(ledger, child, open, open.absentNodes?.filter(isDone) ?? [], wallNsOf(nowMs), out);
     const isJoin = parentsOf(child).length > 1;
-    const own = isJoin
-      ? unrepeatedRuns(ledger.runs.reads, child.name).find(followsThis)
-      : findUnrepeated(ledger.runs.reads, child, listed.purpose);
+    const same = findUnrepeated(ledger.runs.reads, child, listed.purpose);
+    const others = isJoin ? unrepeatedRuns(ledger.runs.reads, child.name, listsAtOnce(ledger, child.name)) : [];
+    const own = isJoin ? others.concat(same ?? []).find(followsThis) : same;
     const nodes = own?.nodes?.filter(isDone) ?? [];
     if (own === undefined || nodes.length === 0) continue;
     const follows = (own.follows ?? []).map((one) =>

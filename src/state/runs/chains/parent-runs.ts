@@ -4,9 +4,9 @@ import type { TableReader } from '../../machine/overlay.ts';
 import { type ExecutionRecord, keyOfRun, type Run, type RunParent, type RunRef } from '../records.ts';
 import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/run-ledger.ts';
-import { findUndonePlan } from '../unrepeated/undone-plans.ts';
+import type { ResultCopy } from '../unrepeated/records.ts';
 import { extractLastLines } from './after.ts';
-import { followsParentNodes, otherRunsOfWork } from './parent-nodes.ts';
+import { copiedParts, copiesOf, followsParentNodes, otherRunsOfWork } from './parent-nodes.ts';
 import type { ParentRun } from './records.ts';
 import { stepKey } from './step-records.ts';
 
@@ -34,7 +34,7 @@ export function findCopy(
   const step = reads.get('chainSteps', stepKey(reads.get('jobIds', job) ?? '', purpose));
   const copy =
     step?.inputs.find(({ result }) => result.runStamp === parent.runStamp)?.passed ??
-    findUndonePlan(reads, job, purpose)?.passed?.find(({ runStamp }) => runStamp === parent.runStamp)?.run;
+    copiesOf(reads, job, purpose).find(({ runStamp }) => runStamp === parent.runStamp)?.run;
   return copy && { ...copy, job: parent.job };
 }
 
@@ -63,18 +63,30 @@ export class ParentRuns {
     const run = this.#reads.get('runs', keyOfRun(job, runStamp));
     const parents = run?.startedBy?.parents ?? [];
     const ownNode = parents.length > 0 && followsParentNodes(this.#reads.job(job)) ? node : undefined;
-    return parents.map((parent) => (run && findCopy(this.#reads, run, parent)) ?? this.resultOf(parent, ownNode));
+    const copies = ownNode === undefined ? [] : copiesOf(this.#reads, job, run?.purpose);
+    return parents.map((parent) => {
+      const part = ownNode === undefined ? undefined : this.partOf(parent, ownNode, copies);
+      return part ?? (run && findCopy(this.#reads, run, parent)) ?? this.resultOf(parent);
+    });
   }
 
-  resultOf(parent: RunParent, node?: NodeName): ParentRun {
+  /** Undefined if the parent hasn't run on the node. */
+  partOf(parent: RunParent, node: NodeName, copies: readonly ResultCopy[]): ParentRun | undefined {
     const run = this.#reads.get('runs', keyOfRun(parent.job, parent.runStamp));
-    if (run === undefined) return this.#describe(parent, []);
-    const known = this.#known(run);
-    if (node !== undefined) {
+    if (run !== undefined) {
+      const known = this.#known(run);
       known.byNode ??= this.#attemptsByNode(run);
       const own = known.byNode.get(node);
       if (own !== undefined) return this.#describe(parent, [own]);
     }
+    const copy = copiedParts(this.#reads, copies, parent).find((part) => part.node === node);
+    return copy && { ...copy.run, job: parent.job, status: parent.status };
+  }
+
+  resultOf(parent: RunParent): ParentRun {
+    const run = this.#reads.get('runs', keyOfRun(parent.job, parent.runStamp));
+    if (run === undefined) return this.#describe(parent, []);
+    const known = this.#known(run);
     known.whole ??= this.#describe(parent, lastAttempts(attemptsOf(this.#reads, run)));
     return { ...known.whole, status: parent.status };
   }

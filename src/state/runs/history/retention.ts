@@ -1,31 +1,25 @@
-import type { Stamp } from '../../../common/units.ts';
 import { type WallNs, wallMs, wallMsOf, wallNs, wallNsOf } from '../../../common/units.ts';
 import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
-import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import type { StateReads } from '../../machine/state-reader.ts';
-import type { SchedulePause } from '../../pauses/records.ts';
-import { pausedJobKey } from '../../pauses/schedule-pauses.ts';
-import { awaitsAll, childrenOf, startsChild } from '../chains/after.ts';
-import { followsParentNodes } from '../chains/parent-nodes.ts';
-import { readCycles } from '../chains/stored-cycles.ts';
+import { childrenOf } from '../chains/after.ts';
 import type { Prune } from '../command-fields.ts';
-import { isBelated, purposeOf } from '../launch/purposes.ts';
+import { purposeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { rowKey } from '../node-rows/records.ts';
 import { countSleepers } from '../planned/plan-counts.ts';
 import { isOpenRun } from '../planned/planned-record.ts';
-import type { ExecutionRecord, ParentEnd, Run } from '../records.ts';
-import { keyOfRun, startedRuns } from '../records.ts';
+import type { ExecutionRecord, Run } from '../records.ts';
+import { keyOfRun } from '../records.ts';
 import { isFailedResult } from '../results/run-results.ts';
 import { visitExecutions } from '../storage/run-ledger.ts';
-import { findUnrepeated, listsWith, runsNeedingResults, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
+import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
+import { isCopyingResults, type RetentionReads, runsNeededByChildren } from './needed-runs.ts';
 
 export const retentionLimits = {
   /** Default number of stored attempts of an instance. A job has thousands of instances, so they keep less than other jobs. */
@@ -153,8 +147,6 @@ interface Dropping {
 const beganSince = ({ stamp, startedAtNs }: ExecutionRecord, before: WallNs, nowNs: WallNs): boolean =>
   stamp >= before && startedAtNs >= before && startedAtNs <= nowNs;
 
-export type RetentionReads = Pick<TableReader, 'get' | 'scan' | 'single'> & Pick<StateReads, 'job'>;
-
 /**
  * Returns the executions of a job that have to be deleted, and the end of the next one that expires by its age. Those of
  * an open run, of the latest run, and of runs that a child needs are never deleted.
@@ -168,6 +160,7 @@ export function findExpired(
   let nextEndNs: WallNs | null = null;
   let surplus = countSurplusExecutions(job);
   if (surplus === 0 && endedBefore === null) return { expired, nextEndNs };
+  if (childrenOf(reads, job).some((child) => isCopyingResults(reads, child))) return { expired, nextEndNs };
   const needed = runsNeededByChildren(reads, job);
   const failures: typeof expired = [];
   const room = roomForFailures(job);
@@ -228,74 +221,4 @@ function isFailureOfInterest(
   const run = reads.get('runs', keyOfRun(job.name, runStamp));
   const purpose = run && purposeOf(run);
   return purpose != null && findUnrepeated(reads, job, purpose) !== undefined;
-}
-
-/** Returns the runs of a job whose results a child is waiting with, or gets with its next attempt. */
-function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySet<Stamp> {
-  const needed = new Set<Stamp>();
-  const add = (runs: readonly { readonly runStamp: Stamp }[] = []): void => {
-    for (const { runStamp } of runs) needed.add(runStamp);
-  };
-  const children = childrenOf(reads, job);
-  for (const child of children) {
-    for (const { results } of awaitsAll(child) ? readCycles(reads, child.name) : [])
-      add(results.filter(({ outcome }) => startsChild(child, outcome)));
-    // A rerun of the child gets the same results again.
-    for (const { follows } of runsNeedingResults(reads, child)) add(follows);
-    for (const { cycle } of heldDeliveriesOf(reads, child)) add(cycle?.follows);
-    add(resultsForEndOfPause(reads, child));
-    let open = child.openRuns;
-    const addOpen = (_: string, run: Run): boolean => {
-      if (!isOpenRun(run)) return true;
-      add(run.startedBy?.parents);
-      open -= 1;
-      return open > 0;
-    };
-    if (open > 0) reads.scan('runs', startedRuns(child.name), addOpen, keyOfRun(child.name, child.oldestOpenRun));
-  }
-  // The deletion of a child may be undone.
-  reads.scan('keptResults', `${reads.get('jobIds', job.name)}\0`, (_, runs) => {
-    add(runs);
-    return true;
-  });
-  if (children.some(followsParentNodes)) add(otherPartsOf(reads, job, needed));
-  return needed;
-}
-
-function resultsForEndOfPause(reads: RetentionReads, child: JobRecord): readonly ParentEnd[] {
-  const results: ParentEnd[] = [];
-  const collect = (_: string, pause: SchedulePause): boolean => {
-    const paused = reads.get('pausedJobs', pausedJobKey(pause, child.name));
-    if (paused?.isOwed === true) results.push(...(paused.follows ?? []));
-    return true;
-  };
-  reads.scan('schedulePauses', '', collect);
-  return results;
-}
-
-/**
- * Several runs can share the work of one due time, for example if a rerun repeats it on the failed nodes. A child with
- * `placement: parent` needs all of these runs to find its nodes.
- */
-function otherPartsOf(
-  reads: RetentionReads,
-  { name, unrepeated }: JobRecord,
-  stamps: ReadonlySet<Stamp>,
-): readonly Run[] {
-  const needed = [...stamps].flatMap((runStamp) => reads.get('runs', keyOfRun(name, runStamp)) ?? []);
-  const divided = needed.filter((run) => isBelated(run.purpose) || (run.absentNodes ?? run.failedNodes) !== undefined);
-  const dividedMs = new Set(divided.flatMap((run) => purposeOf(run)?.forMs ?? []));
-  // If a user has stopped the parent on some nodes, the child isn't listed as blocked, but a rerun will still start it.
-  for (const { nodes, purpose, wasDone } of unrepeated === null
-    ? []
-    : unrepeatedRuns(reads, name, listsWith(reads, name, 'withNodes')))
-    if (nodes !== undefined && wasDone !== true) dividedMs.add(purpose.forMs);
-  const runs: Run[] = [];
-  const collect = (_: string, run: Run): boolean => {
-    const purpose = purposeOf(run);
-    if (purpose !== null && dividedMs.has(purpose.forMs) && run.succeeded > 0) runs.push(run);
-    return true;
-  };
-  if (dividedMs.size > 0) reads.scan('runs', startedRuns(name), collect);
-  return runs;
 }

@@ -82,5 +82,7 @@ export const planSweep = record({
   ),
   /** These nodes were removed at `sinceMs`. The listed work that follows `after` may still name them. */
   forgets: later(record({ nodes: listOf(text<NodeName>()), after: listPosition, sinceMs: amount() })),
+  /** The listed work after this may still lack its copies of the results of parents. */
+  copiesAfter: later(listPosition),
 });
 export type PlanSweep = Static<typeof planSweep>;

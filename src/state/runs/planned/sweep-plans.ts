@@ -3,6 +3,7 @@ import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
+import { withPassedResults } from '../chains/passed-results.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { turnAwayPlan } from '../entrance/turn-away.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
@@ -12,7 +13,7 @@ import { withStop } from '../results/run-results.ts';
 import { owingNodes } from '../unrepeated/each-node.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { forgetNodes, settle } from '../unrepeated/settle-work.ts';
-import { firstUndonePlans, takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
+import { firstUndonePlans, replaceUndonePlan, takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
 import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { dropWork } from '../waiting/drop-work.ts';
 import { firstKeys, readOwn } from './find-plan.ts';
@@ -26,7 +27,7 @@ import { listedOrphansOf, orphansOf } from './plans-of-job.ts';
 import type { PlanSweep } from './records.ts';
 import { reopenSleeper } from './sleeping-retries.ts';
 
-const limits = {
+export const limits = {
   /** Number of planned runs that one command ends, erases or lets expire, so that it takes only some milliseconds. */
   plansPerSweep: 200,
 } as const;
@@ -55,8 +56,10 @@ export function continueSweeps(ledger: Ledger, nowNs: WallNs, out: Change[]): vo
     left -= unlisted.examined;
     const forgotten = forget(ledger, { ...step, sweep: unlisted.sweep, most: left });
     left -= forgotten.examined;
+    const copied = copyResults(ledger, { ...step, sweep: forgotten.sweep, most: left });
+    left -= copied.examined;
     if (left <= 0) {
-      sweeps.put(jobId, { ...forgotten.sweep, steps: sweep.steps + 1 });
+      sweeps.put(jobId, { ...copied.sweep, steps: sweep.steps + 1 });
       return;
     }
     sweeps.delete(jobId);
@@ -86,8 +89,13 @@ function erase(ledger: Ledger, { jobId, most }: Step): number {
   return orphans.length + listed.length;
 }
 
-/** Returns the sweep with its new position in the list of what is not done. */
-function unlist(ledger: Ledger, { sweep, most }: Step): { readonly sweep: PlanSweep; readonly examined: number } {
+/** A sweep with its new position in the list of what is not done. */
+interface Examined {
+  readonly sweep: PlanSweep;
+  readonly examined: number;
+}
+
+function unlist(ledger: Ledger, { sweep, most }: Step): Examined {
   const { job, unlists } = sweep;
   if (unlists === undefined) return { sweep, examined: 0 };
   const { after, before, sinceMs, reason, doneOn } = unlists;
@@ -107,7 +115,7 @@ function unlist(ledger: Ledger, { sweep, most }: Step): { readonly sweep: PlanSw
 }
 
 /** Like `unlist`, for nodes that were removed. */
-function forget(ledger: Ledger, { sweep, most }: Step): { readonly sweep: PlanSweep; readonly examined: number } {
+function forget(ledger: Ledger, { sweep, most }: Step): Examined {
   const { job, forgets } = sweep;
   if (forgets === undefined) return { sweep, examined: 0 };
   const next = firstUndonePlans(ledger.runs.reads, job, most, forgets.after);
@@ -115,6 +123,15 @@ function forget(ledger: Ledger, { sweep, most }: Step): { readonly sweep: PlanSw
   forgetNodes(ledger, job, runs, forgets.nodes);
   const { forMs, id } = next.at(-1)?.purpose ?? forgets.after;
   return { sweep: { ...sweep, forgets: { ...forgets, after: { forMs, id } } }, examined: next.length };
+}
+
+function copyResults(ledger: Ledger, { jobId, sweep, most }: Step): Examined {
+  const { job, copiesAfter } = sweep;
+  if (copiesAfter === undefined) return { sweep, examined: 0 };
+  const next = firstUndonePlans(ledger.runs.reads, job, most, copiesAfter);
+  for (const run of next) replaceUndonePlan(ledger.overlay, jobId, run, withPassedResults(ledger, run));
+  const { forMs, id } = next.at(-1)?.purpose ?? copiesAfter;
+  return { sweep: { ...sweep, copiesAfter: { forMs, id } }, examined: next.length };
 }
 
 /** Returns the number of runs that it has ended. */

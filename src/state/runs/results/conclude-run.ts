@@ -12,6 +12,7 @@ import { awaitsAll, childrenOf } from '../chains/after.ts';
 import type { ChildStart, WorkEnd } from '../chains/apply-after.ts';
 import { dropBlockedCycle, dropManualResults, passOn } from '../chains/apply-after.ts';
 import { passOnParts, withParentParts } from '../chains/parent-parts.ts';
+import { copyRepairedParts } from '../chains/passed-results.ts';
 import type { DueTimes } from '../history/outcome-ranges.ts';
 import { belated, currentGapMs, isPart, isRepair, purposeOf, sourceOf, wholeOf } from '../launch/purposes.ts';
 import { planSettled } from '../planned/plan-events.ts';
@@ -109,6 +110,7 @@ export function concludeRun(
   countReplacements(ledger, ended);
   const current = ledger.job(run.job);
   if (current?.unrepeated != null && run.succeeded > 0) settleOtherWork(ledger, current, run, purpose, nowMs);
+  copyRepairedParts(ledger, job, run);
   if (listed?.wasDone !== true) return tellChildren(ledger, ended, outcome, out);
   // The children have already run, so they only get the missing parts, unless a backfill starts them again.
   const isBackfill = given.isBackfill === true && given.type === 'repetition' && lost === undefined;

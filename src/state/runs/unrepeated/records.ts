@@ -4,6 +4,7 @@ import {
   amount,
   constant,
   count,
+  flag,
   later,
   listOf,
   long,
@@ -18,6 +19,16 @@ import { runInput, runParent, runPurpose, workRef } from '../records.ts';
 
 /** `blocked`: a child didn't start because of its parents. */
 export const unrepeatedStates = ['failed', 'partially_failed', 'lost', 'missed', 'blocked'] as const;
+
+/** What a run of a parent has passed on. A child can fail for a million planned runs, and its parent doesn't keep them all. */
+const resultCopy = record({
+  runStamp: long<Stamp>(),
+  run: parentRun,
+  /** Only for a child with `placement: parent`: the nodes of the run, and what it has passed on there. */
+  parts: later(listOf(record({ node: text<NodeName>(), hasFailed: flag, run: parentRun }))),
+});
+export type ResultCopy = Static<typeof resultCopy>;
+export type CopiedPart = NonNullable<ResultCopy['parts']>[number];
 
 /** Work that wasn't done. The record has all that is needed to repeat it, because retention may delete the run. */
 export const unrepeatedRun = record({
@@ -51,7 +62,7 @@ export const unrepeatedRun = record({
    */
   onlyNode: later(record({ node: text<NodeName>(), tags: sortedStringMap })),
   /** Only for work that stems from a planned run: what each of `follows` has passed on. */
-  passed: later(listOf(record({ runStamp: long<Stamp>(), run: parentRun }))),
+  passed: later(listOf(resultCopy)),
 });
 export type UnrepeatedRun = Static<typeof unrepeatedRun>;
 
@@ -89,7 +100,7 @@ export const undoneTotals = record({
   withNodes: count(),
   /** No run is for a later time. */
   latestMs: amount<WallMs>(),
-  /** Number of those in `withResults` that have copies of these results. */
-  withCopies: later(count(), 0),
+  /** Number of those that release 0.11 has listed without copies of the results of their parents. */
+  withoutCopies: later(count(), 0),
 });
 export type UndoneTotals = Static<typeof undoneTotals>;

@@ -124,9 +124,9 @@ export const countLimitedRequests = (summary: Progress['unrepeated']): number =>
 /** Returns the listed runs of a child for whose reruns its parents keep their runs. Many planned runs use their copies instead. */
 export function runsNeedingResults(reads: Reads, child: JobRecord): readonly UnrepeatedRun[] {
   if (child.unrepeated === null) return [];
-  if (followsParentNodes(child)) return unrepeatedRuns(reads, child.name);
-  const { withResults, withCopies } = undoneTotalsOf(reads, child.name);
-  const usesCopies = withCopies === withResults && hasManyUndonePlans(reads, child.name);
-  const lists = usesCopies ? 'limited' : listsWith(reads, child.name, 'withResults');
-  return unrepeatedRuns(reads, child.name, lists).filter(({ state }) => state !== 'blocked');
+  const { name } = child;
+  const lists = undoneTotalsOf(reads, name).withoutCopies === 0 ? shortLists(reads, name) : 'all';
+  if (followsParentNodes(child)) return unrepeatedRuns(reads, name, lists);
+  const listed = unrepeatedRuns(reads, name, lists === 'all' ? listsWith(reads, name, 'withResults') : lists);
+  return listed.filter(({ state }) => state !== 'blocked');
 }

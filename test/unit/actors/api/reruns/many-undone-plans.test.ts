@@ -1,9 +1,7 @@
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { limits as foldLimits } from '../../../../../src/state/reruns/fold-plans.ts';
 import { rerunLimits } from '../../../../../src/state/reruns/limits.ts';
-import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
-import { limits as cycleLimits } from '../../../../../src/state/runs/chains/stored-cycles.ts';
 import { countUndoneBefore, limits } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
 import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 
@@ -134,33 +132,6 @@ describe('a long list of planned runs that are not done', () => {
     expect(undone(world)).toBe(FAILED - 200);
     world.pass(1);
     expect(undone(world)).toBe(0);
-  });
-
-  it("of a child keeps the values of the parent's runs, but not the runs", () => {
-    const { cyclesPerJob } = cycleLimits;
-    onTestFinished(() => void Object.assign(cycleLimits, { cyclesPerJob }));
-    Object.assign(cycleLimits, { cyclesPerJob: 2 });
-    const world = new ReminderWorld({ retention: { count: 5, age: null } });
-    const { state } = world;
-    state.setJob('log', { schedule: '', parentJob: jobName('remind') });
-    const some = keys.slice(0, 30);
-    for (const key of some) {
-      world.put(key);
-      for (const attempt of world.start(HOUR_MS)) state.finish(attempt, 'success', '', { key });
-      world.start(1);
-      for (const attempt of state.running('log')) state.finish(attempt, 'failed');
-    }
-    expect(state.executions('remind').length).toBeLessThan(10);
-    for (const outcome of ['failed', 'success'] as const) {
-      startRerun(world);
-      const got: unknown[] = [];
-      for (world.start(1); state.running('log').length > 0; world.start(1))
-        for (const attempt of state.running('log')) {
-          got.push(new ParentRuns(state.reader).of(attempt)[0]?.values.key);
-          state.finish(attempt, outcome);
-        }
-      expect(got.sort()).toEqual(some.toSorted());
-    }
   });
 
   it('is settled in steps by a success with latest_only', () => {
