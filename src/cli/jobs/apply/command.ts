@@ -1,9 +1,8 @@
 import type { Command } from 'commander';
 import { wallMs } from '../../../common/units.ts';
-import { textOf } from '../../../encoding/json-object.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
-import { type ApiClient, codeOf, parentsIn, sentenceOf, withApi } from '../../client/api-client.ts';
+import { type ApiClient, codeOf, sentenceOf, withApi } from '../../client/api-client.ts';
 import { eachAtOnce } from '../../client/each-at-once.ts';
 import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
 import { type ApiOptions, addApiOptions, addSelector, answersYes, collect } from '../../program/shared.ts';
@@ -17,6 +16,7 @@ import { refuseFormerNames } from '../rename.ts';
 import { findFirstRuns } from './first-runs.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
+import { nameMistakes, nameMistakesOffline, outsideParents } from './name-mistakes.ts';
 import { orphanNotes } from './orphan-notes.ts';
 import { pauseNotes } from './pause-notes.ts';
 import { switchChain } from './per-node-chains.ts';
@@ -102,11 +102,9 @@ export function addCheckCommand(parent: Command, host: CliHost): void {
 }
 
 async function checkFiles(paths: readonly string[], options: CheckOptions, host: CliHost): Promise<void> {
-  const files = await readJobs(allPaths(paths, options), host);
+  const files = await readJobs(allPaths(paths, options), host, async (invalid) => nameMistakesOffline(invalid));
   const jobs = files.jobs.map(({ job }) => job);
-  const names = new Set(jobs.map((job) => textOf(job, 'name')));
-  // Parents that aren't in the files may exist on the server.
-  const others = [...new Set(jobs.flatMap(parentsIn))].filter((name) => !names.has(name));
+  const others = outsideParents(files);
   makePlan({ files, stored: others.map((name) => ({ name })), prune: null, rules: plainRules(), isOffline: true });
   planSettings({ filed: files.settings, stored: [], prunes: false, isOffline: true });
   report(files.warnings + warningsWithoutServer(jobs, files.shortJobs, host), options, host);
@@ -159,7 +157,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
   const yes = options.yes === true || (isPiped && !prune);
   if (!yes && !dryRun) checkThatItCanAsk(isPiped, host);
   if (isPiped && host.terminal.ask !== null) host.output.error('Reading jobs from standard input; end with Ctrl-D\n');
-  const read = await readJobs(sources, host);
+  const read = await readJobs(sources, host, (invalid) => nameMistakes(invalid, api, host));
   const prunesSettings = prune === true && selector === undefined;
   if (prunesSettings && read.blankSections.length > 0) throw new CliError(read.blankSections);
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case

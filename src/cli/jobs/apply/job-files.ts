@@ -32,6 +32,16 @@ class JobFileError extends Error {
   }
 }
 
+/** The jobs of the file could be read, but they have mistakes. */
+class InvalidJobsError extends JobFileError {
+  readonly jobs: readonly JsonObject[];
+
+  constructor(problems: readonly string[], jobs: readonly JsonObject[]) {
+    super(...problems);
+    this.jobs = jobs;
+  }
+}
+
 /** Maximum nesting depth of the values in a job. Valid jobs don't come close to it. */
 const maxDepth = 32;
 
@@ -89,7 +99,7 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
   });
   const used = documents.flatMap(({ outer }) => usedSections(outer, problems, warnings));
   const settings = used.flatMap(({ key, value }) => readSection(key, value, problems));
-  if (problems.length > 0) throw new JobFileError(...problems, ...valueMistakesIn(jobs));
+  if (problems.length > 0) throw new InvalidJobsError([...problems, ...valueMistakesIn(jobs)], jobs);
   const skipped = documents
     .flatMap(({ outer }) => outer)
     .filter((one) => !isSectionKey(one.key) && !isForOtherUse(one) && [one.read()].flat().some(looksLikeJob))
@@ -350,7 +360,7 @@ const linesIn = (
 ): readonly string[] => files.flatMap((one) => one[key].map((line) => visible(`${one.file}: ${line}`)));
 
 interface PathContents {
-  readonly files: readonly FiledContent[];
+  readonly files: readonly ReadFile[];
   readonly skipped: readonly string[];
 }
 
@@ -359,26 +369,40 @@ async function readPath(path: string, host: Reader): Promise<PathContents> {
   const isPiped = path === standardInput;
   const { workingDirectory } = host.config;
   const found = isPiped ? { files: [], skipped: [] } : filesUnder(path, workingDirectory);
-  const files = isPiped ? [await contentOfInput(host.input)] : contentOfFiles(found.files, workingDirectory);
+  const files = isPiped
+    ? [await contentOfInput(host.input)]
+    : found.files.map((file) => contentOfFile(file, workingDirectory));
   const skipped = found.skipped.map(visible);
-  if (files.some(({ jobs, sections }) => jobs.length + sections.length > 0)) return { files, skipped };
+  if (files.some((one) => isInvalid(one) || one.jobs.length + one.sections.length > 0)) return { files, skipped };
   const empty = isPiped
     ? `${inputName} contains no jobs: expected jobs in YAML or JSON`
     : `${path} contains no jobs: expected a .yaml, .yml or .json file with jobs, or a folder with such files`;
-  throw new CliError([...skipped, ...linesIn(files, 'warnings'), empty]);
+  throw new CliError([...skipped, ...linesIn(files.filter(isValid), 'warnings'), empty]);
 }
 
-/** Reads all files of `--file`. A file that several paths contain counts once. Throws a `CliError` with the problems. */
-export async function readJobs(paths: readonly string[], host: Reader): Promise<FileContents> {
-  const byPath = new Map<string, FiledContent>();
+/**
+ * Reads all files of `--file`. A file that several paths contain counts once. Throws a `CliError` with the problems,
+ * and with those that `findFurther` adds, so that the user can correct all at once.
+ */
+export async function readJobs(
+  paths: readonly string[],
+  host: Reader,
+  findFurther: (files: JobFiles) => Promise<readonly string[]> = async () => [],
+): Promise<FileContents> {
+  const byPath = new Map<string, ReadFile>();
   const skipped: string[] = [];
   for (const path of paths) {
     const read = await readPath(path, host);
     for (const one of read.files) byPath.set(resolve(host.config.workingDirectory, one.file), one);
     skipped.push(...read.skipped);
   }
-  const files = [...byPath.values()];
-  const jobs = files.flatMap(({ file, jobs: all }) => all.map((job) => filedJob(file, job)));
+  const all = [...byPath.values()];
+  const jobs = all.flatMap((one) => one.jobs?.map((job) => filedJob(one.file, job)) ?? []);
+  const problems = all.filter(isInvalid).flatMap((one) => one.problems);
+  // A file that can't be parsed may contain the parents of the other jobs.
+  if (all.some((one) => one.jobs === null)) throw new CliError(problems);
+  if (problems.length > 0) throw new CliError([...problems, ...(await findFurther(withoutScopes(jobs)))]);
+  const files = all.filter(isValid);
   const sections = new Set(files.flatMap((one) => one.sections));
   const warnings = [...skipped, ...linesIn(files, 'warnings')];
   return {
@@ -406,29 +430,35 @@ const filedJob = (file: string, { [renamedFromKey]: renamedFrom, ...job }: JsonO
 
 type FiledContent = FileContent & { readonly file: string };
 
-async function contentOfInput(input: CliHost['input']): Promise<FiledContent> {
-  const bytes = await input.readAll(fileBytes);
-  if (bytes === null) throw new CliError(`${inputName} is larger than ${fileBytes} bytes`);
+interface InvalidFile {
+  readonly file: string;
+  readonly problems: readonly string[];
+  /** Null if the file can't be parsed. */
+  readonly jobs: readonly JsonObject[] | null;
+}
+
+type ReadFile = FiledContent | InvalidFile;
+
+const isInvalid = (one: ReadFile): one is InvalidFile => 'problems' in one;
+const isValid = (one: ReadFile): one is FiledContent => !isInvalid(one);
+
+function tryFile(file: string, read: () => FileContent): ReadFile {
   try {
-    return { ...contentOfText(decoded(bytes), null), file: inputName };
+    return { ...read(), file };
   } catch (error) {
-    throw new CliError(problemsOf(error).map((problem) => `${inputName}: ${problem}`));
+    const problems = problemsOf(error).map((problem) => `${file}: ${problem}`);
+    return { file, problems, jobs: error instanceof InvalidJobsError ? error.jobs : null };
   }
 }
 
-function contentOfFiles(files: readonly string[], workingDirectory: string): readonly FiledContent[] {
-  const problems: string[] = [];
-  const contents: FiledContent[] = [];
-  for (const file of files) {
-    try {
-      contents.push({ ...contentOfText(readBounded(resolve(workingDirectory, file)), /\.json$/i.test(file)), file });
-    } catch (error) {
-      problems.push(...problemsOf(error).map((problem) => `${file}: ${problem}`));
-    }
-  }
-  if (problems.length > 0) throw new CliError(problems);
-  return contents;
+async function contentOfInput(input: CliHost['input']): Promise<ReadFile> {
+  const bytes = await input.readAll(fileBytes);
+  if (bytes === null) throw new CliError(`${inputName} is larger than ${fileBytes} bytes`);
+  return tryFile(inputName, () => contentOfText(decoded(bytes), null));
 }
+
+const contentOfFile = (file: string, workingDirectory: string): ReadFile =>
+  tryFile(file, () => contentOfText(readBounded(resolve(workingDirectory, file)), /\.json$/i.test(file)));
 
 function filesUnder(path: string, workingDirectory: string): FoundFiles {
   try {

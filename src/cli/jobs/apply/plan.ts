@@ -174,7 +174,7 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
   const replaceable = new Set(prune === null ? [] : missing);
   const filed = withStoredNames(files.jobs, stored, replaceable);
   const remaining = stored.filter((job) => !replaceable.has(textOf(job, 'name')));
-  const wanted = uniqueJobs(withIndependentCopies(filed, remaining, scopes));
+  const { wanted, nameProblems } = jobsByName(withIndependentCopies(filed, remaining, scopes));
   const present = new Map(stored.map((job) => [textOf(job, 'name'), job]));
   const problems: string[] = [];
   const writes: PlannedWrite[] = [];
@@ -201,7 +201,7 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
   const parents = parentsAfter(wanted, present, new Set(pruned));
   const depths = depthsOf(parents);
   problems.push(...parentProblems(wanted, parents, depths, new Set(pruned)));
-  failOn(problems);
+  failOn([...nameProblems, ...problems], nameProblems.length > 0 ? exitCodes.usage : exitCodes.refused);
   const switches = switchesOf(writes, wanted, present);
   const depthsBefore = depthsOf(new Map(pruned.map((name) => [name, parentsIn(present.get(name) ?? {})])));
   const written = new Set(writes.map(({ name }) => name));
@@ -358,7 +358,15 @@ function withIndependentCopies(
   });
 }
 
-function uniqueJobs(filed: readonly FiledJob[]): ReadonlyMap<string, FiledJob> {
+/** Returns what a plan would say about the names and parents of these jobs, whose files have other mistakes too. */
+export function findNameMistakes(filed: readonly FiledJob[], stored: readonly JsonObject[]): readonly string[] {
+  // A name may only be missing because its key is misspelled.
+  const { wanted, nameProblems } = jobsByName(filed.filter(({ job }) => textOf(job, 'name') !== ''));
+  const parents = parentsAfter(wanted, new Map(stored.map((job) => [textOf(job, 'name'), job])), new Set());
+  return [...nameProblems, ...parentProblems(wanted, parents, depthsOf(parents), new Set())].slice(0, maxProblems);
+}
+
+function jobsByName(filed: readonly FiledJob[]) {
   const jobs = new Map<string, FiledJob>();
   const problems: string[] = [];
   for (const entry of filed) {
@@ -370,8 +378,7 @@ function uniqueJobs(filed: readonly FiledJob[]): ReadonlyMap<string, FiledJob> {
       problems.push(`${entry.file}: job ${JSON.stringify(name)} is defined ${where}`);
     } else jobs.set(name, entry);
   }
-  failOn(problems, exitCodes.usage);
-  return jobs;
+  return { wanted: jobs, nameProblems: problems };
 }
 
 function failOn(problems: readonly string[], exitCode: 1 | 3 = exitCodes.refused): void {

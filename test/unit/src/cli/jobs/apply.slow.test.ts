@@ -399,6 +399,23 @@ describe('carillon jobs apply with an invalid file', () => {
     expect(api.names()).toEqual([]);
   });
 
+  it.each([[{}], [{ retrys: 2 }]])('reports wrong values, names and parents in one round, with %j', async (unknown) => {
+    folder.write('a.json', job('stored'));
+    await run('apply', '--yes');
+    folder.write('a.json', [job('a', { ...unknown, timezone: 'Mars' }), job('b', { parent_job: 'ghost' })]);
+    folder.write('b.json', [job('a'), job('c', { parent_job: 'stored' }), job('d', { parent_job: 'b' })]);
+    const { exitCode, error } = await run('apply', '--yes');
+    const mistakes = [
+      ...Object.keys(unknown),
+      'Mars',
+      '"a" is defined also in a.json',
+      'parent "ghost" exists neither',
+    ];
+    for (const mistake of mistakes) expect(error).toContain(mistake);
+    expect(error.match(/^Error: /gm)).toHaveLength(mistakes.length);
+    expect([exitCode, api.names()]).toEqual([1, ['stored']]);
+  });
+
   it('rejects a schedule of AWS EventBridge unless the job already has it', async () => {
     const schedule = '0 9 ? * 2-6 *';
     folder.write('a.json', job('a', { schedule }));
