@@ -6,16 +6,16 @@ import { TemporaryFolder } from '../support/temporary-folder.ts';
 
 /** The most kilobytes of the bundle that a thread may load, by its first actor. Each is about a tenth above the need. */
 const maxKilobytes = {
-  main: 1_800,
+  main: 1_420,
   transport: 400,
   membership: 280,
   log: 530,
   state: 2_000,
-  notifier: 1_400,
-  scheduler: 1_700,
+  notifier: 1_250,
+  scheduler: 1_050,
   executor: 1_570,
   processor: 470,
-  api: 3_550,
+  api: 3_350,
 };
 
 /** Preloaded into each thread. */
@@ -55,6 +55,9 @@ it.each(Object.entries(maxKilobytes))('the thread %s loads at most %i kB of code
 
 it.each([
   ['the code that applies commands', 'function applyImport(', ['state']],
+  // The API applies these to a copy of the state, to predict what a rerun will start.
+  ['the code that starts the children of a job', 'function followParent(', ['api', 'state']],
+  ['the code that writes runs', 'RunLedger = class', ['api', 'state']],
   ['the YAML parser', 'function parseAllDocuments(', []],
   ['the code that writes backups', 'function exportState(', ['api']],
 ])('%s is only loaded by the threads that run it', (_, declaration, expected) => {

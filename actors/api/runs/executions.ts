@@ -29,7 +29,7 @@ import { readSleepers } from '../../../src/state/runs/planned/unopened-plans.ts'
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { endStates, lastAttempts } from '../../../src/state/runs/results/run-results.ts';
 import { stampOfRunId } from '../../../src/state/runs/runs.ts';
-import { isEarlier } from '../../../src/state/runs/storage/run-ledger.ts';
+import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
 import type { Caller } from '../access/authentication.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
 import type { Call } from '../server/call.ts';

@@ -2,7 +2,7 @@ import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts'
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
-import { ALARMS_PER_JOB } from '../../../src/state/problems/apply-findings.ts';
+import { ALARMS_PER_JOB } from '../../../src/state/problems/limits.ts';
 import type { JobAlarm } from '../../../src/state/problems/records.ts';
 import { workingSinceMs } from '../../../src/state/runs/attempts/outside-progress.ts';
 import { findMissedDueTime } from '../../../src/state/runs/deadlines/done-by.ts';

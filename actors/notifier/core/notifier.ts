@@ -49,7 +49,7 @@ import {
   lastAttempts,
 } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
-import { findAttempt } from '../../../src/state/runs/storage/run-ledger.ts';
+import { findAttempt } from '../../../src/state/runs/storage/attempt-reads.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { ChannelHealth } from './channel-health.ts';
 import { channelUses } from './channel-uses.ts';

@@ -9,7 +9,7 @@ import {
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
 import { getNextRun, type ScheduleInterner, zoneOf } from '../../../src/schedule/schedule.ts';
-import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
+import { jobSchedule } from '../../../src/state/jobs/job-schedule.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RewindItem } from '../../../src/state/schedules/command-fields.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';

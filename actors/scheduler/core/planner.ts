@@ -9,7 +9,7 @@ import type { JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { rolledBackMark } from '../../../src/state/runs/command-fields.ts';
 import { advantageMsOf } from '../../../src/state/runs/launch/launch-rules.ts';
-import { isSeenAhead } from '../../../src/state/schedules/apply-rewind.ts';
+import { isSeenAhead } from '../../../src/state/schedules/clock-ahead.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';

@@ -6,7 +6,7 @@ import type { StoredTables } from '../machine/stored-tables.ts';
 import { purposeOf } from '../runs/launch/purposes.ts';
 import { startedRuns } from '../runs/records.ts';
 import { afterFailure } from '../runs/results/job-health.ts';
-import { attemptsOf } from '../runs/storage/run-ledger.ts';
+import { attemptsOf } from '../runs/storage/attempt-reads.ts';
 import type { ImportItem } from './command-fields.ts';
 
 type SavedHealth = NonNullable<Extract<ImportItem, { readonly type: 'job' }>['health']>;

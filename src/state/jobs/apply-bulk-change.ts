@@ -5,7 +5,7 @@ import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
-import { keepRuns } from '../schedules/moves.ts';
+import { keepRuns } from '../schedules/keep-moved-runs.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
 import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
 import type { BulkChangeItem, ContinueBulkChange } from './command-fields.ts';

@@ -20,12 +20,10 @@ import type { CalendarRule } from '../../schedule/calendars.ts';
 import { isDueAfterEnd, kindOfSchedule, scheduleKinds } from '../../schedule/kinds.ts';
 import { awaitResult } from '../inbound/deadlines.ts';
 import { recountDeliveries } from '../inbound/deliveries.ts';
-import { catchupOf } from '../inbound/grace.ts';
 import { forgetInbound, restoreUrl } from '../inbound/job-records.ts';
-import type { Change, JobChange, JobSchedule } from '../machine/changes.ts';
+import type { Change, JobChange } from '../machine/changes.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
-import { neededTags } from '../nodes/targets.ts';
 import { keepPlanFailures } from '../problems/plan-problems.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
 import { childrenOf, findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after.ts';
@@ -34,9 +32,9 @@ import { reviewLearnedOffsets, withLearnedOffsets } from '../runs/chains/learned
 import { forgetSteps } from '../runs/chains/step-inputs.ts';
 import { forgetCycles } from '../runs/chains/stored-cycles.ts';
 import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
-import { dropSurplus, hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
+import { dropSurplus } from '../runs/history/retention.ts';
 import { hasSameTiming, rememberJobOfRuns } from '../runs/launch/ephemeral-jobs.ts';
-import { isExclusive, placementOf } from '../runs/launch/launch-rules.ts';
+import { isExclusive } from '../runs/launch/launch-rules.ts';
 import { forgetRunKeys } from '../runs/launch/run-keys.ts';
 import { unlistPlansInSteps } from '../runs/planned/plan-holds.ts';
 import { parkPlans, unparkPlans } from '../runs/planned/plans-of-job.ts';
@@ -54,7 +52,6 @@ import {
   recountUnrepeated,
   replacedLists,
 } from '../runs/unrepeated/unrepeated-ledger.ts';
-import { isFromCrontab } from '../schedules/catchup.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { instanceNames } from './instances/instance-reads.ts';
@@ -62,6 +59,7 @@ import { isInstanceName } from './instances/names.ts';
 import { refusePerNode } from './instances/refuse-change.ts';
 import { definitionChecksum } from './job-changes.ts';
 import { jobRecordOf } from './job-fields.ts';
+import { isActive, jobSchedule } from './job-schedule.ts';
 import type { JobDefinition, JobRecord, Progress, SubmittedJob } from './records.ts';
 import { derivedProgress } from './records.ts';
 
@@ -309,39 +307,6 @@ export function putAndNotify(
   out.push({ type: 'jobSet', schedule: jobSchedule(stored), how, quarantine: stored.quarantine });
   return stored;
 }
-
-const isActive = (job: JobDefinition): boolean =>
-  !job.disabled && job.parentJob === '' && (job.trigger === null || job.schedule !== '');
-
-/** Returns the part of a job that the scheduler needs. */
-export function jobSchedule(job: JobRecord): JobSchedule {
-  return {
-    name: job.name,
-    schedule: job.schedule,
-    timezone: job.timezone,
-    clockChange: job.clockChange,
-    calendars: job.calendars,
-    startsAt: job.startsAt,
-    expiresAt: job.expiresAt,
-    catchup: catchupOf(job),
-    tags: neededTags(job),
-    scheduleRevision: job.scheduleRevision,
-    effectiveFromMs: job.effectiveFromMs,
-    anchorMs: job.anchorMs,
-    highWaterMs: job.highWaterMs,
-    recordedAhead: job.recordedAhead,
-    retentionAgeMs: retentionAgeMs(job),
-    hasSurplus: hasSurplusExecutions(job),
-    active: isActive(job) && job.quarantine === null && job.perNode !== true,
-    ...placementOf(job),
-    ...(isFromCrontab(job) && { isFromCrontab: true }),
-    ...(job.heartbeat !== null && { expectsPing: true }),
-    ...(hasAlarm(job) && job.perNode !== true ? { hasAlarm: true } : {}),
-  };
-}
-
-const hasAlarm = ({ notify }: JobRecord): boolean =>
-  (notify?.slowAfter ?? notify?.overdueAfter ?? notify?.doneBy ?? null) !== null;
 
 function addChild(ledger: Ledger, parentName: string, child: JobName): void {
   const parent = ledger.job(parentName);

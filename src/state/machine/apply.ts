@@ -2,8 +2,8 @@ import { type LogIndex, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../
 import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { identityOf } from '../inbound/job-records.ts';
 import { continueDeliveries } from '../inbound/release-deliveries.ts';
-import { jobSchedule } from '../jobs/apply-job.ts';
 import { updateInstances } from '../jobs/instances/instances.ts';
+import { jobSchedule } from '../jobs/job-schedule.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
 import { continueReruns } from '../reruns/apply-rerun.ts';
 import { continueChangedJoins } from '../runs/chains/changed-joins.ts';

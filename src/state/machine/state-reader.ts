@@ -46,7 +46,7 @@ import {
 } from '../runs/records.ts';
 import { endStateOf, isRunResult } from '../runs/results/run-results.ts';
 import type { StoredRun } from '../runs/runs.ts';
-import { attemptsOf, findAttempt, isEarlier, visitExecutions } from '../runs/storage/run-ledger.ts';
+import { attemptsOf, findAttempt, isEarlier, visitExecutions } from '../runs/storage/attempt-reads.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { hasUnknownRules } from './command-levels.ts';
 import {

@@ -6,7 +6,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { causeOf, kindOf } from './causes.ts';
 import { findDownNode, findReturnedNode } from './choose-problem.ts';
 import { noteAlarmOfInstance, relieveJob } from './instance-problems.ts';
-import { problemLimits } from './limits.ts';
+import { ALARMS_PER_JOB, problemLimits } from './limits.ts';
 import { clearedAt } from './problem-ledger.ts';
 import { jobsOf } from './problem-reads.ts';
 import type {
@@ -18,9 +18,6 @@ import type {
   Problem,
   ReportFinding,
 } from './records.ts';
-
-/** Maximum number of alarms of a job in one problem. Each slow run has its own. */
-export const ALARMS_PER_JOB = 10;
 
 export function applyNodeFinding({ problems }: Ledger, { node, tags, end, sinceMs }: NodeFinding, nowMs: WallMs): void {
   const cause = causeOf('node_down', { node });

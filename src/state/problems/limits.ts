@@ -8,3 +8,6 @@ export const problemLimits = {
   /** Maximum number of job names in an acknowledgement, so that its log entry stays small. */
   acknowledgedJobs: 1_000,
 } as const;
+
+/** Maximum number of alarms of a job in one problem. Each slow run has its own. */
+export const ALARMS_PER_JOB = 10;

@@ -13,7 +13,8 @@ import { reasonRows } from '../runs/reasons/reason-rows.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../runs/results/run-results.ts';
-import { type RunLedger, visitSeparateAttempts } from '../runs/storage/run-ledger.ts';
+import { visitSeparateAttempts } from '../runs/storage/attempt-reads.ts';
+import type { RunLedger } from '../runs/storage/run-ledger.ts';
 import {
   causeOf,
   causeOfFailure,

@@ -7,7 +7,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { StateReads } from '../machine/state-reader.ts';
 import { pausesInForce } from '../pauses/pauses-in-force.ts';
 import { awaitsAll, childrenOf, parentsOf, startsChild } from '../runs/chains/after.ts';
-import { readCycles } from '../runs/chains/stored-cycles.ts';
+import { readCycles } from '../runs/chains/cycle-reads.ts';
 import { isSameWork } from '../runs/launch/purposes.ts';
 import type { RunParent, WorkRef } from '../runs/records.ts';
 import { keyOfRun } from '../runs/records.ts';

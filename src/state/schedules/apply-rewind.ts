@@ -9,11 +9,11 @@ import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { addRun } from '../runs/history/outcome-ranges.ts';
 import { runLimits } from '../runs/limits.ts';
 import { listsAtOnce } from '../runs/planned/plan-holds.ts';
-import { noteOf, type Run, type RunNote } from '../runs/records.ts';
-import { visitExecutions } from '../runs/storage/run-ledger.ts';
+import { noteOf, type Run } from '../runs/records.ts';
+import { visitExecutions } from '../runs/storage/attempt-reads.ts';
 import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
+import { isMissedAhead, lacksNotes } from './clock-ahead.ts';
 import type { RewindClock } from './command-fields.ts';
-import { scheduleLimits } from './limits.ts';
 import { isLongRewind, rememberRewind } from './long-rewinds.ts';
 import type { TimeRange } from './time-range.ts';
 
@@ -97,24 +97,6 @@ function forgetMissesAhead(ledger: Ledger, first: JobRecord, nowMs: WallMs): voi
     for (const child of childrenOf(ledger, job)) jobs.set(child.name, child);
   }
 }
-
-type Followed = Pick<JobRecord, 'effectiveFromMs' | 'highWaterMs'>;
-
-/** Whether the job's latest recorded due time is so far in the future that the clock must have been wrong. */
-export const isSeenAhead = ({ effectiveFromMs, highWaterMs }: Followed, nowMs: WallMs): boolean =>
-  Math.max(effectiveFromMs, highWaterMs) > nowMs + scheduleLimits.clockAheadMs;
-
-/** Whether `applyRewind` may have to change the job. */
-export const mayBeDueAgain = (job: JobRecord, notes: readonly RunNote[], nowMs: WallMs): boolean =>
-  job.effectiveFromMs > nowMs || lacksNotes(job) || notes.some((note) => isMissedAhead(note, nowMs));
-
-const isMissedAhead = ({ kind, toMs }: RunNote, nowMs: WallMs): boolean => kind === 'missed' && toMs > nowMs;
-
-/**
- * Whether the job's list of notes (missed and skipped runs) is full. In this case, older notes may have been deleted,
- * including those about due times that were missed while the clock was ahead.
- */
-const lacksNotes = ({ notesKept }: JobRecord): boolean => notesKept >= runLimits.notesPerJob;
 
 /** The recorded due times of a job that are in the future. */
 interface Ahead {

@@ -10,7 +10,7 @@ import {
   type RunNote,
   type UnplacedWork,
 } from '../../../src/state/runs/records.ts';
-import { isEarlier } from '../../../src/state/runs/storage/run-ledger.ts';
+import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
 import type { StoreWrite } from '../../../src/store/port.ts';
 import type { SimulatedDisk } from '../host/store.ts';
 import { KeptSum } from './kept-sum.ts';

@@ -22,7 +22,7 @@ import {
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import { localRef } from '../../../src/runtime/types.ts';
 import { nextInstant } from '../../../src/schedule/schedule.ts';
-import { jobSchedule } from '../../../src/state/jobs/apply-job.ts';
+import { jobSchedule } from '../../../src/state/jobs/job-schedule.ts';
 import { type Change, isWorkChange } from '../../../src/state/machine/changes.ts';
 import { decodeEntry } from '../../../src/state/machine/log-entries.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';

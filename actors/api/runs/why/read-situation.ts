@@ -42,7 +42,7 @@ import { waitingAttemptsOfRun } from '../../../../src/state/runs/planned/find-pl
 import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
-import { isEarlier } from '../../../../src/state/runs/storage/run-ledger.ts';
+import { isEarlier } from '../../../../src/state/runs/storage/attempt-reads.ts';
 import { findUnrepeatedFor, latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';

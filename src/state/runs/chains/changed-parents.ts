@@ -1,7 +1,8 @@
 import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { awaitsAll, parentsOf } from './after.ts';
-import { cycleKey, forgetCycles, readCycles } from './stored-cycles.ts';
+import { cycleKey, readCycles } from './cycle-reads.ts';
+import { forgetCycles } from './stored-cycles.ts';
 
 /** Called before a job gets other parents. The results of the remaining ones stay, at their new positions. */
 export function keepRemainingResults(ledger: Ledger, stored: JobRecord, job: JobDefinition): void {

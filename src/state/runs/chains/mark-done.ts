@@ -25,7 +25,7 @@ import {
   type UnplacedWork,
   type WorkRef,
 } from '../records.ts';
-import { attemptsOf } from '../storage/run-ledger.ts';
+import { attemptsOf } from '../storage/attempt-reads.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork } from '../waiting/drop-work.ts';
 import { childrenOf } from './after.ts';

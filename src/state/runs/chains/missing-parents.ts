@@ -8,11 +8,11 @@ import { isPause } from '../reasons/reasons.ts';
 import { keyOfRunsSince, type Run, type RunPurpose, startedRuns } from '../records.ts';
 import { isRunResult } from '../results/run-results.ts';
 import { awaitsAll, isPoll, parentsOf } from './after.ts';
+import { readCycles } from './cycle-reads.ts';
 import type { Join } from './join.ts';
 import { usualDistanceMs } from './leaders.ts';
 import { type Cycle, resultOf } from './records.ts';
 import { readSteps, resultsOfStep } from './step-inputs.ts';
-import { readCycles } from './stored-cycles.ts';
 
 /* Finds out why a parent has given a cycle no result. Failures and misses are results, so they don't occur here. */
 

@@ -8,7 +8,7 @@ import { isBelated, isPart, isSameWork, purposeOf } from '../launch/purposes.ts'
 import { because, type Reason } from '../reasons/reasons.ts';
 import { keyOfRun, type Run, type RunParent, startedRuns, type WorkRef } from '../records.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../results/run-results.ts';
-import { attemptsOf } from '../storage/run-ledger.ts';
+import { attemptsOf } from '../storage/attempt-reads.ts';
 import type { CopiedPart, ResultCopy } from '../unrepeated/records.ts';
 import { findUndonePlan, isPlannedWork } from '../unrepeated/undone-plans.ts';
 import { awaitsAll, parentsOf } from './after.ts';

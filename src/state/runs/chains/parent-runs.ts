@@ -3,7 +3,7 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { type ExecutionRecord, keyOfRun, type Run, type RunParent, type RunRef } from '../records.ts';
 import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
-import { attemptsOf } from '../storage/run-ledger.ts';
+import { attemptsOf } from '../storage/attempt-reads.ts';
 import type { ResultCopy } from '../unrepeated/records.ts';
 import { extractLastLines } from './after.ts';
 import { copiedParts, copiesOf, followsParentNodes, otherRunsOfWork } from './parent-nodes.ts';

@@ -5,15 +5,9 @@ import { isWholeRollout } from '../../reruns/run-series.ts';
 import { isPart } from '../launch/purposes.ts';
 import type { Run, RunParent } from '../records.ts';
 import { hasSucceeded, lastAttempts } from '../results/run-results.ts';
-import { attemptsOf } from '../storage/run-ledger.ts';
+import { attemptsOf } from '../storage/attempt-reads.ts';
 import type { CopiedPart, ResultCopy, UnrepeatedRun } from '../unrepeated/records.ts';
-import {
-  allUndoneTotals,
-  beforeTime,
-  findUndonePlan,
-  isPlannedWork,
-  replaceUndonePlan,
-} from '../unrepeated/undone-plans.ts';
+import { findUndonePlan, isPlannedWork, replaceUndonePlan } from '../unrepeated/undone-plans.ts';
 import { childrenOf } from './after.ts';
 import {
   copiedParts,
@@ -98,16 +92,5 @@ export function copyRepairedParts(ledger: Ledger, job: JobRecord, { runStamp, pu
       isCopyOf(ledger.reads, copy, job.name) ? { ...copy, parts: copyParts(ledger, parent, copy.run, [copy]) } : copy,
     );
     replaceUndonePlan(ledger.overlay, ledger.idOf(child.name), blocked, { ...blocked, passed });
-  }
-}
-
-/** Called when the cluster leaves the rules of release 0.11, which makes no copies. */
-export function copyResultsInSteps(ledger: Ledger): void {
-  const sweeps = ledger.overlay.table('planSweeps');
-  for (const { job, withoutCopies } of allUndoneTotals(ledger.runs.reads)) {
-    if (withoutCopies === 0) continue;
-    const jobId = ledger.idOf(job);
-    sweeps.put(jobId, { job, action: 'unlist', steps: 0, ...sweeps.get(jobId), copiesAfter: beforeTime(0) });
-    ledger.runs.plans.isSweeping = true;
   }
 }

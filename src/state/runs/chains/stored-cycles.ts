@@ -1,15 +1,14 @@
 import { type JobName, type WallMs, wallMs, wallNsOf } from '../../../common/units.ts';
 import { awaitParents, dropJoinDeadline } from '../../inbound/deadlines.ts';
 import type { JobRecord, Progress } from '../../jobs/records.ts';
-import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import type { TableReader } from '../../machine/overlay.ts';
 import { currentGapMs, isBelated, purposeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { isPoll } from './after.ts';
 import { unblock } from './blocked-runs.ts';
+import { cycleKey, readCycles } from './cycle-reads.ts';
 import { Join } from './join.ts';
 import { hasDueTime } from './pairs.ts';
 import { withPreviousDeadline } from './previous-deadlines.ts';
@@ -19,15 +18,6 @@ export const limits = {
   /** Maximum number of incomplete cycles of a job. The oldest ones are dropped, beginning with those that aren't blocked. */
   cyclesPerJob: 1_000,
 } as const;
-
-export const cycleKey = (job: JobName, ordinal: number): string => `${job}\0${timeKey(ordinal)}`;
-
-/** Returns the incomplete cycles of a job, oldest first. */
-export function readCycles(reads: Pick<TableReader, 'scan'>, job: JobName): readonly Cycle[] {
-  const cycles: Cycle[] = [];
-  reads.scan('cycles', `${job}\0`, (_, cycle) => cycles.push(cycle) > 0);
-  return cycles;
-}
 
 /** Called when a job is deleted, or no longer waits for the same results. */
 export function forgetCycles({ overlay, runs }: Ledger, job: JobName): void {

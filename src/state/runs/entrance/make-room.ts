@@ -13,7 +13,7 @@ import { wakeReplacedRuns } from '../planned/sleeping-retries.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run, RunRef, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
-import { isEarlier } from '../storage/run-ledger.ts';
+import { isEarlier } from '../storage/attempt-reads.ts';
 import { dropWork, markRetryCancelled, repeatedBy, waitingWorkOf, withMissed } from '../waiting/drop-work.ts';
 import type { StartRequest } from './requests.ts';
 import { alwaysGetsPlace, appliesTo, roomRules, startRules, takesTurns } from './rules.ts';

@@ -7,8 +7,8 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
 import { pausedJobKey } from '../../pauses/schedule-pauses.ts';
 import { awaitsAll, childrenOf, startsChild } from '../chains/after.ts';
+import { readCycles } from '../chains/cycle-reads.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
-import { readCycles } from '../chains/stored-cycles.ts';
 import { isBelated, purposeOf } from '../launch/purposes.ts';
 import { isOpenRun } from '../planned/planned-record.ts';
 import type { ParentEnd, Run } from '../records.ts';
@@ -18,9 +18,6 @@ import { findUndonePlan, hasManyUndonePlans, isPlannedWork } from '../unrepeated
 import { listsWith, runsNeedingResults, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
 /* The runs of a parent that retention keeps for its children. */
-
-export const isCopyingResults = (reads: RetentionReads, { name, unrepeated }: JobRecord): boolean =>
-  unrepeated !== null && reads.get('planSweeps', reads.get('jobIds', name) ?? '')?.copiesAfter !== undefined;
 
 /** Returns the runs of a job whose results a child is waiting with, or gets with its next attempt. */
 export function runsNeededByChildren(reads: RetentionReads, job: JobRecord): ReadonlySet<Stamp> {

@@ -13,13 +13,14 @@ import { purposeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { rowKey } from '../node-rows/records.ts';
 import { countSleepers } from '../planned/plan-counts.ts';
+import { isCopyingResults } from '../planned/plan-holds.ts';
 import { isOpenRun } from '../planned/planned-record.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { keyOfRun } from '../records.ts';
 import { isFailedResult } from '../results/run-results.ts';
-import { visitExecutions } from '../storage/run-ledger.ts';
+import { visitExecutions } from '../storage/attempt-reads.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
-import { isCopyingResults, type RetentionReads, runsNeededByChildren } from './needed-runs.ts';
+import { type RetentionReads, runsNeededByChildren } from './needed-runs.ts';
 
 export const retentionLimits = {
   /** Default number of stored attempts of an instance. A job has thousands of instances, so they keep less than other jobs. */

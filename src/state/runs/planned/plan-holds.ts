@@ -10,7 +10,7 @@ import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isEarlierWork } from '../launch/purposes.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { Run, UnplacedWork, WorkRef } from '../records.ts';
-import { beforeTime } from '../unrepeated/undone-plans.ts';
+import { allUndoneTotals, beforeTime } from '../unrepeated/undone-plans.ts';
 import { type Lists, shortLists } from '../unrepeated/unrepeated-reads.ts';
 import { countUpcoming, hasDuePlans } from './plan-lists.ts';
 import { isPlanned, type PlannedRecord, type PlanRef } from './planned-record.ts';
@@ -157,3 +157,18 @@ export function forgetNodeInSteps(ledger: Ledger, job: JobName, node: NodeName):
   ledger.runs.plans.isSweeping = true;
   return lists;
 }
+
+/** Called when the cluster leaves the rules of release 0.11, whose children don't copy the results of their parents. */
+export function copyResultsInSteps(ledger: Ledger): void {
+  const sweeps = ledger.overlay.table('planSweeps');
+  for (const { job, withoutCopies } of allUndoneTotals(ledger.runs.reads)) {
+    if (withoutCopies === 0) continue;
+    const jobId = ledger.idOf(job);
+    sweeps.put(jobId, { job, action: 'unlist', steps: 0, ...sweeps.get(jobId), copiesAfter: beforeTime(0) });
+    ledger.runs.plans.isSweeping = true;
+  }
+}
+
+/** Until that sweep is complete, the parents of the job keep all of their runs. */
+export const isCopyingResults = (reads: Reads, { name, unrepeated }: JobRecord): boolean =>
+  unrepeated !== null && reads.get('planSweeps', reads.get('jobIds', name) ?? '')?.copiesAfter !== undefined;

@@ -6,7 +6,7 @@ import { scheduleLimits } from '../../schedules/limits.ts';
 import { isEarlierWork, purposeOf } from '../launch/purposes.ts';
 import { type ExecutionRecord, keyOfRunsSince, type Run, startedRuns, type Work } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
-import { attemptsOf } from '../storage/run-ledger.ts';
+import { attemptsOf } from '../storage/attempt-reads.ts';
 import { needsEachNode } from './each-node.ts';
 
 /** What the runs for later work have done. If the job doesn't need each node, any node counts for all. */

@@ -5,7 +5,7 @@ import { Planner } from '../../../../actors/scheduler/core/planner.ts';
 import { epoch, jobName, wallMs, wallNsOf } from '../../../../src/common/units.ts';
 import { cronExtensions } from '../../../../src/schedule/cron-extensions.ts';
 import { ScheduleInterner } from '../../../../src/schedule/schedule.ts';
-import { jobSchedule } from '../../../../src/state/jobs/apply-job.ts';
+import { jobSchedule } from '../../../../src/state/jobs/job-schedule.ts';
 import {
   type PlannerEffect,
   type PlannerInput,

@@ -4,7 +4,7 @@ import { Delivery } from '../../../../../actors/api/inbound/delivery.ts';
 import { limits as hookLimits } from '../../../../../actors/api/inbound/hooks.ts';
 import { limits as urlLimits } from '../../../../../actors/api/inbound/traffic.ts';
 import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
-import { jobSchedule } from '../../../../../src/state/jobs/apply-job.ts';
+import { jobSchedule } from '../../../../../src/state/jobs/job-schedule.ts';
 import { runId } from '../../../../../src/state/runs/runs.ts';
 import { header, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { InboundWorld, jsonIn } from '../../../../support/api/inbound-world.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import { readCycles } from '../../../../../src/state/runs/chains/stored-cycles.ts';
+import { readCycles } from '../../../../../src/state/runs/chains/cycle-reads.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 
 const DAY_MS = 86_400_000;

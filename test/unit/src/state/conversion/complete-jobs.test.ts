@@ -5,7 +5,8 @@ import { release08Level } from '../../../../../src/state/machine/command-levels.
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { parentsOf } from '../../../../../src/state/runs/chains/after.ts';
-import { forgetCycles, readCycles } from '../../../../../src/state/runs/chains/stored-cycles.ts';
+import { readCycles } from '../../../../../src/state/runs/chains/cycle-reads.ts';
+import { forgetCycles } from '../../../../../src/state/runs/chains/stored-cycles.ts';
 import type { ParentEnd } from '../../../../../src/state/runs/records.ts';
 import { forgetUnrepeated } from '../../../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
 import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import { jobSchedule } from '../../../../../src/state/jobs/apply-job.ts';
 import { instanceNames } from '../../../../../src/state/jobs/instances/instance-reads.ts';
 import { perNodeError } from '../../../../../src/state/jobs/instances/key-rules.ts';
 import { readVersion, restoredFields } from '../../../../../src/state/jobs/job-changes.ts';
+import { jobSchedule } from '../../../../../src/state/jobs/job-schedule.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { openProblems } from '../../../../../src/state/problems/problem-reads.ts';
 import { rowsOf } from '../../../../../src/state/runs/node-rows/row-reads.ts';

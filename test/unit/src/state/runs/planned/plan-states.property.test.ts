@@ -15,7 +15,7 @@ import {
 import { isEndedState } from '../../../../../../src/state/runs/planned/plan-state.ts';
 import { isCancelled, type Plan } from '../../../../../../src/state/runs/planned/planned-record.ts';
 import { startedRuns } from '../../../../../../src/state/runs/records.ts';
-import { attemptsOf } from '../../../../../../src/state/runs/storage/run-ledger.ts';
+import { attemptsOf } from '../../../../../../src/state/runs/storage/attempt-reads.ts';
 import { unrepeatedRuns } from '../../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { sampleOf } from '../../../../../support/sample.ts';
 import { PlanHistory } from '../../../../../support/state/plan-history.ts';

@@ -1,0 +1,40 @@
+import { catchupOf } from '../inbound/grace.ts';
+import type { JobSchedule } from '../machine/changes.ts';
+import { neededTags } from '../nodes/targets.ts';
+import { hasSurplusExecutions, retentionAgeMs } from '../runs/history/retention.ts';
+import { placementOf } from '../runs/launch/launch-rules.ts';
+import { isFromCrontab } from '../schedules/catchup.ts';
+import type { JobDefinition, JobRecord } from './records.ts';
+
+/** Returns the part of a job that the scheduler needs. */
+export function jobSchedule(job: JobRecord): JobSchedule {
+  return {
+    name: job.name,
+    schedule: job.schedule,
+    timezone: job.timezone,
+    clockChange: job.clockChange,
+    calendars: job.calendars,
+    startsAt: job.startsAt,
+    expiresAt: job.expiresAt,
+    catchup: catchupOf(job),
+    tags: neededTags(job),
+    scheduleRevision: job.scheduleRevision,
+    effectiveFromMs: job.effectiveFromMs,
+    anchorMs: job.anchorMs,
+    highWaterMs: job.highWaterMs,
+    recordedAhead: job.recordedAhead,
+    retentionAgeMs: retentionAgeMs(job),
+    hasSurplus: hasSurplusExecutions(job),
+    active: isActive(job) && job.quarantine === null && job.perNode !== true,
+    ...placementOf(job),
+    ...(isFromCrontab(job) && { isFromCrontab: true }),
+    ...(job.heartbeat !== null && { expectsPing: true }),
+    ...(hasAlarm(job) && job.perNode !== true ? { hasAlarm: true } : {}),
+  };
+}
+
+const hasAlarm = ({ notify }: JobRecord): boolean =>
+  (notify?.slowAfter ?? notify?.overdueAfter ?? notify?.doneBy ?? null) !== null;
+
+export const isActive = (job: JobDefinition): boolean =>
+  !job.disabled && job.parentJob === '' && (job.trigger === null || job.schedule !== '');
