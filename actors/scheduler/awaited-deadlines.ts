@@ -1,5 +1,5 @@
 import type { MonoMs, WallMs } from '../../src/common/units.ts';
-import { monoMs, wallMs, wallNsOf } from '../../src/common/units.ts';
+import { monoMs, nextMultiple, wallMs, wallNsOf } from '../../src/common/units.ts';
 import { deadlineOfKey } from '../../src/state/inbound/deadlines.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
@@ -55,7 +55,7 @@ export class AwaitedDeadlines {
     if (this.#outageEndMs === this.#reader.single('outageEndMs')) this.#outageEndMs = undefined;
     const hasPassed = firstMs <= reachedMs;
     const inMs = hasPassed ? BATCH_INTERVAL_MS : firstMs > nowMs ? firstMs - nowMs : READ_INTERVAL_MS;
-    this.#readAtMs = monoMs(atMs + Math.min(READ_INTERVAL_MS, inMs));
+    this.#readAtMs = monoMs(Math.min(nextMultiple(atMs, READ_INTERVAL_MS), atMs + inMs));
     // An outage is only recorded while something waits, so that other clusters write nothing when they start.
     const outageEndMs = Number.isFinite(firstMs) ? this.#outageEndMs : undefined;
     if (!hasPassed && outageEndMs === undefined && !this.#needsSignOfLife(nowMs, firstMs)) return null;

@@ -111,3 +111,7 @@ export function laterInstant(a: Instant | null, b: Instant | null): Instant | nu
   if (a === null || b === null) return a ?? b;
   return compareInstants(a, b) >= 0 ? a : b;
 }
+
+/** Periodic checks that are due at these times wake up their thread together. */
+export const nextMultiple = (nowMs: MonoMs, intervalMs: number): MonoMs =>
+  monoMs((Math.floor(nowMs / intervalMs) + 1) * intervalMs);

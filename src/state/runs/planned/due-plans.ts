@@ -1,4 +1,5 @@
 import type { MonoMs, WallMs } from '../../../common/units.ts';
+import { nextMultiple } from '../../../common/units.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { StateReader } from '../../machine/state-reader.ts';
@@ -36,7 +37,7 @@ export class DuePlanSearch {
     if (atMs < this.#readAtMs) return null;
     this.#reader.refresh();
     const searchesAll = atMs >= this.#searchAllAtMs;
-    if (searchesAll) this.#searchAllAtMs = atMs + SEARCH_INTERVAL_MS;
+    if (searchesAll) this.#searchAllAtMs = nextMultiple(atMs, SEARCH_INTERVAL_MS);
     const jobIds = [...jobsWithDuePlans(this.#reader, searchesAll ? 0 : this.#searchedUntilMs + 1, reachedMs)];
     this.#searchedUntilMs = reachedMs;
     const nextInMs = Math.max(nextPlanMs(this.#reader, nowMs) - nowMs, jobIds.length > 0 ? BATCH_INTERVAL_MS : 0);
