@@ -201,6 +201,20 @@ describe('the dispatcher', () => {
     expect(effects('propose')).toMatchObject([{ command: { items: [{ outcome: 'lost' }] } }]);
   });
 
+  it('gives up nothing on a silent node until its lease has ended', () => {
+    const one = start(1n);
+    core.begin(at(0), term(5), initialState({ open: [one] }), out);
+    core.reported(at(0), report({ running: [one.id] }), out);
+    let silentMs = 0;
+    while (!out.some(({ type }) => type === 'giveUp') && silentMs < 2 * nodeLimits.leaseMs) {
+      silentMs += 500;
+      for (const { atMs } of effects('readInput')) core.inputRead(N0, atMs);
+      core.tick(at(silentMs), out);
+    }
+    expect(effects('giveUp')).toHaveLength(1);
+    expect(silentMs).toBeGreaterThan(nodeLimits.leaseMs);
+  });
+
   describe('when a lease has ended, but the input of its node has not been read', () => {
     const one = start(1n);
     const tickUntil = (fromMs: number, untilMs: number): void => {
