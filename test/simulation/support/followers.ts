@@ -215,7 +215,10 @@ const outcomesOf = ({ executions }: JobHistory, runStamp: bigint): readonly Exec
 
 function isMatching({ after }: JobRecord, last: readonly ExecutionRecord[]): boolean {
   const hasSucceeded = last.every(({ state }) => state.result === 'success') && !last.some(isSuccessStopped);
-  // A run that was stopped or replaced has neither succeeded nor failed.
-  if (after?.on === 'failure') return !hasSucceeded && last.every(({ stop }) => stop === null);
+  // A run that was stopped or replaced has neither succeeded nor failed, unless an earlier attempt had failed.
+  if (after?.on === 'failure') return last.some(isOwnFailure);
   return after?.on === 'end' || hasSucceeded;
 }
+
+const isOwnFailure = ({ state, stop, attempt }: ExecutionRecord): boolean =>
+  state.result !== 'success' && (stop === null || attempt > 1);
