@@ -99,6 +99,15 @@ export class EtcdServer {
     await answer.arrayBuffer();
   }
 
+  /** Returns the keys of Carillon that begin with a text, without their common prefix. */
+  async keys(beginning: string): Promise<readonly string[]> {
+    const { prefix } = this.config;
+    const range = { key: btoa(prefix + beginning), range_end: btoa(`${prefix}${beginning}\xff`), keys_only: true };
+    const answer = await fetch(`${this.endpoint}/v3/kv/range`, { method: 'POST', body: JSON.stringify(range) });
+    const { kvs = [] }: { kvs?: { key: string }[] } = JSON.parse(await answer.text());
+    return kvs.map(({ key }) => atob(key).slice(prefix.length));
+  }
+
   async stop(): Promise<void> {
     await this.kill();
     this.folder.remove();
