@@ -4,7 +4,7 @@ import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DiskImage } from './support/disk-image.ts';
-import { DkronClient } from './support/dkron-client.ts';
+import { DkronClient, isRunning } from './support/dkron-client.ts';
 import { SmallDisk } from './support/small-disk.ts';
 
 const DISK_BYTES = 64 << 20;
@@ -174,7 +174,7 @@ async function fillAndFree(node: NodeProcess, disk: SmallDisk): Promise<void> {
   acknowledged.splice(acknowledged.indexOf('first-2'), 1);
   // Starts and results of jobs are still written, in the reserved space.
   const meanwhile = await dkron.untilEnded('tick', before.length + 3);
-  expect(meanwhile.filter(({ success }) => !success)).toEqual([]);
+  expect(meanwhile.filter((attempt) => !isRunning(attempt) && !attempt.success)).toEqual([]);
 
   disk.fill(0);
   await waitUntil(() => /no disk space/.test(node.log), {
