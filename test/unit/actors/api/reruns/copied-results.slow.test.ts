@@ -34,6 +34,7 @@ class Chain {
   readonly passed: string[] = [];
 
   constructor(child: Partial<SubmittedJob> = {}) {
+    if (child.after !== undefined) this.state.setJob('check', { schedule: '', parentJob: jobName('remind') });
     this.state.setJob('log', { schedule: '', parentJob: jobName('remind'), ...child });
   }
 
@@ -64,7 +65,9 @@ class Chain {
       this.world.start(1);
       const parents = state.running('remind');
       const children = state.running('log');
-      if (parents.length + children.length === 0) return got.sort();
+      const checks = state.running('check');
+      if (parents.length + children.length + checks.length === 0) return got.sort();
+      for (const attempt of checks) state.finish(attempt, 'success');
       for (const attempt of parents) {
         const label = this.#labelOf(attempt);
         const fails = failing.includes(attempt.node);
@@ -73,9 +76,11 @@ class Chain {
       }
       for (const attempt of children) {
         const label = this.#labelOf(attempt);
-        expect(new ParentRuns(state.reader).of(attempt)).toMatchObject([
-          { status: 'success', output: label, values: { label } },
-        ]);
+        expect(new ParentRuns(state.reader).of(attempt)[0]).toMatchObject({
+          status: 'success',
+          output: label,
+          values: { label },
+        });
         got.push(label);
         state.finish(attempt, outcome);
       }
@@ -105,6 +110,13 @@ describe("if many planned steps of a child are not done, its parent doesn't keep
         numbers(count).map((at) => `n${(key + at) % 7}`),
       );
     chain.expectCompleteReruns(16 * count);
+  });
+
+  it('finds the nodes of the first of several parents', () => {
+    const after = { jobs: ['remind', 'check'].map(jobName), when: 'all', on: 'success', within: '12h' } as const;
+    const chain = new Chain({ placement: 'parent', after });
+    for (const key of numbers(16)) chain.remind(key, ['n1', `n${2 + (key % 5)}`]);
+    chain.expectCompleteReruns(32);
   });
 
   it('also starts a blocked child on the nodes on which earlier runs of the parent have succeeded', () => {
