@@ -37,6 +37,12 @@ describe('a job with an env_file', { timeout: 120_000 }, () => {
     expect(await carillon('why', 'cut')).toMatchObject({ out: warning });
   });
 
+  it('gets its warning on a new line if its output ends without a line break', async () => {
+    await dkron.create({ name: 'open', executor_config: configOf('printf $PW') });
+    const warning = expect.stringMatching(/^\nWarning: env_file/m);
+    expect(await carillon('run', 'open')).toMatchObject({ code: 0, out: 'foo', error: warning });
+  });
+
   it('has its password in the output and the values, but not in alerts or the error line', async () => {
     await node.request({ method: 'PUT', path: '/v1/secrets/token', body: '{"value": "a stored secret"}' });
     await dkron.create({

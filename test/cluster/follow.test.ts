@@ -143,7 +143,7 @@ describe.each(engines)('followed output, on a node with %s', (_engine, options) 
       for (const follower of [first, second, later]) await untilEnd(follower);
       // In the stored output, the exit status is the first line. Followers get it last, because it is only known at the
       // end.
-      const whole = 'line 1\nline 2\nline 3\nendexit status 3\n';
+      const whole = 'line 1\nline 2\nline 3\nend\nexit status 3\n';
       expect([first.text, second.text, later.text]).toEqual([whole, whole, whole.slice(9)]);
       expect(await scene.stored(execution)).toBe('exit status 3\nline 1\nline 2\nline 3\nend');
       const after = [scene.follow(execution), scene.follow(execution, '&from=9')];

@@ -15,7 +15,7 @@ import { decodeUtf8 } from '../../../src/encoding/json-reader.ts';
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { explainEnding } from '../../../src/state/outputs/explain-ending.ts';
-import { closingLine, encodeText, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
+import { closingLine, encodeText, lineAfter, stopLine, sumOfLines } from '../../../src/state/outputs/outputs.ts';
 import { quotableOutput, relocatePasswords } from '../../../src/state/outputs/printed-passwords.ts';
 import { type Ending, plainEnding, shutdownLines } from '../../../src/state/runs/attempts/endings.ts';
 import { detailsOf } from '../../../src/state/runs/attempts/execution-result.ts';
@@ -149,7 +149,8 @@ export function createWorkEnd(
   stop: StopCause,
   limitBytes: number,
 ): Omit<WorkEnd, 'finishedAtNs'> {
-  const [before, after] = linesBeside(result, stop);
+  const before = encodeText(result.success ? '' : `${result.error}\n`);
+  const after = lastLine(result, stop, result.output);
   const success = result.success && !isStop(stop);
   const pieces = [before, result.output, after];
   const joined = joinTail(pieces, limitBytes);
@@ -195,21 +196,23 @@ function noteOf({ success, error, way }: ExecutionResult, stop: StopCause): stri
 }
 
 /**
- * The lines that Carillon adds to the output of the job: the error line, and the line that says that the job was
+ * The lines that clients get after the live output of the job: the error line, and the line that says that the job was
  * stopped.
  */
-export const createClosingLines = (result: ExecutionResult, stop: StopCause): Uint8Array =>
-  joinTail(linesBeside(result, stop), Number.MAX_SAFE_INTEGER);
+export function createClosingLines(result: ExecutionResult, stop: StopCause): Uint8Array {
+  if (result.success) return lastLine(result, stop, result.output);
+  const errorLine = lineAfter(result.error, result.output);
+  return joinTail([errorLine, lastLine(result, stop, errorLine)], Number.MAX_SAFE_INTEGER);
+}
 
 /** True if somebody has requested the stop. False if the node or its keeper has stopped the execution. */
 export const isStop = (stop: StopCause): stop is StopReason => stop !== null && stop !== 'node' && stop !== 'keeper';
 
-function linesBeside(result: ExecutionResult, stop: StopCause): readonly [Uint8Array, Uint8Array] {
-  const { success, error, output } = result;
-  const before = encodeText(success ? '' : `${error}\n`);
-  if (isStop(stop)) return [before, stopLine(stop, output)];
+/** Says why the job was stopped or killed. Empty if there is nothing to say. */
+function lastLine(result: ExecutionResult, stop: StopCause, preceding: Uint8Array): Uint8Array {
+  if (isStop(stop)) return stopLine(stop, preceding);
   const note = noteOf(result, stop);
-  return [before, note === '' ? encodeText('') : closingLine(note, output)];
+  return note === '' ? encodeText('') : closingLine(note, preceding);
 }
 
 export type Finished = TrackedExecution & { phase: 'finished' };

@@ -6,7 +6,6 @@ import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/
 import {
   executionPath,
   executionsOf,
-  httpStatusText,
   idOf,
   isGone,
   isRunning,
@@ -15,6 +14,7 @@ import {
   reportWarnings,
 } from '../runs/execution-requests.ts';
 import { describeRest } from './missing-output.ts';
+import { withMessagesOnNewLines } from './new-lines.ts';
 import { OutputPrinter } from './output-printer.ts';
 import { Retries, retryPauseMs } from './retries.ts';
 
@@ -35,12 +35,15 @@ export async function followOutput(
 ): Promise<void> {
   const request = { method: 'GET', path: jobPath(job), about: `job ${visible(job)}` } as const;
   const { ephemeral } = objectIn(await client.ask(request));
+  const lineHost = withMessagesOnNewLines(host);
   await untilInterrupted(host, async (signal) => {
     try {
       const id = execution ?? (await runningExecution(client, job, host, signal));
-      const ended = id === null ? null : await new Follower(client, job, id, host, signal).untilEnd();
+      const ended = id === null ? null : await new Follower(client, job, id, lineHost, signal).untilEnd();
       if (id === null || ended === null) throw new CliError([], exitCodes.interrupted);
-      if (ended.success !== true) throw new CliError(`attempt ${visible(id)} failed`, exitCodes.jobFailed);
+      if (ended.success === true) return;
+      lineHost.endLine();
+      throw new CliError(`attempt ${visible(id)} failed`, exitCodes.jobFailed);
     } catch (error) {
       // An ephemeral job is deleted after its success, together with its executions.
       const isNotFound = error instanceof CliError && error.exitCode === exitCodes.notFound;
@@ -64,9 +67,10 @@ export const followRun = (
 export async function printRun(
   client: ApiClient,
   run: string,
-  host: CliHost,
+  givenHost: CliHost,
   { signal, namesNodes }: { readonly signal: AbortSignal; readonly namesNodes: boolean },
 ): Promise<Answer<'GET /v1/runs/{run}'> | null> {
+  const host = withMessagesOnNewLines(givenHost);
   const path = `v1/runs/${encodeURIComponent(run)}` as const;
   const followed = new Set<string>();
   let told = '';
@@ -89,6 +93,8 @@ export async function printRun(
       const isWaiting = attempts.some((attempt) => textOf(attempt, 'state') === 'waiting');
       if (!isWaiting && !['running', 'waiting'].includes(textOf(found, 'state'))) {
         reportWarnings(found, host);
+        // In these cases, the caller prints a further heading or message.
+        if (namesNodes || found.state !== 'succeeded' || found.absence !== undefined) host.endLine();
         return found;
       }
       const answerText = textOf(found, 'answer');
@@ -180,9 +186,6 @@ class Follower {
         if (this.#signal.aborted) break;
         const execution = await this.#execution();
         if (!isRunning(execution)) {
-          // A log often contains both streams. There, the status or the error would continue the last line of the output.
-          const hasNote = httpStatusText(execution) !== '' || execution.success !== true;
-          if (this.#isLineOpen && hasNote) this.#host.output.error('\n');
           reportHttpStatus(execution, this.#host);
           await this.#reportMissing(execution);
           return execution;

@@ -135,9 +135,11 @@ const stopTexts: Readonly<Record<StopReason, string>> = {
   replaced: 'stopped: replaced by a newer run',
 };
 
-/** Returns a line that Carillon appends to an output. It starts with a newline if the output doesn't end with one. */
-export const closingLine = (text: string, output: Uint8Array): Uint8Array =>
-  encodeText(`${output.length === 0 || output.at(-1) === NEWLINE ? '' : '\n'}[carillon: ${text}]\n`);
+/** Returns a line that is appended to an output. It starts with a newline if the output doesn't end with one. */
+export const lineAfter = (text: string, output: Uint8Array): Uint8Array =>
+  encodeText(`${output.length === 0 || output.at(-1) === NEWLINE ? '' : '\n'}${text}\n`);
+
+export const closingLine = (text: string, output: Uint8Array): Uint8Array => lineAfter(`[carillon: ${text}]`, output);
 
 export const stopLine = (reason: StopReason, output: Uint8Array): Uint8Array => closingLine(stopTexts[reason], output);
 

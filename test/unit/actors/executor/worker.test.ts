@@ -576,7 +576,7 @@ describe('live output', () => {
     expect(partsOf(bench.tick())).toEqual([['live', 0, 'abcd', '']]);
     bench.step({ type: 'output', id: idOf(1), chunk: bytes('ef') });
     const result = { success: false, error: 'no', output: bytes('bcdefg'), droppedBytes: 1 };
-    expect(partsOf(bench.step({ type: 'ended', id: idOf(1), result }))).toEqual([['last', 4, 'efg', 'no\n']]);
+    expect(partsOf(bench.step({ type: 'ended', id: idOf(1), result }))).toEqual([['last', 4, 'efg', '\nno\n']]);
     expect(partsOf(bench.end(2))).toEqual([]);
   });
 
