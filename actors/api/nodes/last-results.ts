@@ -14,7 +14,8 @@ const limits = {
 export const lastResultSchema = objectOf({
   job: text,
   state: oneOf(['succeeded', 'failed', 'lost']),
-  at: time,
+  at: { ...time, description: 'When the attempt ended.' },
+  scheduled_at: time,
   execution: text,
   last_success: optional(time),
 });
@@ -34,6 +35,7 @@ export function lastResultOn(
         job,
         state: row.failuresInRow === 0 ? 'succeeded' : failure,
         at: timeOf(latest.atMs),
+        scheduled_at: timeOf(latest.forMs),
         execution: executionId(latest.stamp, node),
         last_success: row.lastSuccess === null ? undefined : timeOf(row.lastSuccess.atMs),
       },
@@ -51,6 +53,7 @@ export function lastResultOn(
       job,
       state: last === success ? 'succeeded' : failure,
       at: timeOfNs(last.finishedAtNs),
+      scheduled_at: timeOf(last.scheduledAtMs),
       execution: executionId(last.stamp, node),
       last_success: success && timeOfNs(success.finishedAtNs),
     },

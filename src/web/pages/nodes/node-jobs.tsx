@@ -6,6 +6,7 @@ import { FromNow } from '../../components/times.tsx';
 import { roughly } from '../../format/duration.ts';
 import { countText } from '../../format/formats.ts';
 import { definingJob, jobPath, runPath } from '../../format/job-state.ts';
+import { shownRun } from '../../format/shown-run.ts';
 import { minuteWords } from '../../format/time-of-day.ts';
 import { RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
 
@@ -146,10 +147,10 @@ function LastResult({ job, work }: RowProps) {
   if (state === 'missed' || state === 'blocked' || state === 'stopped' || state === 'paused')
     return <State state={state} />;
   if (result === undefined) return null;
+  const shown = shownRun(result);
   return (
     <Link href={runPath(result.job, result.execution)}>
-      <State state={result.state} />{' '}
-      {result.state !== 'succeeded' && <span className="quiet">{minuteWords(result.at)}</span>}
+      <State state={shown.state} /> {shown.state !== 'succeeded' && <span className="quiet">{shown.due}</span>}
     </Link>
   );
 }

@@ -257,6 +257,26 @@ it('the work of a node has the last result and the last success of its jobs', ()
   expect(Math.round((Date.parse(result.at) - Date.parse(result.last_success)) / HOUR_MS)).toBe(72);
 });
 
+it.each([
+  { on: 'one node', tags: { node: 'h-0001' }, nodes: ['h-0001'] },
+  { on: 'all nodes', tags: { fleet: 'app' }, nodes: hosts },
+])('the work of a node says when the last run of a job for $on was due', ({ tags, nodes }) => {
+  const api = new ApiHarness();
+  const { state } = api;
+  api.members = hosts.map((name) => memberOf(name));
+  const job = { name: 'backup', schedule: '@daily', tags };
+  api.send('POST', '/v1/jobs', {
+    body: JSON.stringify({ ...job, executor: 'shell', executor_config: { command: 'b' } }),
+  });
+  state.nowMs = wallMs(state.nowMs + 24 * HOUR_MS);
+  state.launch('backup', 0, nodes);
+  const attempts = state.running('backup');
+  endAttempts(state, attempts, () => 'No space left on device');
+  const [result] = JSON.parse(textOf(api.send('GET', '/v1/members/h-0001/work'))).results;
+  expect(Date.parse(result.scheduled_at)).toBe(attempts[0]?.scheduledAtMs);
+  expect(Date.parse(result.at)).toBeGreaterThan(Date.parse(result.scheduled_at));
+});
+
 it('the summary calls a job failing if it has only succeeded while the failing node was away', () => {
   const { api, get } = fleetWith(false);
   const summaryAfterSuccessOn = (nodes: readonly string[]) => {
