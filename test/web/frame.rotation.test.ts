@@ -192,6 +192,17 @@ describe('the web UI', needsBrowser, () => {
     await page.close();
   });
 
+  it('opens a job from the header on a phone', async () => {
+    const { page, complaints } = await openPage(browser, node.url, { width: 390, height: 844 });
+    await page.goto('/ui/runs');
+    await page.getByRole('button', { name: /^Go to/ }).click();
+    await page.getByRole('combobox', { name: 'Job, page or action' }).fill('lette');
+    await page.getByRole('option', { name: 'palette-job Job' }).click();
+    await page.waitForURL('**/ui/jobs/palette-job');
+    expect(complaints).toEqual([]);
+    await page.close();
+  });
+
   it('opens jobs, pages and actions by keyboard', async () => {
     const { page, complaints } = await openPage(browser, node.url);
     await page.goto('/ui/jobs');

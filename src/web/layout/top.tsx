@@ -49,7 +49,7 @@ export function Top() {
           ))}
         </nav>
         <span className="push" />
-        <button className="button plain only-wide" type="button" title={`Go to (${goToKeys})`} onClick={openPalette}>
+        <button className="button plain go" type="button" title={`Go to (${goToKeys})`} onClick={openPalette}>
           <Icon name="search" />
           <span className="only-broad go-to">
             Go to <kbd>{goToKeys}</kbd>
