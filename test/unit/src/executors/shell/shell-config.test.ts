@@ -128,7 +128,7 @@ describe.each(modes)('a shell job in %s mode', (mode) => {
   const jobs = new ShellJobs({ mode });
   afterAll(() => jobs.close());
 
-  it.each(mistakes)('rejects the config %j: %s', async (config, error) => {
+  it.each(mistakes)('rejects the config $0: $1', async (config, error) => {
     const result = await jobs.start(placed(config)).ended;
     expect(result).toMatchObject({
       success: false,
