@@ -132,7 +132,7 @@ describe('a restore into an empty cluster', () => {
   ) => (Object.keys(rows) as Name[]).filter((name) => rows[name].backup.isIncluded);
 
   // A restore converts the deliveries of release 0.8, which deliveries.test.ts checks. Only an upgrade fills
-  // `parentCycles`, so nights.test.ts checks that.
+  // `parentCycles`, so nights.slow.test.ts checks that.
   it.each(backedUp<Table>(tables).filter((table) => table !== 'previousDeliveries' && table !== 'parentCycles'))(
     'brings back the table %s',
     (table) => {
