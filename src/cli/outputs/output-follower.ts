@@ -93,8 +93,7 @@ export async function printRun(
       const isWaiting = attempts.some((attempt) => textOf(attempt, 'state') === 'waiting');
       if (!isWaiting && !['running', 'waiting'].includes(textOf(found, 'state'))) {
         reportWarnings(found, host);
-        // In these cases, the caller prints a further heading or message.
-        if (namesNodes || found.state !== 'succeeded' || found.absence !== undefined) host.endLine();
+        if (isMessageNext(found, namesNodes)) host.endLine();
         return found;
       }
       const answerText = textOf(found, 'answer');
@@ -111,6 +110,10 @@ export async function printRun(
   }
   return null;
 }
+
+/** Whether the caller goes on with the heading of another node, the failure, or the absent nodes. */
+const isMessageNext = ({ state, absence }: Answer<'GET /v1/runs/{run}'>, namesNodes: boolean): boolean =>
+  namesNodes || state !== 'succeeded' || absence !== undefined;
 
 const describeAttempt = (attempt: AnyExecution): string =>
   `Attempt ${numberOf(attempt, 'attempt')} on ${visible(textOf(attempt, 'node_name'))}:`;
