@@ -168,7 +168,9 @@ async function hunt(patch) {
 async function missedByTests(patches, paths) {
   const tree = copySources();
   const report = join(tree, 'report.json');
-  const args = ['--root', tree, '--reporter=json', `--outputFile=${report}`, ...paths];
+  // Only `--tests` lists all tests that detect a change. Otherwise, the first one is enough.
+  const bail = options.tests === undefined ? ['--bail=1'] : [];
+  const args = ['--root', tree, '--reporter=json', `--outputFile=${report}`, ...bail, ...paths];
   const env = { ...process.env, TEST_SEED: options.seed };
   let missed = 0;
   try {
