@@ -81,6 +81,8 @@ export async function bundle(dist, target) {
       plainExports,
       ...(process.versions.node.startsWith('20.') ? [sharedClasses] : []),
     ],
+    // On a busy host, Rolldown warns that the plugins are slow, which must not fail the build.
+    checks: { bundlerTimings: false },
     onwarn: (warning) => {
       throw new Error(`bundling: ${warning.message}`);
     },
