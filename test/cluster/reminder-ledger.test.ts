@@ -169,6 +169,8 @@ it("delivers each reminder of an application's ledger, despite an outage and a k
   const missing = () => dueTimesMs.filter((dueMs) => !tickDelaysMs.has(dueMs));
   await waitUntil(() => missing().length <= recorded.lostTicks, {
     what: 'the unrelated job has run at each due time',
+    // An attempt on the killed leader is only recorded as lost after 30 to 60 seconds (P4).
+    deadlineMs: 120_000,
     seen: () => missing().join(),
   });
 });
