@@ -32,7 +32,7 @@ async function killKeepers(node: NodeProcess, at: number): Promise<void> {
 const node = { flags: ['--keep-jobs'] };
 const victims = [
   ['node', {}],
-  ['node-with-keeper', { node }],
+  ['node-with-keeper', { node, jobsSurvive: true }],
   ['keeper', { node, strike: killKeepers }],
 ] as const;
 const chosen = victims.filter(([victim]) => victim === (process.env.KILLS_VICTIM ?? victim));
@@ -53,8 +53,6 @@ describe.each(chosen)('repeated kills (victim: %s)', needsProc, (victim, options
         wrong.slice(0, 50),
         `npm run campaign kills -- --victim ${victim} --seed ${seed} --times ${counts.kills}`,
       ).toEqual([]);
-      // Only attempts that were on their way to the keeper may be lost.
-      if (victim === 'node-with-keeper') expect(counts.lost ?? 0).toBe(counts['lost without an observed start']);
     }
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Loss, unexplainedLosses } from './losses.ts';
 
-const deaths = { overMs: [10_000, 20_000], mostUnseen: 2 };
+const deaths = { overMs: [10_000, 20_000], mostUnseen: 2, jobsSurvive: false };
 
 const lossesAt = (...timesMs: readonly number[]): Loss[] =>
   timesMs.map((startedAtMs) => ({ execution: `e${startedAtMs}`, startedAtMs }));
@@ -18,6 +18,11 @@ describe('lost executions', () => {
     const many = lossesAt(19_100, 19_200, 19_300);
     expect(unexplainedLosses([...lossesAt(9_100), ...many], new Set(), deaths)).toEqual(many);
     expect(unexplainedLosses([...lossesAt(9_100), ...many], new Set(['e19200']), deaths)).toEqual([]);
+  });
+
+  it('if jobs survive a crash, only a lost run that was seen to start is reported as an error', () => {
+    const losses = lossesAt(9_100, 9_200);
+    expect(unexplainedLosses(losses, new Set(['e9200']), { ...deaths, jobsSurvive: true })).toEqual(lossesAt(9_200));
   });
 
   it('lost runs are reported as errors if nothing has crashed since they started', () => {

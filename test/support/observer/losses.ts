@@ -12,17 +12,19 @@ export interface Deaths {
    * but died before they could report it.
    */
   readonly mostUnseen: number;
+  /** Whether the jobs run in a keeper that survives the crashes. */
+  readonly jobsSurvive: boolean;
 }
 
 /**
  * Returns the lost executions that no crash explains. These are the ones that began after the last crash. If a crash
  * has more lost executions without an observed start than are possible, these are returned too, because the node must
- * still start work that certainly never began.
+ * still start work that certainly never began. If jobs survive, only those on their way to the keeper may be lost.
  */
 export function unexplainedLosses(
   losses: readonly Loss[],
   seen: { has(execution: string): boolean },
-  { overMs, mostUnseen }: Deaths,
+  { overMs, mostUnseen, jobsSurvive }: Deaths,
 ): Loss[] {
   const unseen = overMs.map((untilMs, at) => {
     const sinceMs = overMs[at - 1] ?? Number.NEGATIVE_INFINITY;
@@ -33,6 +35,6 @@ export function unexplainedLosses(
   const lastMs = overMs.at(-1) ?? Number.NEGATIVE_INFINITY;
   return [
     ...unseen.filter(({ length }) => length > mostUnseen).flat(),
-    ...losses.filter(({ startedAtMs }) => startedAtMs > lastMs),
+    ...losses.filter(({ execution, startedAtMs }) => startedAtMs > lastMs || (jobsSurvive && seen.has(execution))),
   ];
 }

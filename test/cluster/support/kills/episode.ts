@@ -28,6 +28,8 @@ export interface EpisodeOptions {
    */
   readonly strike?: (node: NodeProcess, at: number) => Promise<void>;
   readonly node?: NodeOptions;
+  /** Whether the jobs run in a keeper that the faults spare. */
+  readonly jobsSurvive?: boolean;
 }
 
 /** The times at which a request was sent and answered, according to the observer's clock. */
@@ -55,6 +57,7 @@ export interface Episode {
    */
   readonly settledMs: number;
   readonly outages: readonly Outage[];
+  readonly jobsSurvive: boolean;
   readonly writers: readonly Writer[];
   /** Messages about processes of a killed node that kept running after the node had restarted. */
   readonly survivors: readonly string[];
@@ -81,6 +84,7 @@ export async function runEpisode({
   clientPauseMs = 20,
   strike = (node) => node.kill(),
   node: nodeOptions,
+  jobsSurvive = false,
 }: EpisodeOptions): Promise<Verdict> {
   const random = new Prng(seed);
   const folder = mkdtempSync(path.join(tmpdir(), 'carillon-kills-'));
@@ -126,7 +130,18 @@ export async function runEpisode({
     await untilCaughtUp(observer, fleet, settledMs);
     const disabled = await askAll(fleet, ({ name }) => ({ method: 'POST', path: `/v1/jobs/${name}/toggle` }), node);
     await untilIdle(node);
-    return await judge({ node, observer, fleet, created, disabled, settledMs, outages, writers, survivors });
+    return await judge({
+      node,
+      observer,
+      fleet,
+      created,
+      disabled,
+      settledMs,
+      outages,
+      jobsSurvive,
+      writers,
+      survivors,
+    });
   } finally {
     for (const writer of writers) writer.stop();
     await node.dispose();

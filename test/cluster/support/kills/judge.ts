@@ -67,7 +67,6 @@ export async function judge(episode: Episode): Promise<Verdict> {
   const notesByJob = new Map<string, readonly Note[]>();
   const counts = {
     executions: 0,
-    lost: 0,
     missed: 0,
     skipped: 0,
     'outputs processed': 0,
@@ -85,7 +84,6 @@ export async function judge(episode: Episode): Promise<Verdict> {
     notesByJob.set(job.name, jobRecords.notes);
     losses.push(...lossesOf(jobRecords));
     counts.executions += jobRecords.executions.length;
-    counts.lost += jobRecords.losses.length;
     for (const { state, count } of jobRecords.notes) counts[state] += count;
     counts['outputs processed'] += jobRecords.executions.filter(({ output }) => output === processedOutput).length;
   }
@@ -118,6 +116,7 @@ export async function judge(episode: Episode): Promise<Verdict> {
   const deaths = {
     overMs: episode.outages.map(({ struckMs }) => struckMs),
     mostUnseen: 2 * expectedLimits.maxConcurrentStarts,
+    jobsSurvive: episode.jobsSurvive,
   };
   for (const loss of unexplainedLosses(losses, seen, deaths))
     wrong.push(`lost without a reason: ${JSON.stringify(loss)}`);
@@ -128,6 +127,7 @@ export async function judge(episode: Episode): Promise<Verdict> {
       'due times': dueTimes.length,
       starts: observer.starts.length,
       ...counts,
+      lost: losses.length,
       'lost without an observed start': losses.filter(({ execution }) => !seen.has(execution)).length,
       'writes acknowledged': sum(writers.map(({ acknowledged }) => acknowledged)),
       'jobs toggled': sum(writers.map(({ toggled }) => toggled)),
