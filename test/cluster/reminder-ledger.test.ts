@@ -169,7 +169,7 @@ it("delivers each reminder of an application's ledger, despite an outage and a k
   const missing = () => dueTimesMs.filter((dueMs) => !tickDelaysMs.has(dueMs));
   await waitUntil(() => missing().length <= recorded.lostTicks, {
     what: 'the unrelated job has run at each due time',
-    // An attempt on the killed leader is only recorded as lost after 30 to 60 seconds (P4).
+    // If the killed leader was running this job, the cluster needs 30 to 60 seconds to record that attempt as lost.
     deadlineMs: 120_000,
     seen: () => missing().join(),
   });

@@ -20,7 +20,7 @@ describe('lost executions', () => {
     expect(unexplainedLosses([...lossesAt(9_100), ...many], new Set(['e19200']), deaths)).toEqual([]);
   });
 
-  it('if jobs survive a crash, only a lost run that was seen to start is reported as an error', () => {
+  it('if jobs keep running after a crash of their node, a run must not be lost once its command has started', () => {
     const losses = lossesAt(9_100, 9_200);
     expect(unexplainedLosses(losses, new Set(['e9200']), { ...deaths, jobsSurvive: true })).toEqual(lossesAt(9_200));
   });

@@ -12,14 +12,16 @@ export interface Deaths {
    * but died before they could report it.
    */
   readonly mostUnseen: number;
-  /** Whether the jobs run in a keeper that survives the crashes. */
+  /** Whether started jobs keep running after a crash of their node. */
   readonly jobsSurvive: boolean;
 }
 
 /**
- * Returns the lost executions that no crash explains. These are the ones that began after the last crash. If a crash
- * has more lost executions without an observed start than are possible, these are returned too, because the node must
- * still start work that certainly never began. If jobs survive, only those on their way to the keeper may be lost.
+ * Returns the lost executions that no crash explains:
+ * - those that began after the last crash
+ * - those whose start was observed, if started jobs survive a crash
+ * - those without an observed start, if a crash has more of them than are possible. The node must still start work
+ *   that certainly never began.
  */
 export function unexplainedLosses(
   losses: readonly Loss[],

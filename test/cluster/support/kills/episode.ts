@@ -28,7 +28,7 @@ export interface EpisodeOptions {
    */
   readonly strike?: (node: NodeProcess, at: number) => Promise<void>;
   readonly node?: NodeOptions;
-  /** Whether the jobs run in a keeper that the faults spare. */
+  /** Whether jobs keep running when the node is killed, because they run in its keeper process. */
   readonly jobsSurvive?: boolean;
 }
 
