@@ -760,6 +760,7 @@ class ApiActor implements Actor<ApiCommand> {
       inbound: this.#inbound,
       refusedDeliveries: new RefusedDeliveries({ ...clock, state: this.#state, writes: this.#writes, warn }),
       access: this.#access,
+      ownToken: this.#ownToken,
       nodeCounts: deadline.shared(new NodeCounts()),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: this.#sessions(ports),

@@ -170,6 +170,7 @@ export class OwnToken {
   readonly #dependencies: Dependencies;
   #hash: string | null = null;
   #isBusy = false;
+  #isStarting = true;
   #notBeforeMs: MonoMs = monoMs(0);
 
   constructor(
@@ -184,10 +185,23 @@ export class OwnToken {
     this.#dependencies = dependencies;
   }
 
+  /**
+   * Whether a server that has just started still has to create the token. Only the first try counts, so that a server
+   * which can't save the token still serves everybody else.
+   */
+  get isAwaited(): boolean {
+    return this.#isStarting && this.#isMissing();
+  }
+
   /** Creates the token if it is needed and doesn't exist. Must be called every second. */
   ensure(): void {
     const { access, consistency } = this.#dependencies;
-    if (this.#isBusy || access.areTokensRequired() !== true || this.#isKnown()) return;
+    if (!this.#isMissing()) {
+      // A server that doesn't belong to a cluster yet doesn't know whether it needs the token.
+      if (access.areTokensRequired() !== null) this.#isStarting = false;
+      return;
+    }
+    if (this.#isBusy) return;
     if (this.#context.monoNow() < this.#notBeforeMs) return;
     this.#isBusy = true;
     // Another server may have just stored the token, and this server may not have applied that change yet.
@@ -195,6 +209,10 @@ export class OwnToken {
       if (isReached && !this.#isKnown()) this.#make();
       else this.#isBusy = false;
     });
+  }
+
+  #isMissing(): boolean {
+    return this.#dependencies.access.areTokensRequired() === true && !this.#isKnown();
   }
 
   #isKnown(): boolean {
@@ -214,6 +232,7 @@ export class OwnToken {
     const change = { type: 'setToken', token: { ...token, createdAtMs: this.#context.wallNow() } } as const;
     writes.changeAccess(change, (outcome) => {
       this.#isBusy = false;
+      this.#isStarting = false;
       if (!outcome.ok) return;
       try {
         this.#file.write(secret);

@@ -72,11 +72,12 @@ const getReadiness = route('GET /health/ready', {
     'Check whether the node is ready: it can read its state, has caught up with the leader, all its parts work and, if it is the leader, it starts jobs that are due.',
   answers: { 200: ['The node is ready.', health] },
   errors: ['not_ready'],
-  handle(_, { cluster, metrics, node }: Pick<Services, 'cluster' | 'metrics' | 'node'>) {
+  handle(_, { cluster, metrics, node, ownToken }: Pick<Services, 'cluster' | 'metrics' | 'node' | 'ownToken'>) {
     if (isStopping(cluster, node.name))
       refuse('not_ready', 'This server is shutting down, and waits for its running jobs.');
     const impairment = findImpairment(metrics);
     if (!cluster.isReady() || impairment !== null) refuse('not_ready', impairment ?? '');
+    if (ownToken.isAwaited) refuse('not_ready', 'This server is still creating the token for its own machine.');
     return { status: 'ready' } as const;
   },
 });

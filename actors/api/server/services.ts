@@ -115,6 +115,8 @@ export interface Services extends Clock {
   readonly inbound: InboundTraffic;
   readonly refusedDeliveries: RefusedDeliveries;
   readonly access: AccessView;
+  /** The token for command line tools on this machine. */
+  readonly ownToken: { readonly isAwaited: boolean };
   readonly tokenRateLimiter: TokenRateLimiter;
   /** Null if single sign-on is not configured. */
   readonly sessions: Sessions | null;

@@ -278,6 +278,7 @@ export class ApiHarness {
       },
       agentSockets: { accept: () => ({ opened: () => undefined, drained: () => undefined, closed: () => undefined }) },
       inbound: new InboundTraffic(),
+      ownToken: { isAwaited: false },
       refusedDeliveries: new RefusedDeliveries({
         state: this.state.reader,
         writes: this.#writes(),

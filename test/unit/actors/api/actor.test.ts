@@ -477,6 +477,23 @@ describe('the API at startup', () => {
     expect(api.ownToken.secret).toBe('carillon_2');
   });
 
+  it.each([
+    ['has saved the token for its own machine', true],
+    ['has failed to save the token for its own machine', false],
+  ])('is only ready when it %s', (_, isWritable) => {
+    api.start({ httpAddress: { host: '', port: 8080 } });
+    api.actor.advance(1_000);
+    api.lead('closed');
+    if (!isWritable) api.ownToken.write = () => expect.fail('the disk is full');
+    const readiness = () => api.request('GET', '/health/ready').answer?.status;
+    expect(readiness()).toBe(503);
+    api.actor.advance(1_000);
+    api.catchUp(0);
+    expect(readiness()).toBe(503);
+    api.apply(api.proposal());
+    expect(readiness()).toBe(200);
+  });
+
   it('removes the token for its own machine if the token file cannot be written, and tries again after 10 minutes', () => {
     api.start({ httpAddress: { host: '', port: 8080 } });
     api.lead('closed');
