@@ -391,7 +391,7 @@ export class Api implements HttpHandler {
    */
   #servicesFor({ request, address, onAborted }: Exchange, { priority }: Route, caller: Caller | null): Services {
     if (request.method === 'GET' || caller === null) return this.#services;
-    const runnable = limitOfRequester(this.#services.state, caller);
+    const runnable = limitOfRequester(caller);
     const by = { who: caller.name, from: address(), atMs: this.#services.nowMs(), ...(runnable && { runnable }) };
     const load = { priority, bytes: request.body.length };
     return { ...this.#services, writes: this.#services.writes.onBehalfOf(by, onAborted, load) };

@@ -22,14 +22,13 @@ import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts
 import { jobSchedule } from '../../src/state/jobs/job-schedule.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
-import { commandLevel, release012Level } from '../../src/state/machine/command-levels.ts';
+import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import { levelOf } from '../../src/state/machine/proposed-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
 import type { PruneItem } from '../../src/state/runs/command-fields.ts';
 import { DuePlanSearch } from '../../src/state/runs/planned/due-plans.ts';
-import { PlannedStarts } from '../../src/state/runs/planned/previous-rules/planned-starts.ts';
 import { SweepSteps } from '../../src/state/runs/planned/sweep-steps.ts';
 import { catchupWindowOf } from '../../src/state/schedules/catchup.ts';
 import { isSeenAhead, mayBeDueAgain } from '../../src/state/schedules/clock-ahead.ts';
@@ -121,8 +120,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   readonly #pauseEnds: PauseEnds;
   readonly #bulkChanges: BulkChanges;
   readonly #duePlans: DuePlanSearch;
-  /** Null once the cluster has adopted the rules of release 0.12. */
-  #plannedStarts: PlannedStarts | null;
   readonly #sweepSteps: SweepSteps;
   readonly #awaited: AwaitedDeadlines;
   readonly #clocks: ClockWatch;
@@ -151,7 +148,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#rules = new RuleAdoption(context, this.#reader, config.nodeName);
     this.#zone = new DefaultZone(context, this.#reader, ports.localZone, config);
     this.#pauseEnds = new PauseEnds(this.#reader);
-    this.#plannedStarts = new PlannedStarts(this.#reader);
     this.#duePlans = new DuePlanSearch(this.#reader);
     this.#sweepSteps = new SweepSteps(this.#reader);
     this.#awaited = new AwaitedDeadlines(this.#reader);
@@ -243,7 +239,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     const leaderInMs = Math.min(
       ...leaderDeadlines.map((deadline) => (deadline ?? Number.POSITIVE_INFINITY) - atMs),
       this.#pauseEnds.nextInMs(nowMs, atMs),
-      (this.#plannedStarts ?? this.#duePlans).nextInMs(atMs),
+      this.#duePlans.nextInMs(atMs),
       this.#sweepSteps.nextInMs(atMs),
       this.#awaited.nextInMs(atMs),
       this.#rules.nextInMs(),
@@ -375,11 +371,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   }
 
   #offerPlans(nowMs: WallMs, atMs: MonoMs, reachedMs: WallMs): void {
-    if (this.#plannedStarts !== null && (this.#reader.single('ruleLevel') ?? 0) < release012Level) {
-      this.#maintain(this.#plannedStarts.takeDue(nowMs, atMs, reachedMs));
-      return;
-    }
-    this.#plannedStarts = null;
     const due = this.#duePlans.takeDue(nowMs, atMs, reachedMs);
     if (due !== null) this.#context.send(localRef<DispatcherCommand>('dispatcher'), { type: 'plansDue', ...due });
   }

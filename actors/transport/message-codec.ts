@@ -183,17 +183,12 @@ const keyOf = (to: string, type: string): string => `${to}/${type}`;
 const WITH_PARAMS = ' with params';
 const hasValues = ({ params, secrets }: ExecutionStart): boolean => params !== undefined || secrets !== undefined;
 
-/** A leader of release 0.11 adds this to the name of the executor, so that nodes of 0.10 refuse the job. */
-const upgradeHint = / with (?:placeholders off|env_file) \(upgrade this node\)$/;
-
 /** On the wire, the name of the executor has a suffix if there are parameters or secrets. Release 0.6 and later remove it. */
 export const executionStart: Shape<ExecutionStart> = {
   write: (start, here) =>
     startFields.write(hasValues(start) ? { ...start, executor: start.executor + WITH_PARAMS } : start, here),
   read(plain, here) {
     const start = startFields.read(plain, here);
-    const named = hasValues(start) ? start.executor.slice(0, -WITH_PARAMS.length) : start.executor;
-    const executor = named.replace(upgradeHint, '');
-    return executor === start.executor ? start : { ...start, executor };
+    return hasValues(start) ? { ...start, executor: start.executor.slice(0, -WITH_PARAMS.length) } : start;
   },
 };

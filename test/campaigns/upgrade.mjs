@@ -10,7 +10,7 @@ import { readOptions, runTestsOnce } from './campaign.mjs';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { from } = readOptions('npm run campaign upgrade -- [options]', {
   from: {
-    default: 'df5fa31c1',
+    default: '306a7a79e',
     pattern: /^[^,]+(,[^,]+)*$/,
     about:
       'commits of earlier releases, which are built first. The default is all releases that can belong to the cluster',

@@ -116,6 +116,7 @@ it.each([
   { release: 'c1f810b07', job: 'secret' },
   { release: 'a773620d0', job: 'secret' },
   { release: 'df5fa31c1', job: 'secret' },
+  { release: '306a7a79e', job: 'secret' },
 ])('a data directory of release $release opens completely', { timeout: 120_000 }, async ({ release, job }) => {
   const recording = path.join(recordings, release);
   const recorded: Readonly<Record<string, unknown>> = JSON.parse(
@@ -151,6 +152,7 @@ it.each([
   ['09219287', '2026-12-23'],
   ['567da8ef', '2026-12-23'],
   ['df5fa31c1', '2026-12-30'],
+  ['306a7a79e', '2026-12-31'],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {

@@ -144,6 +144,6 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
   it.runIf(process.env.RECORD_DECISIONS !== undefined)('records its planned runs in each state', async () => {
     const entries = logWithPlansInEachState();
     const { stores } = record(await loadPreviousRelease(program), entries, [entries.length]);
-    saveRecordings([{ entries: [], decisions: [], stores }], '0.11-plans');
+    saveRecordings([{ entries: [], decisions: [], stores }], '0.12-plans');
   });
 });

@@ -9,27 +9,34 @@ import { StateHarness } from '../support/state/state-harness.ts';
 import { remind, undoneKeys, unsentKeys } from './support/plans-in-each-state.ts';
 import { readRecordings } from './support/previous-release.ts';
 
-it('planned runs of release 0.11 keep their states, and each is sent once', { timeout: 120_000 }, () => {
-  const state = new StateHarness(readRecordings('0.11-plans')[0]?.stores[0]);
-  const { reader } = state;
-  const keys = ['sent', 'failed-1', 'asleep-1', 'asleep-3', 'running', 'later', 'cancelled', 'due-0', 'due-1009'];
-  const found = keys.map((key) => planOfKey(reader, remind, key));
-  expect(found.map((plan) => `${plan?.state} ${plan?.home}`)).toEqual([
-    ...['settled own', 'not_done own', 'retrying own', 'retrying job', 'running job'],
-    ...['planned own', 'settled own', 'queued job', 'queued own'],
-  ]);
-  state.adoptRules();
-  state.nowMs = wallMs(state.nowMs + 2 * 3_600_000);
-  const backlogOf = () => runToCompletion(readPlanBacklogs(reader, reader.list('work'), state.nowMs)).get(remind);
-  expect(backlogOf()).toMatchObject({ waiting: unsentKeys.length, notDone: undoneKeys.length });
-  for (let round = 0; round < 3; round += 1) {
-    const command = startDuePlans(reader, state.nowMs);
-    if (command !== null) state.apply(command);
-    state.assignAll();
-    state.finishAll(remind);
-  }
-  const sent = state.changes.flatMap((change) => (change.type === 'executionOpened' ? change.start.planKey : []));
-  expect(sent.toSorted()).toEqual(unsentKeys.toSorted());
-  expect(unrepeatedRuns(reader, remind).map(({ purpose }) => purpose.key)).toEqual(undoneKeys);
-  expect([backlogOf()?.waiting, state.job(remind).unrepeated?.listed, reader.list('unrepeated')]).toEqual([0, 2, []]);
-});
+it.each([
+  { release: '0.11', lastRetry: 'retrying job', lastDue: 'queued own' },
+  { release: '0.12', lastRetry: 'retrying own', lastDue: 'planned own' },
+] as const)(
+  'planned runs of release $release keep their states, and each is sent once',
+  { timeout: 120_000 },
+  ({ release, lastRetry, lastDue }) => {
+    const state = new StateHarness(readRecordings(`${release}-plans`)[0]?.stores[0]);
+    const { reader } = state;
+    const keys = ['sent', 'failed-1', 'asleep-1', 'asleep-3', 'running', 'later', 'cancelled', 'due-0', 'due-1009'];
+    const found = keys.map((key) => planOfKey(reader, remind, key));
+    expect(found.map((plan) => `${plan?.state} ${plan?.home}`)).toEqual([
+      ...['settled own', 'not_done own', 'retrying own', lastRetry, 'running job'],
+      ...['planned own', 'settled own', 'queued job', lastDue],
+    ]);
+    state.adoptRules();
+    state.nowMs = wallMs(state.nowMs + 2 * 3_600_000);
+    const backlogOf = () => runToCompletion(readPlanBacklogs(reader, reader.list('work'), state.nowMs)).get(remind);
+    expect(backlogOf()).toMatchObject({ waiting: unsentKeys.length, notDone: undoneKeys.length });
+    for (let round = 0; round < 3; round += 1) {
+      const command = startDuePlans(reader, state.nowMs);
+      if (command !== null) state.apply(command);
+      state.assignAll();
+      state.finishAll(remind);
+    }
+    const sent = state.changes.flatMap((change) => (change.type === 'executionOpened' ? change.start.planKey : []));
+    expect(sent.toSorted()).toEqual(unsentKeys.toSorted());
+    expect(unrepeatedRuns(reader, remind).map(({ purpose }) => purpose.key)).toEqual(undoneKeys);
+    expect([backlogOf()?.waiting, state.job(remind).unrepeated?.listed, reader.list('unrepeated')]).toEqual([0, 2, []]);
+  },
+);

@@ -260,7 +260,7 @@ function begin(
   { uuid, nowMs, writes, state, after }: Changing,
   requested: RequestedChange,
 ): Reply<ValueOf<typeof changeSchema>> {
-  const runnable = limitOfRequester(state, caller);
+  const runnable = limitOfRequester(caller);
   const by = { who: caller?.name ?? local.name, from: address, atMs: nowMs(), ...(runnable && { runnable }) };
   const id = uuid().slice(0, 8);
   const progress = { handledTo: '', isComplete: false, changed: 0, refused: 0, refusal: '' };

@@ -76,7 +76,7 @@ function chainJson(
     ? findUnrepeated(state, { name, unrepeated }, { forMs: unrepeated.latestMs, id: '' })
     : undefined;
   const hasOffsets = json.includes('"offsets":{');
-  const paused = hasChildren ? findPausedSteps(state, name, nowMs()).filter(pauseTestFor(state, caller)) : [];
+  const paused = hasChildren ? findPausedSteps(state, name, nowMs()).filter(pauseTestFor(caller)) : [];
   const job = listed !== undefined || hasOffsets ? state.job(name) : undefined;
   return {
     undone_for: listed && localTimeOfRun(rules, dateOfWork(state, listed.purpose, job)),

@@ -1,7 +1,6 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import type { JobName, WallMs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { release012Level } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import {
   countOwnUndone,
@@ -31,7 +30,6 @@ export class PlanWatch {
     nowMs: WallMs,
   ): TimeSliced<readonly PlanFinding[]> {
     this.#backlogs = yield* readPlanBacklogs(state, work, nowMs);
-    if ((state.single('ruleLevel') ?? 0) < release012Level) return [];
     const overdue = [...this.#backlogs].filter(
       ([, { dueSinceMs }]) => nowMs - (dueSinceMs ?? nowMs) >= limits.stuckPlansMs,
     );

@@ -159,7 +159,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
     const fresh = (body.new_runs ?? []).filter((job) => isJobName(job) && isVisible(job)).map(jobName);
     function* show(plan: RerunPlan): TimeSliced<ValueOf<typeof planSchema>> {
       const { state, nowMs } = services;
-      const caused = yield* findCausedRuns({ state, nowMs: nowMs() }, plan, pauseTestFor(state, caller));
+      const caused = yield* findCausedRuns({ state, nowMs: nowMs() }, plan, pauseTestFor(caller));
       const jobs = yield* plannedJobs(services, plan, { fresh, caused }, isVisible);
       const shown = planJson(services, request, plan, isVisible);
       const notes = [...shown.notes, ...fresh.flatMap((job) => notesOnNewRun(services, caller, job))];
@@ -188,7 +188,7 @@ function notesOnNewRun({ state, nowMs }: Planning, caller: Caller | null, name: 
     );
   if (runsAfterPause(state, state.list('schedulePauses'), name)) messages.push(describeRunAfterPause(name));
   if (job.parentJob !== '') messages.push(describeRunWithoutParents(parentsOf(job), job.dependentJobs));
-  const paused = findPausedSteps(state, name, nowMs()).filter(pauseTestFor(state, caller));
+  const paused = findPausedSteps(state, name, nowMs()).filter(pauseTestFor(caller));
   if (paused.length > 0) messages.push(describePausedSteps(paused));
   return messages.map((message) => ({ job: name, message }));
 }
@@ -275,7 +275,7 @@ const planned =
   ({ reply }) => {
     const planner: Planner = {
       prefixes: runnablePrefixes(caller ?? local),
-      passesPauseOf: pauseTestFor(state, caller),
+      passesPauseOf: pauseTestFor(caller),
       mayUseInput: (job, input) => refuseOverrides(state, caller, job, input) === null,
     };
     const sources = { state, rules, nowMs: nowMs() };

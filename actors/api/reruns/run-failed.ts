@@ -10,7 +10,6 @@ import {
 } from '../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { release012Level } from '../../../src/state/machine/command-levels.ts';
 import { maxNodesOf, neededTags } from '../../../src/state/nodes/targets.ts';
 import { findLatestFailures, readUnstartedRequests } from '../../../src/state/reruns/latest-work.ts';
 import { openWorkIn, type PastRun } from '../../../src/state/reruns/past-runs.ts';
@@ -178,7 +177,7 @@ const plannerFor = (
   ownNodes: readonly NodeName[],
 ): Planner => ({
   prefixes: [job.name],
-  passesPauseOf: pauseTestFor(state, caller),
+  passesPauseOf: pauseTestFor(caller),
   mayUseInput(_, input) {
     const { node, ...shared } = input;
     const isOwn = node !== undefined && ownNodes.includes(node);
@@ -231,15 +230,14 @@ function startPlan(input: RunningInput, services: Repeating, job: JobRecord, pla
   });
 }
 
-function commandsOf({ state, nowMs }: Repeating, caller: Caller | null, job: JobRecord, { id, steps }: RerunPlan) {
+function commandsOf({ nowMs }: Repeating, caller: Caller | null, job: JobRecord, { id, steps }: RerunPlan) {
   const fromMs = steps[0]?.scheduledAtMs ?? nowMs();
   const selector = { ...everyJob, names: [job.name] };
   const request = { fromMs, toMs: nowMs(), causes: [], selector, skipsRecovered: false };
   // Only an ordinary rerun leaves out the nodes on which the parent still owes its part.
   const awaitsParts = job.perNode !== true && followsParentNodes(job);
-  const hasOwnKind = !awaitsParts && (state.single('ruleLevel') ?? 0) >= release012Level;
   return commandsToStart({
-    ...(hasOwnKind && { kind: 'failed_nodes' }),
+    ...(!awaitsParts && { kind: 'failed_nodes' }),
     nowNs: wallNsOf(nowMs()),
     plan: id,
     who: caller?.name ?? '',

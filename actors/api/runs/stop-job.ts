@@ -3,8 +3,6 @@ import { executionId, type JobName, jobName, wallNsOf } from '../../../src/commo
 import { count, flag, listOf, objectOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
-import { release012Level } from '../../../src/state/machine/command-levels.ts';
-import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { StopItem } from '../../../src/state/runs/actions/stop-job.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -12,12 +10,11 @@ import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.
 import { isSweepPending } from '../../../src/state/runs/planned/plan-holds.ts';
 import { hasDuePlans } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
-import { isRunningAgain, isStoppable } from '../../../src/state/runs/results/run-results.ts';
+import { isStoppable } from '../../../src/state/runs/results/run-results.ts';
 import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { JOBS_PER_SLICE, latestFirst, withSleepingRetries } from '../../../src/state/runs/storage/active-runs.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
-import type { Done } from '../server/outcomes.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
@@ -112,39 +109,6 @@ function refuseSeveral(name: JobName, selections: readonly Selection[]): void {
     refuse(severalRuns, `job ${name} has ${ids.length} ${what}: ${ids.slice(0, NAMED_RUNS).join(' ')}`);
 }
 
-/** During an upgrade, each run needs its own command. Those that wait come first, so that they don't take the free places. */
-function commandsFor(
-  { state, nowMs }: Stopping,
-  name: JobName,
-  selections: readonly Selection[],
-  { waiting }: Wish,
-): readonly Command[] {
-  const nowNs = wallNsOf(nowMs());
-  if (waiting || (state.single('ruleLevel') ?? 0) >= release012Level)
-    return [{ type: 'stopJob', nowNs, name, items: selections.map(({ item }) => item) }];
-  const attempts = selections.flatMap((selection) => selection.attempts);
-  const runs = new Map(
-    [...selections.flatMap((selection) => selection.waiting), ...attempts].map(({ job, runStamp }) => [runStamp, job]),
-  );
-  const withoutRun = attempts.filter((attempt) => isRunningAgain(attempt) || state.job(attempt.job) === undefined);
-  return [
-    ...[...runs].flatMap(([runStamp, job]) =>
-      state.job(job) === undefined ? [] : ({ type: 'stopRun', nowNs, job, runStamp } as const),
-    ),
-    ...withoutRun.map(({ job, stamp, node }) => ({ type: 'stop', nowNs, job, stamp, node }) as const),
-  ];
-}
-
-function proposeStops(writes: Stopping['writes'], commands: Iterator<Command>, done: Done<null>): void {
-  const next = commands.next();
-  if (next.done === true) done({ ok: true, value: null });
-  else
-    writes.propose(next.value, (outcome) => {
-      if (outcome.ok || outcome.failure.code === 'execution_ended') proposeStops(writes, commands, done);
-      else done(outcome);
-    });
-}
-
 /** Returns the attempts that the command has stopped. Some may have begun or ended since they were selected. */
 function stoppedAttempts(state: StateReads, { item, attempts }: Selection): readonly ExecutionRecord[] {
   const isOwn = ({ runStamp }: ExecutionRecord): boolean => item.scope !== 'given' || item.runStamps.includes(runStamp);
@@ -232,11 +196,10 @@ const stopJob = route('POST /v1/jobs/:job/stop', {
     const stop = (selections: readonly Selection[]): Reply<ValueOf<typeof stopResult>> => {
       if (selections.length === 0) return report(selections);
       if (!body.all && body.run === undefined) refuseSeveral(name, selections);
-      const commands = commandsFor(services, name, selections, body);
+      const items = selections.map(({ item }) => item);
       return ({ whenDone }) =>
-        proposeStops(
-          writes,
-          commands.values(),
+        writes.propose(
+          { type: 'stopJob', nowNs: wallNsOf(services.nowMs()), name, items },
           whenDone(() => report(selections)),
         );
     };

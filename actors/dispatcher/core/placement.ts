@@ -13,7 +13,6 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { release012Level } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { neededTags, UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
@@ -434,8 +433,7 @@ export class Placement {
    * listed as not done. A run for a single node, or only for cordoned ones, waits as a whole.
    */
   #withAbsent(name: JobName, tags: StringMap | null, chosen: readonly Target[]): RunNodes {
-    const hasPart = ({ isCordoned }: NodeRecord): boolean =>
-      !isCordoned || (chosen.length > 0 && (this.#stored.single('ruleLevel') ?? 0) >= release012Level);
+    const hasPart = ({ isCordoned }: NodeRecord): boolean => !isCordoned || chosen.length > 0;
     const absent = this.#nodes.absent(tags).filter(hasPart);
     const job = absent.length === 0 ? undefined : this.#stored.job(name);
     const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes.isHandingOver);

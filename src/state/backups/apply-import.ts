@@ -9,7 +9,6 @@ import type { FormerName } from '../jobs/history-records.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import { jobSchedule } from '../jobs/job-schedule.ts';
 import type { Change } from '../machine/changes.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
@@ -44,8 +43,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
   const refusals: ImportRefusal[] = [];
   const longer = new Set<JobName>();
   // Recipients already know the past troubles of a job, but not these runs, so they are added afterwards.
-  const isNewTrouble = (run: Run): boolean =>
-    hasPassedSinceBackup(run, command.nowMs) && ledger.hasRules(release012Level);
+  const isNewTrouble = (run: Run): boolean => hasPassedSinceBackup(run, command.nowMs);
   for (const item of command.items) {
     switch (item.type) {
       case 'job': {
@@ -287,7 +285,7 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run, out: Change[]): vo
   if (stored.result === null || stored.plan !== undefined) return;
   const { attempts, more } = stored;
   // A run that was unfinished when the backup was made has the result of its executions, which count as lost.
-  const purpose = ledger.hasRules(release012Level) ? fields.purpose : undefined;
+  const { purpose } = fields;
   const run =
     given.result === null ? { ...stored, ...(purpose && { purpose }) } : { ...fields, attempts, ...(more && { more }) };
   const isNewPlan = saved !== undefined && planOfKey(runs.reads, given.job, saved.id) === undefined;

@@ -22,7 +22,6 @@ import { oldestLevel } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
-import { pauseLevel } from '../pauses/records.ts';
 import { backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { secretRecord } from '../secrets/records.ts';
 import { backedUpDelivery, backedUpPool, backedUpSettings, jobAttachments, restoreGap } from './records.ts';
@@ -86,9 +85,7 @@ export const importFields = record({
 export type Import = Static<typeof importFields>;
 
 export function importLevel(item: ImportItem): number {
-  if (item.type === 'job') return jobLevel(item.job);
-  const pauses = item.type === 'settings' ? (item.pauses ?? []) : [];
-  return Math.max(oldestLevel, ...pauses.map(pauseLevel));
+  return item.type === 'job' ? jobLevel(item.job) : oldestLevel;
 }
 
 /** What all batches of a restore have in common. */

@@ -1,6 +1,5 @@
 import type { Stamp, WallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { StoredTables } from '../machine/stored-tables.ts';
 import { purposeOf } from '../runs/launch/purposes.ts';
@@ -38,7 +37,7 @@ export function restoreHealth(ledger: Ledger, job: JobRecord, before: JobRecord 
 function hasSeenRun(ledger: Ledger, job: JobRecord, runStamp: Stamp): boolean {
   if (ledger.runs.get({ job: job.name, runStamp }) !== undefined) return true;
   // After a later run, retention may have deleted the record.
-  return job.latestRun > runStamp && ledger.hasRules(release012Level);
+  return job.latestRun > runStamp;
 }
 
 const latestNewsMs = ({ lastDone, failure }: SavedHealth): number =>

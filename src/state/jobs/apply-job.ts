@@ -46,12 +46,7 @@ import { NEVER_MS } from '../runs/unrepeated/expiry.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
 import { beforeTime } from '../runs/unrepeated/undone-plans.ts';
-import {
-  adoptUndonePlans,
-  forgetUnrepeated,
-  recountUnrepeated,
-  replacedLists,
-} from '../runs/unrepeated/unrepeated-ledger.ts';
+import { adoptUndonePlans, forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { instanceNames } from './instances/instance-reads.ts';
@@ -391,7 +386,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   ledger.overlay.table('parentCycles').delete(name);
   forgetCycles(ledger, name);
   forgetSteps(ledger, name);
-  forgetUnrepeated(ledger, name, replacedLists(ledger));
+  forgetUnrepeated(ledger, name, 'limited');
   forgetInbound(ledger, name);
   ledger.overlay.table('rewoundJobs').delete(ledger.idOf(name));
   for (const parent of parentsOf(job)) removeChild(ledger, parent, name);

@@ -2,19 +2,21 @@
  * Each release that adds commands or fields to the log gets a higher command level. Servers announce their level. New
  * commands and fields are only used once all servers of the cluster support them.
  */
-export const commandLevel = 14;
+export const commandLevel = 15;
 
 /**
- * The command level of the previous release, 0.11. All servers of a running cluster support it, because older ones are
+ * The command level of the previous release, 0.12. All servers of a running cluster support it, because older ones are
  * refused (`oldestClusterRelease` in `src/common/version.ts`).
  */
-export const oldestLevel = 13;
+export const oldestLevel = 14;
 
 export const release08Level = 10;
 
 export const release011Level = 13;
 
 export const release012Level = 14;
+
+export const release013Level = 15;
 
 /**
  * Whether the state was converted from a release before the previous one, and no leader has adopted newer rules since.

@@ -11,7 +11,7 @@ import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withNewRow } from '../runs/results/job-health.ts';
 import { applyPauseSchedules, applyResumeSchedules, skipRunAfterPause } from './apply-pause.ts';
-import { pauseLevel, schedulePause } from './records.ts';
+import { schedulePause } from './records.ts';
 
 export function jobsOfPause(ledger: Ledger, id: string): AuditedJobs {
   const pause = ledger.pauses.get(id);
@@ -25,7 +25,6 @@ export const pauseCommands = {
   pauseSchedules: command({
     code: 33,
     fields: record({ pause: schedulePause }),
-    level: ({ pause }) => pauseLevel(pause),
     purpose: 'change',
     audit: ({ pause }) => ({ action: 'schedules_paused', about: `${pause.id}: ${describeSelector(pause.selector)}` }),
     apply: (ledger, { pause }, out) => applyPauseSchedules(ledger, pause, out),

@@ -12,7 +12,6 @@ import {
   text,
 } from '../../encoding/shapes.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
-import { oldestLevel, release012Level } from '../machine/command-levels.ts';
 import { parentEnd, runInput, runPurpose } from '../runs/records.ts';
 
 /** What happens when a pause ends: each job that was due runs once, or not at all. */
@@ -37,8 +36,6 @@ export const schedulePause = record({
   holdsPlanned: later(constant(true)),
 });
 export type SchedulePause = Static<typeof schedulePause>;
-
-export const pauseLevel = ({ holdsPlanned }: SchedulePause): number => (holdsPlanned ? release012Level : oldestLevel);
 
 export const NO_NOTE = stamp(0n);
 

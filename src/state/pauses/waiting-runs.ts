@@ -2,7 +2,6 @@ import { type Stamp, type WallNs, wallMsOf, wallNsOf } from '../../common/units.
 import { awaitEndOfHold, holdCycle, holdDelivery, isDeliveredCycle } from '../inbound/held-deliveries.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { recordDroppedWork } from '../runs/absences/absences.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
@@ -78,12 +77,7 @@ function skipWaiting(
   const { scheduledAtMs, runStamp, input, purpose = forDueTime(scheduledAtMs) } = run;
   const isDelivered = input?.delivery !== undefined || isDeliveredCycle(run);
   const [first] = waiting;
-  if (
-    isDelivered &&
-    first !== undefined &&
-    pauses.every(({ onResume }) => onResume === 'skip') &&
-    ledger.hasRules(release012Level)
-  ) {
+  if (isDelivered && first !== undefined && pauses.every(({ onResume }) => onResume === 'skip')) {
     recordDroppedWork(ledger, first, owed(because('paused', pauses[0]?.reason ?? '')), wallNsOf(ledger.nowMs), out);
     return true;
   }

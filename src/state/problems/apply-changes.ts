@@ -2,7 +2,6 @@ import { executionId, type JobName, type NodeName, type WallMs, wallMs, wallMsOf
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isAwayAsPlanned } from '../nodes/planned-absence.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
@@ -28,7 +27,7 @@ import type { Recovery } from './job-events.ts';
 import { recoveryIn, runEventOf } from './job-events.ts';
 import { needsProblem, withAbsentNodes } from './missed-nodes.ts';
 import { recordPastTroubles } from './past-troubles.ts';
-import { collectsPlans, noteFailedAttempt, recordPlanTrouble, reviewPlanProblem } from './plan-problems.ts';
+import { mayHavePlanProblem, noteFailedAttempt, recordPlanTrouble, reviewPlanProblem } from './plan-problems.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
 import type { JobInProblem } from './problem-reads.ts';
 import { asEvent, hasLateStart, recordTrouble } from './record-trouble.ts';
@@ -120,8 +119,7 @@ function recordAbsence(
   if (!needsProblem(ledger, job, trouble)) return;
   // The grace time of a heartbeat can end long after the outage.
   const seenMs = note.reason.code === 'unheard' ? wallMs(Math.max(note.toMs, Number(note.reason.values[0]))) : nowMs;
-  if (opensProblem && planKey !== undefined && collectsPlans(ledger, job))
-    recordPlanTrouble(ledger, job, trouble, seenMs);
+  if (opensProblem && planKey !== undefined && mayHavePlanProblem(job)) recordPlanTrouble(ledger, job, trouble, seenMs);
   else if (opensProblem) recordTroubleOf(ledger, job, trouble, seenMs);
   else if (job.notify !== null || (isMissed && hasDefaultRecipientFor(ledger.overlay, 'not_run'))) {
     const event = runEventOf(
@@ -182,7 +180,7 @@ function recordEnd(
       sinceMs: nowMs,
       failures,
       ended: [],
-      ...(change.planKey !== undefined && ledger.hasRules(release012Level) && { isOfPlan: true }),
+      ...(change.planKey !== undefined && { isOfPlan: true }),
     });
   }
   const job = isNewFailure && !isTrialRun(run) ? ledger.job(name) : undefined;
@@ -194,7 +192,7 @@ function recordEnd(
 
 function recordFailure(ledger: Ledger, job: JobRecord, run: Run, planKey: string | undefined, nowMs: WallMs): void {
   const trouble = troubleOnNodes(ledger, job.name, run);
-  if (planKey !== undefined && collectsPlans(ledger, job)) recordPlanTrouble(ledger, job, trouble, nowMs);
+  if (planKey !== undefined && mayHavePlanProblem(job)) recordPlanTrouble(ledger, job, trouble, nowMs);
   else recordTrouble(ledger.problems, job, trouble, nowMs);
 }
 
@@ -205,7 +203,7 @@ function isStoppedPlan(ledger: Ledger, { job, runStamp, planKey }: Extract<Chang
   if (run === undefined) return false;
   if (run.runStamp === runStamp) return run.stop === 'request';
   // If the run was moved while it slept outside the history, its successor has replaced its only record.
-  return run.result === null && ledger.hasRules(release012Level);
+  return run.result === null;
 }
 
 /** A pause can't stop a job that runs elsewhere. Its failures are recorded, and only reported if it fails again after the pause. */

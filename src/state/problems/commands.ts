@@ -1,6 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, later, listOf, nullable, record, text } from '../../encoding/shapes.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { expireUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
@@ -67,7 +66,6 @@ export const problemCommands = {
   recordPlanFindings: command({
     code: 216,
     fields: record({ nowMs: amount<WallMs>(), findings: listOf(planFinding) }),
-    level: release012Level,
     purpose: 'end',
     isRequested: false,
     apply(ledger, { nowMs, findings }) {

@@ -1,7 +1,6 @@
 import { executionId, type JobName, type NodeName, stamp, type WallMs, wallMsOfInstant } from '../../common/units.ts';
 import { instanceName, isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withResult } from '../runs/node-rows/node-results.ts';
 import type { NodeRow } from '../runs/node-rows/records.ts';
@@ -49,7 +48,7 @@ export function recordTroubleOf(ledger: Ledger, job: JobRecord, trouble: Trouble
 
 /** A pause is always news. In an outage, it must not be so for each of a thousand nodes. */
 function isFirstToPause(ledger: Ledger, { name, failuresInRow, pauseAfterFailures }: JobRecord): boolean {
-  if (failuresInRow !== pauseAfterFailures || !ledger.hasRules(release012Level)) return false;
+  if (failuresInRow !== pauseAfterFailures) return false;
   let isFirst = true;
   ledger.reads.scan('nodeRows', rowKey(jobOfInstance(name)), (_, { node, lastFailure }) => {
     const other = lastFailure === null ? undefined : ledger.job(instanceName(jobOfInstance(name), node));

@@ -2,7 +2,6 @@ import { type NodeName, type WallMs, wallMsOfInstant } from '../../common/units.
 import { noNode } from '../inbound/records.ts';
 import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isAwayAsPlanned } from '../nodes/planned-absence.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
@@ -29,7 +28,6 @@ export function withAbsentNodes(
   nodes: readonly NodeName[] | undefined,
   nowMs: WallMs,
 ): Trouble {
-  if (!ledger.hasRules(release012Level)) return miss;
   if (nodes !== undefined) return missOfSharedRun(ledger, miss, nodes, nowMs);
   const isAbsent = (node: NodeName): boolean =>
     miss.cause.code === 'no_node' ||

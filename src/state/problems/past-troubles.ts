@@ -1,7 +1,6 @@
 import { stamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { isInstanceName } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { isBlocked } from '../runs/reasons/reasons.ts';
@@ -46,7 +45,7 @@ export function recordPastTroubles(
   const isOfPlans =
     countOwnUndone(undoneTotalsOf(problems.reads, job.name)) > 0 &&
     job.unrepeated?.planRecords === job.unrepeated?.listed;
-  const sharedCause = isOfPlans && ledger.hasRules(release012Level) ? causeOfPlans(job.name) : undefined;
+  const sharedCause = isOfPlans ? causeOfPlans(job.name) : undefined;
   for (const trouble of failures) {
     const sinceMs = wallMs(Math.min(trouble.sinceMs, ...earlier.map(({ firstMs }) => firstMs)));
     // All failures in a row belong to the problem of the latest error.

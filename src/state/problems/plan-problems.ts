@@ -1,7 +1,6 @@
 import { type JobName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { isInstanceName } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { planKeyOf } from '../runs/launch/purposes.ts';
 import { limits as spreadLimits } from '../runs/node-rows/spread.ts';
@@ -33,9 +32,6 @@ const noTrouble: PlanTrouble = { notDone: 0, flow: 'moving', waiting: 0, sinceMs
 /** A disabled job has no problems, and the rows of their nodes decide about instances. */
 export const mayHavePlanProblem = ({ name, disabled }: Pick<JobRecord, 'name' | 'disabled'>): boolean =>
   !disabled && !isInstanceName(name);
-
-export const collectsPlans = (ledger: Ledger, job: JobRecord): boolean =>
-  mayHavePlanProblem(job) && ledger.hasRules(release012Level);
 
 export const causeOfPlans = (job: JobName, { notDone, flow }: PlanTrouble = noTrouble): ProblemCause =>
   causeOf('planned_runs', { job, notDone: String(notDone), flow });
@@ -78,7 +74,7 @@ export function noteFailedAttempt(ledger: Ledger, ref: RunRef, nowMs: WallMs): v
   const run = ledger.runs.get(ref);
   const key = run && planKeyOf(run);
   const job = key === undefined ? undefined : ledger.job(ref.job);
-  if (key === undefined || job === undefined || !collectsPlans(ledger, job)) return;
+  if (key === undefined || job === undefined || !mayHavePlanProblem(job)) return;
   const table = ledger.overlay.table('planFailures');
   const jobId = ledger.idOf(job.name);
   const before = table.get(jobId) ?? noFailures;
@@ -108,7 +104,7 @@ export function keepPlanFailures(ledger: Ledger, job: JobRecord): void {
 
 export function applyPlanFinding(ledger: Ledger, { job: name, ...found }: PlanFinding, nowMs: WallMs): void {
   const job = ledger.job(name);
-  if (job === undefined || !collectsPlans(ledger, job)) return;
+  if (job === undefined || !mayHavePlanProblem(job)) return;
   const before = planProblemOf(ledger.problems.reads, name)?.affected.plans?.flow ?? 'moving';
   // The backlog that remains of an outage is no news.
   const isWorse = found.flow !== 'moving' && found.flow !== before && before !== 'failing';
@@ -119,7 +115,7 @@ export function applyPlanFinding(ledger: Ledger, { job: name, ...found }: PlanFi
 /** Called when a job's list of planned runs that are not done has changed. */
 export function reviewPlanProblem(ledger: Ledger, name: JobName, nowMs: WallMs): void {
   const job = ledger.job(name);
-  if (job !== undefined && collectsPlans(ledger, job)) update(ledger, job, {}, false, nowMs);
+  if (job !== undefined && mayHavePlanProblem(job)) update(ledger, job, {}, false, nowMs);
 }
 
 /** The runs that stem from the planned runs of a parent are left to the usual problems. */

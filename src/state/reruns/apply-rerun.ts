@@ -9,9 +9,8 @@ import { enterRun, settleRun } from '../runs/entrance/enter-run.ts';
 import { checkRun, refusalOf } from '../runs/launch/check-run.ts';
 import { hasTooManyRuns } from '../runs/launch/launch-rules.ts';
 import { forDueTime, repeating } from '../runs/launch/purposes.ts';
-import { listsAtOnce } from '../runs/planned/plan-holds.ts';
 import { because } from '../runs/reasons/reasons.ts';
-import { unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
+import { shortLists, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import { dropIfWaiting, dropWaiting } from '../runs/waiting/drop-work.ts';
 import type { DraftRerun, StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import { jobOfList, startFurtherRuns, withFurtherRuns, withoutLists } from './further-runs.ts';
@@ -107,7 +106,8 @@ export function applyBackfill(ledger: Ledger, command: StartBackfill): CommandRe
     );
   if (hasTooManyRuns(checked.job)) return refusalOf(name, because('too_many_runs'));
   // The runs of a child are listed under the times at which they started, and not under those of their cycles.
-  const listed = checked.job.parentJob === '' ? [] : unrepeatedRuns(ledger.runs.reads, name, listsAtOnce(ledger, name));
+  const listed =
+    checked.job.parentJob === '' ? [] : unrepeatedRuns(ledger.runs.reads, name, shortLists(ledger.runs.reads, name));
   const cycles = new Map(listed.map(({ atMs, purpose }) => [atMs, purpose]));
   const steps = dueTimes.map((scheduledAtMs, at): PlannedStep => {
     const params = ownParams[at] ?? {};

@@ -1,7 +1,6 @@
 import { record } from '../../encoding/shapes.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release012Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyBackfill, applyDraftRerun, applyStartRerun, applyStopBackfill, applyStopRerun } from './apply-rerun.ts';
@@ -36,7 +35,6 @@ export const rerunCommands = {
   startRerun: command({
     code: 37,
     fields: startRerunFields,
-    level: ({ kind, further }) => ((kind ?? further) === undefined ? oldestLevel : release012Level),
     purpose: 'change',
     audit: ({ steps, draft }) => ({ action: 'rerun_started', about: draft?.jobs ?? jobsOfSteps(steps) }),
     apply: applyStartRerun,

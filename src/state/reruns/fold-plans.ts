@@ -1,5 +1,4 @@
 import type { JobName } from '../../common/units.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import { shortHash } from '../problems/causes.ts';
 import { isEarlierWork } from '../runs/launch/purposes.ts';
 import type { PlanSample } from '../runs/unrepeated/long-lists.ts';
@@ -32,8 +31,7 @@ export class FoldedPlans {
 
   readonly sample: PlanSample = ({ job, runs, latestMs }) => {
     const state = this.#state;
-    const isSupported = (state.single('ruleLevel') ?? 0) >= release012Level;
-    if (!isSupported || (!this.#isWanted && runs <= rerunLimits.rerunSteps)) return undefined;
+    if (!this.#isWanted && runs <= rerunLimits.rerunSteps) return undefined;
     // Only the latest run of such a job is repeated.
     if (state.job(job)?.latestOnly === true) return undefined;
     const open = state.openRuns(job).flatMap(({ purpose }) => purpose ?? []);

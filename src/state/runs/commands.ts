@@ -3,7 +3,7 @@ import { amount, constant, later, listOf, long, record, text } from '../../encod
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release012Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyStop, applyStopRun } from './actions/apply-stop.ts';
@@ -35,7 +35,6 @@ import { applyLaunch, applyMissed } from './launch/apply-launch.ts';
 import { applyRun } from './launch/apply-run.ts';
 import { applyPlanRun, applySetPlannedRun, applySetPlannedRuns } from './planned/apply-planned-run.ts';
 import { applyCancelPlannedRun, applyCancelPlannedRuns } from './planned/cancel-plan.ts';
-import { startOrListPlans } from './planned/previous-rules/waiting-list.ts';
 import { applyStartPlannedRuns } from './planned/start-plans.ts';
 import { applySweepPlans } from './planned/sweep-plans.ts';
 import { plannedRun, rollback } from './records.ts';
@@ -146,7 +145,6 @@ export const runCommands = {
   stopJob: command({
     code: 215,
     fields: stopJobFields,
-    level: release012Level,
     purpose: 'end',
     audit: ({ name }) => ({ action: 'execution_stopped', about: name }),
     apply: applyStopJob,
@@ -199,7 +197,6 @@ export const runCommands = {
   setPlannedRuns: command({
     code: 217,
     fields: record({ items: listOf(planSetting) }),
-    level: release012Level,
     purpose: 'change',
     audit: ({ items }) => ({ action: 'job_run_planned', about: items[0]?.run.job ?? '' }),
     isRoutine: () => true,
@@ -233,16 +230,13 @@ export const runCommands = {
   startPlannedRuns: command({
     code: 41,
     fields: record({ nowNs: long<WallNs>(), runs: listOf(planLaunch) }),
-    level: ({ runs }) => (runs.some(({ targets }) => targets !== undefined) ? release012Level : oldestLevel),
     purpose: 'launch',
     isRequested: false,
-    apply: (ledger, due, out) =>
-      (ledger.hasRules(release012Level) ? applyStartPlannedRuns : startOrListPlans)(ledger, due, out),
+    apply: applyStartPlannedRuns,
   }),
   sweepPlans: command({
     code: 214,
     fields: record({ nowMs: amount<WallMs>(), reachedMs: amount<WallMs>() }),
-    level: release012Level,
     purpose: 'deletion',
     isRequested: false,
     apply: applySweepPlans,

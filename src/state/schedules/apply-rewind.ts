@@ -8,10 +8,10 @@ import { childrenOf } from '../runs/chains/after.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { addRun } from '../runs/history/outcome-ranges.ts';
 import { runLimits } from '../runs/limits.ts';
-import { listsAtOnce } from '../runs/planned/plan-holds.ts';
 import { noteOf, type Run } from '../runs/records.ts';
 import { visitExecutions } from '../runs/storage/attempt-reads.ts';
 import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
+import { shortLists } from '../runs/unrepeated/unrepeated-reads.ts';
 import { isMissedAhead, lacksNotes } from './clock-ahead.ts';
 import type { RewindClock } from './command-fields.ts';
 import { isLongRewind, rememberRewind } from './long-rewinds.ts';
@@ -90,7 +90,7 @@ function forgetMissesAhead(ledger: Ledger, first: JobRecord, nowMs: WallMs): voi
     dropUnrepeated(
       ledger,
       job.name,
-      listsAtOnce(ledger, job.name),
+      shortLists(ledger.runs.reads, job.name),
       ({ state, atMs }) => atMs <= nowMs || !['missed', 'blocked'].includes(state),
       nowMs,
     );

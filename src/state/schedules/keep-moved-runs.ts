@@ -1,7 +1,6 @@
 import type { BulkChange } from '../jobs/bulk-changes.ts';
 import { matchedInstances } from '../jobs/instances/instance-reads.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
-import { release012Level } from '../machine/command-levels.ts';
 import type { Refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyPlanRun } from '../runs/planned/apply-planned-run.ts';
@@ -16,7 +15,7 @@ export function keepRuns(
   { keptMs }: MoveEffects,
   { id, by }: BulkChange,
 ): Refused | null {
-  const hasInstances = job.perNode === true && keptMs.length > 0 && ledger.hasRules(release012Level);
+  const hasInstances = job.perNode === true && keptMs.length > 0;
   const jobs = hasInstances
     ? matchedInstances(ledger.reads, job.name).flatMap((name) => ledger.job(name) ?? [])
     : [job];

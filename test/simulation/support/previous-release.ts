@@ -69,12 +69,12 @@ interface SavedRecording extends Pick<Recording, 'decisions'> {
   readonly stores: readonly (readonly (readonly [key: string, value: string])[])[];
 }
 
-const fileOf = (release = '0.11'): string => `test/fixtures/decisions-${release}.json.br`;
+const fileOf = (release = '0.12'): string => `test/fixtures/decisions-${release}.json.br`;
 const toText = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));
 const root = path.resolve(import.meta.dirname, '../../..');
 
-export function saveRecordings(recordings: readonly Recording[], name?: '0.11-plans'): void {
+export function saveRecordings(recordings: readonly Recording[], name?: '0.12-plans'): void {
   const saved = recordings.map(
     ({ entries, decisions, stores }): SavedRecording => ({
       entries: entries.map(toText),
@@ -85,7 +85,7 @@ export function saveRecordings(recordings: readonly Recording[], name?: '0.11-pl
   writeFileSync(path.join(root, fileOf(name)), brotliCompressSync(JSON.stringify(saved)));
 }
 
-export function readRecordings(release?: '0.6' | '0.7' | '0.8' | '0.11-plans'): readonly Recording[] {
+export function readRecordings(release?: '0.6' | '0.7' | '0.8' | '0.11-plans' | '0.12-plans'): readonly Recording[] {
   const saved: readonly SavedRecording[] = JSON.parse(
     String(brotliDecompressSync(readFileSync(path.join(root, fileOf(release))))),
   );

@@ -1,5 +1,4 @@
-import { monoMs, type WallMs, wallNsOf } from '../../../src/common/units.ts';
-import { release012Level } from '../../../src/state/machine/command-levels.ts';
+import { type WallMs, wallNsOf } from '../../../src/common/units.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { PlanLaunch } from '../../../src/state/runs/command-fields.ts';
@@ -9,12 +8,9 @@ import { hasJob } from '../../../src/state/runs/planned/find-plan.ts';
 import { heldUntilMs } from '../../../src/state/runs/planned/plan-holds.ts';
 import { anyPlanOf, jobsWithDuePlans } from '../../../src/state/runs/planned/plan-lists.ts';
 import { roomForPlans } from '../../../src/state/runs/planned/plan-queue.ts';
-import { PlannedStarts } from '../../../src/state/runs/planned/previous-rules/planned-starts.ts';
 
 /** Returns the command that opens the next planned runs that are due, without nodes. Null if none can be opened. */
 export function startDuePlans(reader: StateReader, nowMs: WallMs): Command | null {
-  if ((reader.single('ruleLevel') ?? 0) < release012Level)
-    return new PlannedStarts(reader).takeDue(nowMs, monoMs(0), nowMs);
   const runs: PlanLaunch[] = [];
   for (const jobId of jobsWithDuePlans(reader, 0, nowMs)) {
     const some = anyPlanOf(reader, jobId);

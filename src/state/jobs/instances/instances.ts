@@ -2,7 +2,6 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { type JobName, type LogIndex, type NodeName, type WallMs, ZERO_INSTANT } from '../../../common/units.ts';
 import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { bindingOf } from '../../nodes/targets.ts';
 import { endStaleAlarms, relieveJob } from '../../problems/instance-problems.ts';
@@ -134,7 +133,6 @@ export function updateInstances(ledger: Ledger, first: number, edit: Edit, isRes
 
 /** Unlike an edit, enabling a job also ends its pause after failures. */
 function enableInstances(ledger: Ledger, job: JobRecord, { nowMs, index, out }: Edit): void {
-  if (!ledger.hasRules(release012Level)) return;
   for (const name of instanceNames(ledger.reads, job.name)) {
     const isMatched = ledger.nodeRows.row(job.name, nodeOfInstance(name)) !== undefined;
     applySetDisabled(ledger, { nowMs, name, disabled: false, next: isMatched ? job.next : null }, out, index);

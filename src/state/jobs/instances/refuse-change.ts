@@ -1,5 +1,4 @@
 import { jobName } from '../../../common/units.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import { type Refused, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf, parentsOf } from '../../runs/chains/after.ts';
@@ -57,7 +56,7 @@ function refuseSwitch(ledger: Ledger, stored: JobRecord): Refused | null {
     const waitsInPause = ledger.pauses.endedFor(name, Number.POSITIVE_INFINITY).length > 0;
     const isPlanned =
       upcomingPlans(ledger.runs.reads, { job: name, limit: 1 }).length > 0 ||
-      (hasDuePlans(ledger.runs.reads, name, ledger.nowMs) && ledger.hasRules(release012Level));
+      hasDuePlans(ledger.runs.reads, name, ledger.nowMs);
     if (job.openRuns + job.heldDeliveries > 0 || waitsInPause || isPlanned)
       return conflict(`${cannot} while a run of ${name} is running, waiting or planned: wait for it, or stop it`);
     if (job.unrepeated !== null) return conflict(`${cannot} while work of ${name} is not done: rerun or dismiss it`);

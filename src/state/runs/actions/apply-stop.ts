@@ -1,7 +1,6 @@
 import { executionId, type WallNs } from '../../../common/units.ts';
 import { stopExecution } from '../../jobs/apply-job.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { recordDroppedWork } from '../absences/absences.ts';
@@ -96,7 +95,5 @@ export function stopRun(ledger: Ledger, run: Run, work: readonly UnplacedWork[],
     if (record !== undefined) stopAttempt(ledger, record, retries.get(executionId(stamp, node)) ?? null, nowNs, out);
   }
   // The attempt that a retry repeats may no longer be stored.
-  for (const retry of work)
-    if (ledger.work(retry.job, retry.stamp) !== undefined && ledger.hasRules(release012Level))
-      dropRetry(ledger, retry, nowNs, out);
+  for (const retry of work) if (ledger.work(retry.job, retry.stamp) !== undefined) dropRetry(ledger, retry, nowNs, out);
 }

@@ -10,7 +10,7 @@ import {
   sortedStringMap,
   text,
 } from '../../../encoding/shapes.ts';
-import { oldestLevel, release012Level } from '../../machine/command-levels.ts';
+import { oldestLevel } from '../../machine/command-levels.ts';
 import { ending } from './endings.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
@@ -89,8 +89,8 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   retryDelayMs: oldestLevel,
   isReturned: oldestLevel,
   compressedBytes: oldestLevel,
-  warning: release012Level,
-  printedPasswords: release012Level,
+  warning: oldestLevel,
+  printedPasswords: oldestLevel,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

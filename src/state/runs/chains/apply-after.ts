@@ -3,7 +3,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import {
   eachPurposeOf,
@@ -26,7 +25,6 @@ import { block, isExpectedToRun, unblock } from './blocked-runs.ts';
 import { endOfCycle, type Occasion } from './cycle-end.ts';
 import { reopenLaterSteps } from './later-steps.ts';
 import { OpenCycles } from './open-cycles.ts';
-import { takePreviousDeadline } from './previous-deadlines.ts';
 import type { Cycle, ParentResult } from './records.ts';
 import { parentRunOf, resultOf } from './records.ts';
 import { keepStep } from './step-inputs.ts';
@@ -225,7 +223,7 @@ export function parentBegan(ledger: Ledger, parent: JobRecord, purpose: RunPurpo
 
 /** Called at the first deadline of a job's cycles. */
 export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: Change[]): void {
-  const child = ledger.hasRules(release012Level) ? ledger.job(name) : takePreviousDeadline(ledger, name, atMs);
+  const child = ledger.job(name);
   if (child === undefined) return;
   const cycles = new OpenCycles(ledger, child);
   const completed = cycles

@@ -6,7 +6,6 @@ import { blocksChild } from './after.ts';
 import { isExpectedToRun } from './blocked-runs.ts';
 import type { Join } from './join.ts';
 import { isHoliday, type Lack, skipsCycle, whyMissing } from './missing-parents.ts';
-import { previousLack } from './previous-deadlines.ts';
 import { type Cycle, type ParentResult, resultOf } from './records.ts';
 
 /** When a cycle is looked at. `last`: the result that has completed it. */
@@ -38,7 +37,7 @@ function endWithAll(join: Join, cycle: Cycle, { type, last }: Exclude<Occasion, 
   const mayStart = unwanted.length === 0 && !(isExcused && join.hasDefaultWithin);
   if (mayStart && !hasExpired(join, cycle, last)) {
     // Whoever removes a parent that has hung for a week doesn't expect seven runs.
-    const isOld = type === 'edit' && join.hasCurrentRules && !join.isCurrent(cycle);
+    const isOld = type === 'edit' && !join.isCurrent(cycle);
     return isOld ? blockedBy(join, []) : { type: 'starts' };
   }
   if (isExcused) return { type: 'lapses' };
@@ -53,7 +52,6 @@ function endWithAll(join: Join, cycle: Cycle, { type, last }: Exclude<Occasion, 
 function endWithoutAll(join: Join, cycle: Cycle): CycleEnd {
   const lacks = join.names.map((_, parent): Lack | 'none' => {
     const result = resultOf(cycle, parent);
-    if (!join.hasCurrentRules) return result === undefined ? previousLack(join, cycle, parent) : 'none';
     if (result === undefined || result.isRepeated) return whyMissing(join, cycle, parent);
     if (excusesCycle(join, cycle, result)) return 'excused';
     return join.isWanted(result) ? 'none' : 'lacking';
@@ -81,7 +79,7 @@ function withinText(join: Join, cycle: Cycle): string {
 function excusesCycle(join: Join, cycle: Cycle, result: ParentResult): boolean {
   const { parent, outcome, purpose } = result;
   const isSkipped = !join.isWanted(result) && !blocksChild(join.job, outcome);
-  if (!join.hasCurrentRules || !join.pairs.isDated(result)) return isSkipped;
+  if (!join.pairs.isDated(result)) return isSkipped;
   return (isSkipped && skipsCycle(join, parent)) || isHoliday(join, cycle, parent, purpose.forMs);
 }
 

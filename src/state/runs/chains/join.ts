@@ -1,6 +1,5 @@
 import { type JobName, jobName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isBelated } from '../launch/purposes.ts';
 import { defaultWithin, getParentWaitMs, lineOf, parentsOf, startsChild, waitForPairMs } from './after.ts';
@@ -11,7 +10,6 @@ import {
   rhythmsIn,
   storedCalendarDays,
   usualDistanceMs,
-  writtenOffsets,
 } from './leaders.ts';
 import { hasDueTime, pairsOf } from './pairs.ts';
 import { type Cycle, isDecided, type ParentResult } from './records.ts';
@@ -39,19 +37,14 @@ export class Join {
   readonly pairs: ReturnType<typeof pairsOf>;
   readonly withinMs: number;
   readonly hasDefaultWithin: boolean;
-  /** False while servers of release 0.11 have to make the same decisions. */
-  readonly hasCurrentRules: boolean;
 
   constructor(ledger: Ledger, job: JobRecord) {
     this.ledger = ledger;
     this.job = job;
-    this.hasCurrentRules = ledger.hasRules(release012Level);
     this.names = parentsOf(job).map(jobName);
     this.lines = this.names.map((parent) => lineOf(ledger, parent));
-    this.rhythms = this.names.map(
-      rhythmsIn(ledger, this.hasCurrentRules ? storedCalendarDays(ledger.runs.reads) : null),
-    );
-    this.offsetsMs = (this.hasCurrentRules ? offsetsFromLeader : writtenOffsets)(job, this.rhythms);
+    this.rhythms = this.names.map(rhythmsIn(ledger, storedCalendarDays(ledger.runs.reads)));
+    this.offsetsMs = offsetsFromLeader(job, this.rhythms);
     const ancestorIds = this.lines.map((line) => new Set(line.map(({ name }) => ledger.idOf(name))));
     this.pairs = pairsOf({ ancestorIds }, this.offsetsMs, leaderAmong(this.rhythms));
     this.withinMs = getParentWaitMs(job.after);
@@ -109,7 +102,7 @@ export class Join {
 
   /** Returns how long the results of a cycle wait for each other. */
   withinMsOf(cycle: Cycle): number {
-    if (!this.hasDefaultWithin || !this.hasCurrentRules) return this.withinMs;
+    if (!this.hasDefaultWithin) return this.withinMs;
     const usual = cycle.results.filter(
       (one) => this.pairs.isDated(one) && this.isUsualPair(cycle, one.parent, one.purpose.forMs),
     );
@@ -130,7 +123,7 @@ export class Join {
     const timely = cycle.results.filter(({ purpose }) => !isBelated(purpose));
     const wanted = timely.filter((one) => this.isWanted(one));
     // A due time belongs to a cycle even if its run has failed.
-    const expiring = wanted.length === 0 && this.hasCurrentRules ? timely.filter(this.pairs.isDated) : wanted;
+    const expiring = wanted.length === 0 ? timely.filter(this.pairs.isDated) : wanted;
     return Math.ceil(Math.min(...expiring.map(({ endedAtMs }) => endedAtMs)) + this.withinMsOf(cycle));
   }
 }

@@ -42,7 +42,7 @@ function reopenJoin(
   for (const step of steps) reopenCycle(cycles, step.purpose, resultsOfStep(ledger.runs.reads, join, step));
   const position = parentsOf(join).indexOf(parent.name);
   const waiting: RunPurpose[] = [];
-  for (const cycle of cycles.filter((one) => cycles.join.hasCurrentRules || !cycles.isSpare(one))) {
+  for (const cycle of cycles.filter(() => true)) {
     const waits = awaitRepetition(cycles, cycle, position, work);
     if (waits && cycle.repeats !== undefined) waiting.push(cycle.repeats);
   }

@@ -19,7 +19,7 @@ export interface Rhythm<Job> {
   readonly frequency: number;
 }
 
-/** Null for the rules before release 0.12, which ignore the days of calendars. */
+/** Null to ignore the days of calendars. */
 type CalendarDays = CalendarSource['days'] | null;
 
 export const storedCalendarDays =

@@ -3,7 +3,6 @@ import { wallMsOfInstant } from '../../../common/units.ts';
 import { shortGoDuration } from '../../../encoding/go-text.ts';
 import { countYearly } from '../../../schedule/yearly-count.ts';
 import type { JobDefinition, JobRecord, SubmittedJob } from '../../jobs/records.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { ParentCycle } from '../records.ts';
@@ -86,7 +85,6 @@ const nextMsOf = ({ next }: JobRecord): number => wallMsOfInstant(next);
 
 /** Called when a job has got other due times. Removes the offsets of the upgrade that don't fit them. */
 export function reviewLearnedOffsets(ledger: Ledger, moved: JobRecord, save: (job: JobRecord) => void): void {
-  if (!ledger.hasRules(release012Level)) return;
   const table = ledger.overlay.table('parentCycles');
   // The map grows while it is iterated.
   const later = new Map([[moved.name, moved]]);
@@ -102,12 +100,12 @@ export function reviewLearnedOffsets(ledger: Ledger, moved: JobRecord, save: (jo
   }
 }
 
-/** Returns the offsets that the upgrade has stored for a job, while they fit. For release 0.11, no changed schedule fits. */
-export function keptOffsets(reads: Jobs & Pick<TableReader, 'get'>, join: JobRecord, hasCurrentRules = true) {
+/** Returns the offsets that the upgrade has stored for a job, while they fit. */
+export function keptOffsets(reads: Jobs & Pick<TableReader, 'get'>, join: JobRecord) {
   const learned = join.after?.offsets == null ? undefined : reads.get('parentCycles', join.name);
   if (learned === undefined) return undefined;
   const isUnchanged = learned.every(({ job }) => learnedDueMs(reads, learned, job) !== undefined);
-  const fit = isUnchanged || (hasCurrentRules && outdatedOffsets(reads, join, nextMsOf).length === 0);
+  const fit = isUnchanged || outdatedOffsets(reads, join, nextMsOf).length === 0;
   return fit ? join.after?.offsets : undefined;
 }
 
@@ -115,8 +113,8 @@ export function keptOffsets(reads: Jobs & Pick<TableReader, 'get'>, join: JobRec
 export function withLearnedOffsets(ledger: Ledger, job: SubmittedJob, stored: JobRecord | undefined): SubmittedJob {
   if (stored?.after?.offsets == null) return job;
   const given = job.after?.offsets ?? undefined;
-  const kept = Object.entries(keptOffsets(ledger.reads, stored, ledger.hasRules(release012Level)) ?? {}).filter(
-    ([parent]) => job.after?.jobs.includes(parent),
+  const kept = Object.entries(keptOffsets(ledger.reads, stored) ?? {}).filter(([parent]) =>
+    job.after?.jobs.includes(parent),
   );
   const offsets = Object.fromEntries(kept);
   if (kept.length > 0 && job.after !== null && given === undefined) return { ...job, after: { ...job.after, offsets } };

@@ -5,7 +5,6 @@ import { listOf, long, record, type Static, sortedStringMap, text } from '../../
 import { noNode } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
@@ -55,14 +54,8 @@ export function runsOfWork(reads: Pick<Reads, 'scan'>, job: JobName, work: WorkR
   return runs;
 }
 
-/** Returns why a step can't be marked as done. Null if it can. Release 0.11 corrects no values, and knows no nodes. */
-export function markDoneError(
-  reads: Reads,
-  job: JobRecord,
-  work: WorkRef,
-  values: StringMap,
-  hasCurrentRules = true,
-): string | null {
+/** Returns why a step can't be marked as done. Null if it can. */
+export function markDoneError(reads: Reads, job: JobRecord, work: WorkRef, values: StringMap): string | null {
   const { name } = job;
   const runs = runsOfWork(reads, name, work);
   const isRunning = (run: Run): boolean =>
@@ -74,12 +67,12 @@ export function markDoneError(
   const last = runs.at(-1);
   const children = childrenOf(reads, job);
   if (listed === undefined && last?.result === 'succeeded' && !isPart(last.purpose)) {
-    if (!hasCurrentRules || !isCorrection(reads, last, values)) return `${name} has already succeeded for this cycle`;
+    if (!isCorrection(reads, last, values)) return `${name} has already succeeded for this cycle`;
     const busy = children.find((child) => runsOfWork(reads, child.name, work).some(({ result }) => result === null));
     if (busy !== undefined) return `${busy.name} is running with the earlier values: wait for it, or stop it`;
   }
   const bound = children.find(followsParentNodes);
-  if (bound === undefined || (hasCurrentRules && nodesOfMarkedStep(reads, name, work).length > 0)) return null;
+  if (bound === undefined || nodesOfMarkedStep(reads, name, work).length > 0) return null;
   return `${bound.name} runs on the nodes of ${name}, so ${name} has to run: use a rerun`;
 }
 
@@ -95,7 +88,7 @@ export function applyMarkDone(ledger: Ledger, command: Static<typeof markDoneFie
   const job = ledger.job(name);
   if (job === undefined) return refusalOf(name, because('job_missing', name));
   const work = wholeOf(command.purpose);
-  const error = markDoneError(ledger.reads, job, work, values, ledger.hasRules(release012Level));
+  const error = markDoneError(ledger.reads, job, work, values);
   if (error !== null) return refused('step_conflict', error);
   dropWaitingAttempts(ledger, name, work, nowNs, out);
   const listed = findUnrepeated(ledger.runs.reads, ledger.job(name) ?? job, work);

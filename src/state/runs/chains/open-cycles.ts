@@ -4,7 +4,6 @@ import { isBelated, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { isPoll } from './after.ts';
 import { findUnheardLead } from './missing-parents.ts';
-import { keepsPreviousDeadline } from './previous-deadlines.ts';
 import type { Cycle, ParentResult } from './records.ts';
 import { isDecided, resultOf } from './records.ts';
 import { endWithoutResult, reopenCycle } from './repeated-results.ts';
@@ -25,8 +24,7 @@ export class OpenCycles extends StoredCycles {
     const isSame = (one: ParentResult): boolean =>
       one.parent === result.parent && isSameWork(one.purpose, result.purpose);
     // An edit or a calendar may have made another parent the leader, whose used results must begin no second cycle.
-    if (this.join.hasCurrentRules)
-      this.drop(({ isUsed, results }) => isUsed === true && results.every(this.#pairs.leads));
+    this.drop(({ isUsed, results }) => isUsed === true && results.every(this.#pairs.leads));
     const same = this.filter(({ results }) => results.some(isSame));
     const { reads } = this.ledger.runs;
     const stepOf = ({ repeats }: Cycle) => repeats && findStep(reads, this.job.name, repeats);
@@ -54,7 +52,7 @@ export class OpenCycles extends StoredCycles {
   replaceStandIns(result: ParentResult): void {
     const { reads } = this.ledger.runs;
     const hasInputs = (this.join.lines[result.parent]?.length ?? 0) > 1;
-    if (!this.join.hasCurrentRules || !hasInputs || !isBelated(result.purpose) || !this.join.isWanted(result)) return;
+    if (!hasInputs || !isBelated(result.purpose) || !this.join.isWanted(result)) return;
     for (const step of readSteps(reads, this.job.name)) {
       const results = resultsOfStep(reads, this.job, step);
       const used = resultOf({ results }, result.parent)?.purpose;
@@ -77,7 +75,6 @@ export class OpenCycles extends StoredCycles {
 
   /** Called after an edit. If another parent leads now, its results are cycles, and gather the spares that belong to them. */
   regroup(): void {
-    if (!this.join.hasCurrentRules) return;
     for (const { isLapsed: _, ...spare } of this.filter((one) => this.isSpare(one) && this.join.isCurrent(one)))
       this.put(spare);
     for (const cycle of this.filter((one) => this.join.stateOf(one) === 'waiting' && !one.isUsed)) {
@@ -89,7 +86,7 @@ export class OpenCycles extends StoredCycles {
   /** Begins the cycles of those spares whose leader has never reported. Returns those that are complete then. */
   addUnheardLeads(spares: readonly Cycle[], atMs: WallMs): readonly (readonly [Cycle, ParentResult])[] {
     const { leader: parent } = this.#pairs;
-    if (!this.join.hasCurrentRules || parent === undefined) return [];
+    if (parent === undefined) return [];
     return spares.flatMap((spare) => {
       const purpose = findUnheardLead(this.join, spare, this.cycles);
       if (purpose === undefined) return [];
@@ -120,7 +117,7 @@ export class OpenCycles extends StoredCycles {
   #keepDated(result: ParentResult, entered: readonly Cycle[]): void {
     const isEnough = (cycle: Cycle): boolean => this.isSpare(cycle) || !this.#pairs.servesOthers(result, cycle);
     this.#dropUnneededSpares(result.parent);
-    const isUsed = entered.length > 0 && this.join.hasCurrentRules;
+    const isUsed = entered.length > 0;
     if (!entered.some(isEnough)) this.enter({ ...this.begin(), ...(isUsed && { isUsed }) }, result);
   }
 
@@ -169,7 +166,7 @@ export class OpenCycles extends StoredCycles {
     // A new run of a common ancestor can only stand in for branches that have failed, beside a parent of another chain.
     const mayRepair = isDue && cycle.results.some((one) => relationOf(one, result) !== 'apart');
     // What a poll finds too late still enters its night, so that the night is listed, and can be repaired.
-    const mayBeLate = this.join.hasCurrentRules && isDue && kindOf(result) === 'latest' && this.join.isWanted(result);
+    const mayBeLate = isDue && kindOf(result) === 'latest' && this.join.isWanted(result);
     return cycle.results.every((one) => {
       if (relationOf(one, result) === 'apart') return mayRepair && !this.join.isWanted(one);
       if (one.parent === result.parent) return true;
@@ -183,7 +180,7 @@ export class OpenCycles extends StoredCycles {
     for (const spare of this.filter(this.isSpare).toReversed()) {
       const taken = spare.results.filter((result) => this.#belongsTo(cycle, result, arrived));
       if (taken.length === 0) continue;
-      if (spare.isChanged && this.join.hasCurrentRules) cycle = { ...cycle, isChanged: true };
+      if (spare.isChanged) cycle = { ...cycle, isChanged: true };
       for (const result of taken) cycle = this.enter(cycle, result);
       const isKept = (one: ParentResult) => !this.#pairs.isDated(one) || this.#pairs.servesOthers(one, cycle);
       if (spare.results.some(isKept)) this.put({ ...spare, isUsed: true });
@@ -229,7 +226,7 @@ export class OpenCycles extends StoredCycles {
     const current = this.filter(
       (one) => this.join.isCurrent(one) && !hasGivenUp(one) && !one.isUsed && one.results.some(isArrived),
     );
-    const latest = current.at(-1) ?? this.cycles.findLast((one) => keepsPreviousDeadline(this.join, one));
+    const latest = current.at(-1);
     if (latest === undefined) return null;
     const cycles = this.isSpare(latest) ? [latest, ...current.filter(this.isSpare)] : [latest];
     const arrived = cycles.flatMap(({ results }) => results.filter(isArrived));

@@ -25,10 +25,9 @@ export function findParentNodes(
   reads: Reads,
   child: JobRecord,
   run: Pick<Run, 'startedBy' | 'purpose'>,
-  hasCurrentRules = true,
 ): readonly NodeName[] {
   const parentRun = findParentRun(reads, child, run);
-  const stored = parentRun === undefined ? [] : nodesOfParentRun(reads, parentRun, hasCurrentRules);
+  const stored = parentRun === undefined ? [] : nodesOfParentRun(reads, parentRun);
   const trigger = findTrigger(reads, child, run);
   const copied = trigger === undefined ? [] : copiedParts(reads, copiesOf(reads, child.name, run.purpose), trigger);
   return [...new Set([...stored, ...copied.map(({ node }) => node)])].sort();
@@ -54,11 +53,9 @@ export function copiedParts(reads: Reads, copies: readonly ResultCopy[], parent:
   return earlier.parts.filter(({ hasFailed }) => !hasFailed);
 }
 
-export function nodesOfParentRun(reads: Reads, parentRun: Run, hasCurrentRules = true): readonly NodeName[] {
+export function nodesOfParentRun(reads: Reads, parentRun: Run): readonly NodeName[] {
   const { job, purpose, startedBy } = parentRun;
-  // For release 0.11, a step that was marked as done has no nodes.
-  if (hasCurrentRules && startedBy?.how === 'done' && purpose !== undefined)
-    return nodesOfMarkedStep(reads, job, purpose);
+  if (startedBy?.how === 'done' && purpose !== undefined) return nodesOfMarkedStep(reads, job, purpose);
   return nodesOfRun(reads, parentRun, nodesBeforeRepair(reads, parentRun));
 }
 

@@ -1,17 +1,15 @@
 import { jobName, type NodeName, type WallMs, type WallNs, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
 import { openParts } from '../absences/absent-parts.ts';
 import { startedByParents } from '../entrance/requests.ts';
 import { isPart, isSameWork, partOf, purposeOf, repairing, wholeOf } from '../launch/purposes.ts';
-import { listsAtOnce } from '../planned/plan-holds.ts';
 import type { EndedRun, Run, RunParent } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
+import { findUnrepeated, shortLists, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 import { childrenOf, parentsOf } from './after.ts';
 import type { ChildStart } from './apply-after.ts';
 import { copiesOf, findParentNodes, findParentRun, followsParentNodes, nodesOfRun, runsFor } from './parent-nodes.ts';
@@ -47,7 +45,7 @@ export function findParentParts(ledger: Ledger, child: JobRecord, of: ChildWork)
 /** Returns the nodes on which a run of a child starts, and those on which it has to wait for its parent. */
 export function nodesOfChild(ledger: Ledger, child: JobRecord, run: Run) {
   const { purpose, startedBy } = run;
-  const found = findParentNodes(ledger.reads, child, run, ledger.hasRules(release012Level));
+  const found = findParentNodes(ledger.reads, child, run);
   if (purpose === undefined) return { nodes: found, absent: [] };
   if (isPart(purpose)) return { nodes: purpose.nodes, absent: [] };
   const parentRun = findParentRun(ledger.reads, child, run);
@@ -98,7 +96,9 @@ export function passOnParts(
         admitNodes(ledger, child, open, open.absentNodes?.filter(isDone) ?? [], wallNsOf(nowMs), out);
     const isJoin = parentsOf(child).length > 1;
     const same = findUnrepeated(ledger.runs.reads, child, listed.purpose);
-    const others = isJoin ? unrepeatedRuns(ledger.runs.reads, child.name, listsAtOnce(ledger, child.name)) : [];
+    const others = isJoin
+      ? unrepeatedRuns(ledger.runs.reads, child.name, shortLists(ledger.runs.reads, child.name))
+      : [];
     const own = isJoin ? others.concat(same ?? []).find(followsThis) : same;
     const nodes = own?.nodes?.filter(isDone) ?? [];
     if (own === undefined || nodes.length === 0) continue;

@@ -1,5 +1,4 @@
 import type { JobRecord } from '../../jobs/records.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
 import { isPart } from '../launch/purposes.ts';
@@ -38,7 +37,7 @@ export const readPassed = (ledger: Ledger, run: RunParent): ParentRun => parentR
 /** Adds what a rerun of planned work needs from the runs of the parents, so that retention can delete these. */
 export function withPassedResults(ledger: Ledger, { passed: given, ...listed }: UnrepeatedRun): UnrepeatedRun {
   const { job, purpose, state, follows } = listed;
-  if (follows === undefined || !isPlannedWork(purpose) || !ledger.hasRules(release012Level)) return listed;
+  if (follows === undefined || !isPlannedWork(purpose)) return listed;
   const needsNodes = followsParentNodes(ledger.job(job));
   if (state === 'blocked' && !needsNodes) return { ...listed, passed: [] };
   const kept = given ?? copiesOf(ledger.runs.reads, job, purpose);

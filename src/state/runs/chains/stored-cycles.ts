@@ -11,7 +11,6 @@ import { unblock } from './blocked-runs.ts';
 import { cycleKey, readCycles } from './cycle-reads.ts';
 import { Join } from './join.ts';
 import { hasDueTime } from './pairs.ts';
-import { withPreviousDeadline } from './previous-deadlines.ts';
 import type { Cycle, ParentResult } from './records.ts';
 
 export const limits = {
@@ -50,20 +49,17 @@ export abstract class StoredCycles {
 
   /** Returns the cycles whose time is up. */
   expiredAt(atMs: WallMs): readonly Cycle[] {
-    const { join } = this;
-    const deadlineOf = (cycle: Cycle): number =>
-      join.hasCurrentRules ? this.#deadlineOf(cycle, atMs) : join.expiryMsOf(cycle);
-    return this.cycles.filter((cycle) => deadlineOf(cycle) <= atMs);
+    return this.cycles.filter((cycle) => this.#deadlineOf(cycle, atMs) <= atMs);
   }
 
   /** All postponed cycles of a job get the same time, so that one command checks them. */
   postpone(cycle: Cycle, nowMs: number): void {
     const stepMs = Math.ceil(Math.max(1_000, Math.min(this.join.withinMs, RECHECK_MS)));
-    if (this.join.hasCurrentRules) this.put({ ...cycle, deadlineMs: wallMs(nowMs - (nowMs % stepMs) + stepMs) });
+    this.put({ ...cycle, deadlineMs: wallMs(nowMs - (nowMs % stepMs) + stepMs) });
   }
 
   lapse(cycle: Cycle): void {
-    if (this.join.hasCurrentRules) this.put({ ...cycle, isLapsed: true });
+    this.put({ ...cycle, isLapsed: true });
   }
 
   begin(): Cycle {
@@ -105,16 +101,14 @@ export abstract class StoredCycles {
     const byValue = this.cycles.toSorted((a, b) => Number(a.blocked !== undefined) - Number(b.blocked !== undefined));
     const dropped = new Set(byValue.slice(0, -limits.cyclesPerJob));
     this.drop((cycle) => dropped.has(cycle));
-    if (this.join.hasCurrentRules) this.#setDeadlines(nowMs);
+    this.#setDeadlines(nowMs);
     const table = this.ledger.overlay.table('cycles');
     const before = new Set(this.stored);
     const now = new Set(this.cycles);
     for (const cycle of before) if (!now.has(cycle)) table.delete(cycleKey(name, cycle.ordinal), cycle);
     for (const cycle of now) if (!before.has(cycle)) table.put(cycleKey(name, cycle.ordinal), cycle);
     const job = this.ledger.job(name) ?? this.job;
-    const waitsFor = this.join.hasCurrentRules
-      ? this.waitsFor()
-      : withPreviousDeadline(this.join, this.cycles, this.waitsFor(), nowMs);
+    const waitsFor = this.waitsFor();
     if (JSON.stringify(waitsFor) !== JSON.stringify(job.waitsFor)) this.ledger.changeProgress(job, { waitsFor });
   }
 

@@ -3,7 +3,6 @@ import { epoch, type NodeName, type Stamp, wallMsOf, wallNsOf } from '../../../c
 import { noNode } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { continueLatestRun } from '../../reruns/node-parts.ts';
 import { restartInterval } from '../../schedules/interval-after-end.ts';
@@ -208,7 +207,7 @@ function storeRun(
   } = given;
   const nowMs = wallMsOf(given.nowNs);
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
-  const purpose = choosePurpose(ledger, job, given, runStamp);
+  const purpose = choosePurpose(job, given, runStamp);
   const details = {
     input,
     startedBy,
@@ -239,12 +238,12 @@ function storeRun(
 }
 
 /** The time until the next due time defines the cycles of children, and the catch-up window of each run that repeats this one. */
-const needsGap = (ledger: Ledger, { dependentJobs }: JobRecord, { windowMs }: NewRun): boolean =>
-  dependentJobs !== null || (windowMs !== undefined && ledger.hasRules(release012Level));
+const needsGap = ({ dependentJobs }: JobRecord, { windowMs }: NewRun): boolean =>
+  dependentJobs !== null || windowMs !== undefined;
 
 /** Undefined if `purposeOf` can derive it, so that frequent scheduled runs don't store it. */
-function choosePurpose(ledger: Ledger, job: JobRecord, given: NewRun, runStamp: Stamp): RunPurpose | undefined {
+function choosePurpose(job: JobRecord, given: NewRun, runStamp: Stamp): RunPurpose | undefined {
   const { cause, purpose, scheduledAtMs, plan, key } = given;
-  if (isTrialRun(given) || (cause === 'schedule' && !needsGap(ledger, job, given))) return undefined;
+  if (isTrialRun(given) || (cause === 'schedule' && !needsGap(job, given))) return undefined;
   return purpose ?? (plan === undefined ? forRequest(scheduledAtMs, runStamp, key) : forPlan(scheduledAtMs, plan));
 }

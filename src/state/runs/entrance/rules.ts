@@ -5,7 +5,6 @@ import { canHoldCycle, isDeliveredCycle } from '../../inbound/held-deliveries.ts
 import { mayHaveMissedPing } from '../../inbound/outages.ts';
 import { findParameterWithoutValue } from '../../jobs/params.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../jobs/records.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { activePauses } from '../../pauses/pause-rules.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -272,7 +271,7 @@ function checkForbid(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obs
 function checkTurn(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
   if (!isExclusive(job)) return null;
   // These steps are manual runs, to which `concurrency` doesn't apply.
-  if (origin.type === 'rerun' && origin.kind === 'nodes' && ledger.hasRules(release012Level)) return null;
+  if (origin.type === 'rerun' && origin.kind === 'nodes') return null;
   const runsAfterPause = ledger.pauses.endedFor(job.name, wallMsOf(run.nowNs)).length > 0;
   return countActiveRuns(ledger, job) > 0 || runsAfterPause ? { type: 'turn' } : null;
 }
@@ -296,7 +295,7 @@ function checkNode(ledger: Ledger, job: JobRecord, { origin }: StartRequest): Ob
   if (command.targets.length > 0) return null;
   if (!followsParentNodes(job) || command.input?.node !== undefined)
     return stoppedBy(missingNodeReason(job.name, command));
-  const [node] = findParentNodes(ledger.reads, job, {}, ledger.hasRules(release012Level));
+  const [node] = findParentNodes(ledger.reads, job, {});
   return stoppedBy(node === undefined ? unknownParentNode(job) : because('parent_node_away', node));
 }
 

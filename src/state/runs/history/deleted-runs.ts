@@ -8,7 +8,6 @@ import {
   wallMsOf,
 } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { correctedState } from '../attempts/attempt-state.ts';
 import type { FinishItem } from '../command-fields.ts';
@@ -136,7 +135,7 @@ export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: F
   const before = open === undefined ? runs.get(lostRunKey(runStamp)) : undefined;
   if (before === undefined || before.result === null) return;
   const run = withResult({ ...countLateSuccess(before, lost), job }, before.endedAtMs);
-  if (ledger.hasRules(release012Level)) planEnded(ledger.runs, run);
+  planEnded(ledger.runs, run);
   noteSuccessOfDeleted(ledger, run, lost.node);
   runs.put(lostRunKey(runStamp), run);
   ledger.runs.days.takeBack({ ...before, job });

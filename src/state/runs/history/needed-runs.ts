@@ -1,7 +1,6 @@
 import type { Stamp } from '../../../common/units.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -73,13 +72,12 @@ function otherPartsOf(
 ): readonly Run[] {
   const needed = [...stamps].flatMap((runStamp) => reads.get('runs', keyOfRun(name, runStamp)) ?? []);
   const divided = needed.filter((run) => isBelated(run.purpose) || (run.absentNodes ?? run.failedNodes) !== undefined);
-  const hasCurrentRules = (reads.single('ruleLevel') ?? 0) >= release012Level;
   // Thousands of planned runs can be for the same time.
-  const keyOf = (work: WorkRef): string => `${work.forMs} ${hasCurrentRules && isPlannedWork(work) ? work.id : ''}`;
+  const keyOf = (work: WorkRef): string => `${work.forMs} ${isPlannedWork(work) ? work.id : ''}`;
   const dividedWork = new Set(divided.flatMap((run) => purposeOf(run) ?? []).map(keyOf));
   // If a user has stopped the parent on some nodes, the child isn't listed as blocked, but a rerun will still start it.
   const isPartlyDone = (listed?: UnrepeatedRun): boolean => listed?.nodes !== undefined && listed.wasDone !== true;
-  const isLong = unrepeated !== null && hasCurrentRules && hasManyUndonePlans(reads, name);
+  const isLong = unrepeated !== null && hasManyUndonePlans(reads, name);
   const lists = isLong ? 'limited' : listsWith(reads, name, 'withNodes');
   const listed = unrepeated === null ? [] : unrepeatedRuns(reads, name, lists);
   for (const { purpose } of listed.filter(isPartlyDone)) dividedWork.add(keyOf(purpose));

@@ -3,7 +3,6 @@ import { crc32c } from '../../../encoding/crc32c.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -84,7 +83,7 @@ export function isTurnToSearch(ledger: Ledger, job: JobRecord, run: Run): boolea
   // The attempts of an open run can't be deleted, so a search for each of its thousand nodes would only read them again.
   if (run.more !== undefined && !isPowerOfTwo(run.more.count)) return false;
   // The same goes for the attempts of many runs that wait for their retries.
-  const sleepers = ledger.hasRules(release012Level) ? countProtectedSleepers(ledger.runs.reads, job) : 0;
+  const sleepers = countProtectedSleepers(ledger.runs.reads, job);
   const waiting = job.openRuns - job.executionsRunning + sleepers;
   if (waiting > MANY_OPEN_RUNS) return job.executionsKept % MANY_OPEN_RUNS === 0;
   if (job.dependentJobs === null) return true;

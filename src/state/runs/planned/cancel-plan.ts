@@ -1,7 +1,6 @@
 import { type JobName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { settleRun } from '../entrance/enter-run.ts';
@@ -14,7 +13,7 @@ import { takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork, markRetryCancelled, repeatedBy } from '../waiting/drop-work.ts';
 import { findDue, hasJob, planOfKey, readOwn } from './find-plan.ts';
-import { redateCancellation, settlingMs } from './plan-expiry.ts';
+import { redateCancellation } from './plan-expiry.ts';
 import { isEndedState, planTransitions } from './plan-state.ts';
 import {
   asOwnRecord,
@@ -33,8 +32,7 @@ export function applyCancelPlannedRun(
   out: Change[],
 ): CommandResult {
   const { reads } = ledger.runs;
-  const ofDeleted =
-    jobId !== undefined && ledger.hasRules(release012Level) ? readOwn(reads, { jobId, id: ref.id }) : undefined;
+  const ofDeleted = jobId !== undefined ? readOwn(reads, { jobId, id: ref.id }) : undefined;
   const plan = ofDeleted ?? findDue(reads, ref) ?? planOfKey(reads, ref.job, ref.id);
   if (plan === undefined) return refused('planned_run_not_found', '');
   return cancelPlan(ledger, plan, out) ? DONE : refused('planned_run_started', '');
@@ -60,7 +58,7 @@ export function cancelPlan(ledger: Ledger, plan: Plan, out: Change[]): boolean {
   if (planTransitions[state].cancel === undefined || run.result === 'succeeded') return false;
   const job = hasJob(ledger.runs.reads, run) ? ledger.job(run.job) : undefined;
   if (!isEndedState(state) && (!hasBegun(run) || job === undefined)) return cancelUnopened(ledger, plan);
-  if (job === undefined) return ledger.hasRules(release012Level) && cancelOfDeleted(ledger, plan);
+  if (job === undefined) return cancelOfDeleted(ledger, plan);
   if (run.plan.retry !== undefined) reopenSleeper(ledger, plan, out);
   const open = openRunsFor(ledger, job, run);
   const waiting = waitingAttemptsOf(ledger, job.name, open);
@@ -72,9 +70,8 @@ export function cancelPlan(ledger: Ledger, plan: Plan, out: Change[]): boolean {
 
 function cancelUnopened(ledger: Ledger, plan: Plan): boolean {
   const { run } = plan;
-  const nowMs = settlingMs(ledger);
-  const endedAtMs = ledger.hasRules(release012Level) ? nowMs : wallMs(Math.max(run.scheduledAtMs, nowMs));
-  ledger.runs.plans.change(plan, 'cancel', withoutStart(run, because('cancelled', ledger.requester), endedAtMs));
+  const nowMs = ledger.nowMs;
+  ledger.runs.plans.change(plan, 'cancel', withoutStart(run, because('cancelled', ledger.requester), nowMs));
   redateCancellation(ledger.runs, run.plan, nowMs);
   return true;
 }
@@ -88,7 +85,7 @@ function cancelOfDeleted(ledger: Ledger, plan: Plan): boolean {
 function cancelAfterAttempt(ledger: Ledger, plan: Plan, out: Change[]): void {
   const { run, home } = plan;
   const job = ledger.job(run.job);
-  if (job === undefined || run.result === 'succeeded' || !ledger.hasRules(release012Level)) return;
+  if (job === undefined || run.result === 'succeeded') return;
   const marked = { ...run, plan: { ...run.plan, cancelledBy: ledger.requester } };
   if (home === 'job') ledger.runs.put(marked);
   ledger.runs.plans.change(plan, 'annotate', marked, home);
@@ -132,7 +129,7 @@ export function markCancelled(ledger: Ledger, run: PlannedRecord, who: string): 
 }
 
 function storeCancelled(ledger: Ledger, ended: Plan, who: string): boolean {
-  const plan = { ...ended.run.plan, settledMs: settlingMs(ledger) };
+  const plan = { ...ended.run.plan, settledMs: ledger.nowMs };
   return ledger.runs.plans.change(
     ended,
     'cancel',

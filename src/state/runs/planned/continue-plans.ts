@@ -1,7 +1,6 @@
 import { type JobName, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { findRecord } from '../unrepeated/unrepeated-reads.ts';
@@ -10,7 +9,6 @@ import { planOfKey } from './find-plan.ts';
 import { reviewPlanHold } from './plan-holds.ts';
 import { isEndedState } from './plan-state.ts';
 import { isCancelled, type Plan, workOfPlan } from './planned-record.ts';
-import { startWaitingPlans } from './previous-rules/waiting-list.ts';
 import { continueSweeps } from './sweep-plans.ts';
 
 /** Called after each command, whose changes begin at position `first`. */
@@ -21,7 +19,6 @@ export function continuePlans(ledger: Ledger, out: Change[], first: number): voi
       else if (change.type === 'jobRenamed') reviewPlanHold(ledger, change.to);
     }
   continueSweeps(ledger, wallNsOf(ledger.nowMs), out);
-  startWaitingPlans(ledger, out);
 }
 
 /**
@@ -38,7 +35,7 @@ export function reviewPlans(ledger: Ledger): readonly JobName[] {
     if (job === undefined || plan === undefined) continue;
     if (plan.run.scheduledAtMs === work.forMs) review(ledger, job, plan);
     // The key was planned again during a rerun, and its new run takes the place of this work.
-    else if (ledger.hasRules(release012Level)) takeUnrepeated(ledger, name, work);
+    else takeUnrepeated(ledger, name, work);
   }
   const jobs = new Set([...plans.unreviewed.values()].map(({ job }) => job));
   plans.unreviewed.clear();
@@ -54,7 +51,7 @@ function review(ledger: Ledger, job: JobRecord, plan: Plan): void {
   }
   // An undone deletion brings back the list as it was, but the run may still be running, or was cancelled since.
   const isOutdated = !isEndedState(state) || isCancelled(run);
-  if (isOutdated && ledger.hasRules(release012Level)) takeUnrepeated(ledger, job.name, workOfPlan(run));
+  if (isOutdated) takeUnrepeated(ledger, job.name, workOfPlan(run));
   else if (run.plan.cancelledBy !== undefined) markCancelled(ledger, run, run.plan.cancelledBy);
   else if (state === 'settled') plans.change(plan, 'list', run, home);
 }

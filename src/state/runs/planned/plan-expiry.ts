@@ -1,5 +1,4 @@
-import { type WallMs, wallMsOf } from '../../../common/units.ts';
-import { release012Level } from '../../machine/command-levels.ts';
+import type { WallMs } from '../../../common/units.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { retentionAgeMs } from '../history/retention.ts';
 import { hasJob, readOwn } from './find-plan.ts';
@@ -17,10 +16,6 @@ const settledMsOf = ({ plan, endedAtMs }: PlannedRecord): number =>
 /** Whether the key may be used for another run, although the result of this one is still stored. */
 export const isKeyFree = ({ state, run }: Plan, nowMs: WallMs): boolean =>
   state === 'settled' && nowMs >= settledMsOf(run) + limits.endedPlanMs;
-
-/** Returns the time from which a run that the current command settles expires. On an idle server, the last stamp can be days old. */
-export const settlingMs = (ledger: Ledger): WallMs =>
-  ledger.hasRules(release012Level) ? ledger.nowMs : wallMsOf(ledger.lastStampNs);
 
 /** Release 0.11 gives a cancelled run its planned time as its end, which can be years away. Lets it expire from now on. */
 export function redateCancellation({ plans, reads }: PlanStores, ref: PlanRef, nowMs: WallMs): void {
@@ -41,7 +36,7 @@ export function removeExpiredPlans(ledger: Ledger, nowMs: WallMs, most: number):
     index.visit(list, (key) => {
       const ref = parseListKey(key);
       plans.firstExpiryMs = Math.min(plans.firstExpiryMs, ref.atMs);
-      if (ref.atMs > nowMs || (list === planLists.cancelled && !ledger.hasRules(release012Level))) return false;
+      if (ref.atMs > nowMs) return false;
       index.delete(key);
       expire(ledger, ref, nowMs);
       left -= 1;
@@ -69,8 +64,7 @@ function expire(ledger: Ledger, ref: PlanRef, nowMs: WallMs): void {
 
 function keptUntilMs(ledger: Ledger, { state, run }: Plan, nowMs: WallMs): number {
   const job = hasJob(ledger.runs.reads, run) ? ledger.job(run.job) : undefined;
-  const isCurrent = ledger.hasRules(release012Level);
-  if (state === 'not_done' && (job !== undefined || isCurrent)) return nowMs + limits.endedPlanMs;
-  const cancelledMs = isCurrent && isCancelled(run) ? run.plan.settledMs : undefined;
+  if (state === 'not_done') return nowMs + limits.endedPlanMs;
+  const cancelledMs = isCancelled(run) ? run.plan.settledMs : undefined;
   return (cancelledMs ?? settledMsOf(run)) + Math.max(limits.endedPlanMs, (job && retentionAgeMs(job)) ?? 0);
 }

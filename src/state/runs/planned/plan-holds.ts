@@ -2,7 +2,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { type NodeName, wallMsOf } from '../../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -116,12 +115,8 @@ export function reviewPlanHold(ledger: Ledger, name: JobName): void {
 
 /** Called for a run whose job is missing. It may have outlived the erasure, or stem from a release that erased nothing. */
 export function checkDeletion(ledger: Ledger, { job, plan }: PlannedRecord): void {
-  if (ledger.hasRules(release012Level)) ledger.changes.mayBeFinal(job, plan.jobId);
+  ledger.changes.mayBeFinal(job, plan.jobId);
 }
-
-/** Returns the lists of work that is not done which one command can go through. */
-export const listsAtOnce = (ledger: Ledger, job: JobName): Lists =>
-  ledger.hasRules(release012Level) ? shortLists(ledger.runs.reads, job) : 'all';
 
 /** If many planned runs are not done, begins a sweep that removes those before some work. Returns the lists that it leaves to the caller. */
 export function unlistPlansInSteps(
@@ -131,7 +126,7 @@ export function unlistPlansInSteps(
   reason: Reason | null,
   doneOn: () => readonly NodeName[] | null = () => null,
 ): Lists {
-  const lists = listsAtOnce(ledger, job);
+  const lists = shortLists(ledger.runs.reads, job);
   if (lists === 'all') return lists;
   const sweeps = ledger.overlay.table('planSweeps');
   const known = sweeps.get(ledger.idOf(job));
@@ -146,7 +141,7 @@ export function unlistPlansInSteps(
 
 /** The same for a node that was removed, which these runs must no longer name. */
 export function forgetNodeInSteps(ledger: Ledger, job: JobName, node: NodeName): Lists {
-  const lists = listsAtOnce(ledger, job);
+  const lists = shortLists(ledger.runs.reads, job);
   if (lists === 'all') return lists;
   const sweeps = ledger.overlay.table('planSweeps');
   const known = sweeps.get(ledger.idOf(job));

@@ -1,4 +1,4 @@
-import type { JobName, WallNs } from '../../../common/units.ts';
+import type { JobName } from '../../../common/units.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import type { Run, WorkRef } from '../records.ts';
 import {
@@ -20,8 +20,6 @@ const redatingEvents: ReadonlySet<PlanEvent> = new Set(['plan', 'succeed', 'fail
 
 /** Writes planned runs and their indexes. The time that a change takes doesn't depend on their number. */
 export class PlanLedger {
-  /** The jobs whose queues may have ceased to be full in the current command. Only for the rules of release 0.11. */
-  readonly relieved = new Map<JobName, WallNs>();
   /** The keys whose runs or entries in the list of work that is not done have changed in the current command. */
   readonly unreviewed = new Map<string, { readonly job: JobName; readonly id: string; readonly work: WorkRef }>();
 

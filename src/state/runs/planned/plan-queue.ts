@@ -1,12 +1,10 @@
 import { type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { planKeyOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
-import { setSurplusAside } from './previous-rules/surplus-sleepers.ts';
 import { planOnlyAwaiting, setAside } from './sleeping-retries.ts';
 
 /*
@@ -24,12 +22,6 @@ export function roomForPlans({ openRuns }: JobRecord, wanted: number, countRetri
 export const isQueueFull = (ledger: Ledger, job: JobRecord): boolean =>
   roomForPlans(job, 1, () => ledger.countPendingRetries(job.name)) === 0;
 
-/** Called when any run of a job has ended, or has begun to sleep. */
-export function runLeftQueue(ledger: Ledger, { name, openRuns }: JobRecord, nowNs: WallNs): void {
-  const almostFull = runLimits.queuedExecutionsPerJob - 1;
-  if (openRuns >= almostFull && !ledger.hasRules(release012Level)) ledger.runs.plans.relieved.set(name, nowNs);
-}
-
 /** The scheduler looks for new times once a second, so a retry that is due sooner waits for a node at once. */
 const SHORTEST_SLEEP_MS = 1_000;
 
@@ -37,13 +29,8 @@ const SHORTEST_SLEEP_MS = 1_000;
 export function retryWaits(ledger: Ledger, retry: UnplacedWork, nowNs: WallNs, out: Change[]): void {
   const job = ledger.job(retry.job);
   if (job === undefined) return;
-  runLeftQueue(ledger, job, nowNs);
   const retried = ledger.runs.open(retry);
   if (retried !== undefined && planKeyOf(retried) !== undefined) ledger.reruns.releasePlace(retried, nowNs);
-  if (!ledger.hasRules(release012Level)) {
-    setSurplusAside(ledger, job, retry, nowNs, out);
-    return;
-  }
   const plan = retry.dueAtMs - wallMsOf(nowNs) > SHORTEST_SLEEP_MS ? planOnlyAwaiting(ledger, retry) : undefined;
   if (plan !== undefined) setAside(ledger, plan, retry, out);
 }

@@ -1,7 +1,6 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { runLimits } from '../limits.ts';
 import { owed } from '../reasons/reason-rows.ts';
@@ -12,7 +11,6 @@ import { firstKeys, hasJob, readOwn } from './find-plan.ts';
 import { releasePlans } from './plan-holds.ts';
 import { allOwnRecords, plansOfJob, renamedKey } from './plan-keys.ts';
 import type { Plan } from './planned-record.ts';
-import { handBackToScheduler } from './previous-rules/listed-plans.ts';
 import { planOnlyAwaiting, setAside } from './sleeping-retries.ts';
 
 /* What becomes of the planned runs of a job that is renamed or deleted, or whose deletion is undone or becomes final. */
@@ -34,10 +32,6 @@ export function renamePlans(ledger: Ledger, jobId: string, to: JobName): void {
 /** Called before a job is deleted. Its open runs that only wait join the others, so that an undo treats all alike. */
 export function parkPlans(ledger: Ledger, { name, openRuns }: JobRecord, out: Change[]): void {
   const jobId = ledger.idOf(name);
-  if (!ledger.hasRules(release012Level)) {
-    handBackToScheduler(ledger, jobId, Number.POSITIVE_INFINITY);
-    return;
-  }
   const holds = ledger.overlay.table('planHolds');
   if (holds.get(jobId) !== undefined) holds.delete(jobId);
   if (openRuns === 0) return;
@@ -50,7 +44,7 @@ export function parkPlans(ledger: Ledger, { name, openRuns }: JobRecord, out: Ch
 /** Called when a deletion is undone. */
 export function unparkPlans(ledger: Ledger, name: JobName, nowMs: WallMs): void {
   const jobId = ledger.idOf(name);
-  if (!hasOwnRecords(ledger, jobId) || !ledger.hasRules(release012Level)) return;
+  if (!hasOwnRecords(ledger, jobId)) return;
   renamePlans(ledger, jobId, name);
   const untilMs = nowMs - runLimits.latePlanMs - 1;
   const reason = owed(because('job_deleted'));
@@ -90,7 +84,7 @@ export function erasePlans(ledger: Ledger, job: JobName, jobId: string, canUndo:
   const hasOrphans = orphansOf(ledger, jobId, 1).length + listedOrphansOf(ledger, jobId, 1).length > 0;
   const { reads } = ledger.runs;
   const hasFailures = reads.get('jobIds', job) !== jobId && reads.get('planFailures', jobId) !== undefined;
-  if (!(hasOrphans || hasFailures) || !ledger.hasRules(release012Level) || canUndo()) return;
+  if (!(hasOrphans || hasFailures) || canUndo()) return;
   if (hasFailures) ledger.overlay.table('planFailures').delete(jobId);
   if (hasOrphans) ledger.overlay.table('planSweeps').put(jobId, { job, action: 'erase', steps: 0 });
 }

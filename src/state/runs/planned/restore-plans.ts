@@ -1,13 +1,12 @@
 import type { WallMs } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { turnAwayPlan } from '../entrance/turn-away.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
 import { planOfKey } from './find-plan.ts';
-import { planListChanged, planTurnedAway } from './plan-events.ts';
+import { planListChanged } from './plan-events.ts';
 import { redateCancellation } from './plan-expiry.ts';
 import {
   hasBegun,
@@ -53,24 +52,16 @@ export function restorePlan(ledger: Ledger, run: PlannedRecord, nowMs: WallMs, o
   if (isApart(run)) ledger.raiseLastStamp(run.plan.retry?.stamp ?? run.runStamp);
   if (run.result !== null) {
     // A run that is not done gets this state when the list of its job arrives, and must not expire until then.
-    plans.change(
-      known,
-      'settle',
-      mayBeListed(ledger, run) ? { ...run, plan: { ...run.plan, restoredMs: nowMs } } : run,
-    );
+    plans.change(known, 'settle', mayBeListed(run) ? { ...run, plan: { ...run.plan, restoredMs: nowMs } } : run);
     planListChanged(ledger.runs, run.job, workOfPlan(run));
     redateCancellation(ledger.runs, run.plan, nowMs);
   } else if (hasPassedSinceBackup(run, nowMs)) missPlan(ledger, { ...run, succeeded: 0, failed: 0 }, nowMs, out);
   else plans.change(undefined, 'plan', run);
 }
 
-const mayBeListed = (ledger: Ledger, run: PlannedRecord): boolean =>
-  run.result !== 'succeeded' && !isCancelled(run) && ledger.hasRules(release012Level);
+const mayBeListed = (run: PlannedRecord): boolean => run.result !== 'succeeded' && !isCancelled(run);
 
 function missPlan(ledger: Ledger, run: PlannedRecord, nowMs: WallMs, out: Change[]): void {
   const reason = because('passed_before_restore');
-  if (ledger.hasRules(release012Level)) turnAwayPlan(ledger, run, reason, nowMs, out);
-  else if (run.plan.retry !== undefined && run.plan.startsAtMs > nowMs)
-    ledger.runs.plans.change(undefined, 'retry', run);
-  else planTurnedAway(ledger.runs, run, reason, nowMs);
+  turnAwayPlan(ledger, run, reason, nowMs, out);
 }

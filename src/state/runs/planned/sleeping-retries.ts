@@ -2,7 +2,6 @@ import { assert } from '../../../common/assert.ts';
 import { stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { dispatchedWork } from '../attempts/open-attempt.ts';
 import { maxProtectedSleepers } from '../history/retention.ts';
@@ -76,15 +75,14 @@ export function reopenSleeper(ledger: Ledger, own: Plan, out: Change[]): Unplace
     ...(isOldest && { oldestOpenRun: runStamp }),
   });
   ledger.putWork(work);
-  const isAnnounced = ledger.hasRules(release012Level);
-  out.push({ type: 'workOpened', ...dispatchedWork(work, counted, run, ledger.timezone), isAnnounced });
+  out.push({ type: 'workOpened', ...dispatchedWork(work, counted, run, ledger.timezone), isAnnounced: true });
   return work;
 }
 
 /** Returns an open run of any kind. A planned run that sleeps as its own record is opened first. */
 export function wakeRun(ledger: Ledger, ref: RunRef, out: Change[] = []): Run | undefined {
   const sleeper = findSleeper(ledger.runs.reads, ref.runStamp);
-  if (sleeper?.run.job === ref.job && ledger.hasRules(release012Level)) reopenSleeper(ledger, sleeper, out);
+  if (sleeper?.run.job === ref.job) reopenSleeper(ledger, sleeper, out);
   return ledger.runs.open(ref);
 }
 
@@ -97,5 +95,5 @@ export function wakeReplacedRuns(ledger: Ledger, job: JobRecord): void {
 
 /** Returns the number of runs that have begun and not ended, and that a new run of the job would overlap. */
 export function countActiveRuns(ledger: Ledger, { name, openRuns }: JobRecord): number {
-  return openRuns + (ledger.hasRules(release012Level) ? countSleepers(ledger.runs.reads, name) : 0);
+  return openRuns + countSleepers(ledger.runs.reads, name);
 }

@@ -1,5 +1,4 @@
 import { type MonoMs, monoMs, type WallMs } from '../../../common/units.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../machine/commands.ts';
 import type { StateReader } from '../../machine/state-reader.ts';
 import { firstKeys } from './find-plan.ts';
@@ -48,7 +47,6 @@ export class SweepSteps {
   /** Returns a text that changes with each step. Undefined if there is nothing to do. */
   #nextTask(reachedMs: WallMs): string | undefined {
     const reader = this.#reader;
-    if ((reader.single('ruleLevel') ?? 0) < release012Level) return undefined;
     for (const [jobId, { steps }] of activeSweeps(reader, 1)) return `${jobId} ${steps}`;
     const oldest = expiryLists.flatMap((list) => firstKeys(reader, 'planIndex', list, 1));
     return oldest.find((key) => parseListKey(key).atMs + EXPIRY_DELAY_MS <= reachedMs);

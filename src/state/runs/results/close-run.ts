@@ -14,7 +14,6 @@ import { type StartRequest, startedByParents } from '../entrance/requests.ts';
 import { statsOfRun } from '../history/minute-stats.ts';
 import { isForFormerJob } from '../launch/ephemeral-jobs.ts';
 import { isPart, planKeyOf } from '../launch/purposes.ts';
-import { runLeftQueue } from '../planned/plan-queue.ts';
 import type { EndedRun, Run, RunRef, RunResult } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { addUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
@@ -43,7 +42,6 @@ export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]
     oldestOpenRun: oldest?.runStamp ?? stamp(0n),
   });
   ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
-  runLeftQueue(ledger, job, atNs);
   if (before === undefined) ledger.stats.add(statsOfRun(run));
   restartInterval(ledger, job, wallMsOf(atNs), out);
   const children = isAbandoned ? abandon(ledger, job, run, atNs, out) : announceResult(ledger, run, atNs, out, before);

@@ -3,7 +3,6 @@ import type { NodeName, WallMs } from '../../../common/units.ts';
 import { stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
@@ -134,7 +133,7 @@ function stopOfOwedWork(ledger: Ledger, job: JobRecord, { result, reason, purpos
 export function isNeededAfterStop(ledger: Ledger, job: JobRecord, purpose: RunPurpose | undefined): boolean {
   if (job.parentJob !== '' || childrenOf(ledger, job).length > 0) return true;
   const isUnique = purpose !== undefined && ['plan', 'delivery'].includes(sourceOf(purpose));
-  return (isUnique || eachCounts(job, purpose ?? {})) && ledger.hasRules(release012Level);
+  return isUnique || eachCounts(job, purpose ?? {});
 }
 
 function tellChildren(
@@ -168,7 +167,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       // Later joins wait for a repetition from its beginning.
       return purpose.type === 'repetition' && ended.listed === undefined ? 'unchanged' : null;
     case 'abandoned':
-      return outcomeOfAbandoned(ledger, ended);
+      return outcomeOfAbandoned(ended);
     case 'stopped':
       if (isCutShort(ledger, run) || isStoppedButOwed(ended) || ended.stop !== undefined) listWork(ledger, ended);
       else if (run.succeeded > 0 && ended.listed?.nodes === undefined) updateListed(ledger, ended, {});
@@ -211,8 +210,8 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
 }
 
 /** Like a replaced run, one that a newer success has overtaken has ended, but blocks nothing. */
-const outcomeOfAbandoned = (ledger: Ledger, { run, purpose }: Ended): 'stopped' | null =>
-  run.reason?.code === 'overtaken' && !isPart(purpose) && ledger.hasRules(release012Level) ? 'stopped' : null;
+const outcomeOfAbandoned = ({ run, purpose }: Ended): 'stopped' | null =>
+  run.reason?.code === 'overtaken' && !isPart(purpose) ? 'stopped' : null;
 
 /** If two runs repeat the same work, or if a lost run succeeds after its repetition, only the first one counts. */
 function isRedundant({ job, purpose, listed, lost }: Ended): boolean {
@@ -240,8 +239,7 @@ function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: 
 function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result: RunResult): void {
   const health = afterFailure(job, purpose, { result, runStamp: run.runStamp }, nowMs);
   // A backfill of earlier days must not pause today's schedule.
-  const isLatest =
-    purpose.forMs === Math.max(job.highWaterMs, job.lastDone?.forMs ?? 0) && ledger.hasRules(release012Level);
+  const isLatest = purpose.forMs === Math.max(job.highWaterMs, job.lastDone?.forMs ?? 0);
   const extendsRow = isLatest || !isForPast(job, purpose);
   ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });
 }

@@ -4,7 +4,6 @@ import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
@@ -18,7 +17,7 @@ import type { UnrepeatedRun } from './records.ts';
 import type { BackedUpWork } from './saved-records.ts';
 import { restoreWork, saveRows, saveWork } from './saved-work.ts';
 import { isPlannedWork, takeUndoneOfDeleted } from './undone-plans.ts';
-import { addUnrepeated, replacedLists, takeUnrepeated } from './unrepeated-ledger.ts';
+import { addUnrepeated, takeUnrepeated } from './unrepeated-ledger.ts';
 import { eachRunOf, runsNeedingResults } from './unrepeated-reads.ts';
 
 /* What a deleted job owes stays with its deliveries for as long as the deletion can be undone. */
@@ -37,7 +36,7 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   const { overlay, runs } = ledger;
   const jobId = ledger.idOf(job.name);
   adoptDeliveries(ledger, job.name);
-  const pieces = [...saveWork(runs.reads, job, wallMsOf(ledger.lastStampNs), interrupted, replacedLists(ledger))];
+  const pieces = [...saveWork(runs.reads, job, wallMsOf(ledger.lastStampNs), interrupted, 'limited')];
   // The undo finds the job blocked again if the saved work says so.
   const blocked =
     job.blocked && findUnrepeatedFor(runs.reads, job.name, job.blocked.forMs, ({ state }) => state === 'blocked');
@@ -71,7 +70,7 @@ export function noteSuccessOfDeleted(ledger: Ledger, run: Run, node: NodeName): 
   const restored = takeUnrepeated(ledger, run.job, purpose);
   for (const rest of restored === undefined ? [] : without(restored)) addUnrepeated(ledger, rest);
   const isThisWork = (listed: UnrepeatedRun): boolean => isSameWork(listed.purpose, purpose);
-  const done = ledger.hasRules(release012Level) ? { by: run.runStamp, atMs: ledger.nowMs } : null;
+  const done = { by: run.runStamp, atMs: ledger.nowMs };
   table.visit(`${run.job}\0`, (key, piece) => {
     const saved = piece.runs.flatMap(eachRunOf);
     const undone = piece.isFirst ? takeUndoneOfDeleted(ledger.overlay, jobIdIn(key), purpose) : undefined;

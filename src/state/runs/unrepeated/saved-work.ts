@@ -3,7 +3,6 @@ import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { Delivery } from '../../inbound/records.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll } from '../chains/after.ts';
@@ -22,7 +21,7 @@ import { unrepeatedOf } from './record-of-run.ts';
 import type { UnrepeatedRun } from './records.ts';
 import type { BackedUpWork } from './saved-records.ts';
 import { undonePlanSlices } from './undone-plans.ts';
-import { addUnrepeated, forgetUnrepeated, replacedLists, restoreCounted } from './unrepeated-ledger.ts';
+import { addUnrepeated, forgetUnrepeated, restoreCounted } from './unrepeated-ledger.ts';
 import { type Lists, storedRecords, unrepeatedKey } from './unrepeated-reads.ts';
 
 /* The list of a job is data: backups and deletions save it, and bring it back as it was. */
@@ -154,7 +153,7 @@ export function restoreWork(
   for (const step of steps) putStep(ledger, name, step);
   if (learned !== undefined) ledger.overlay.table('parentCycles').put(name, learned);
   // A restore has already listed the planned runs that have become due since the backup.
-  if (isFirst) forgetUnrepeated(ledger, name, replacedLists(ledger));
+  if (isFirst) forgetUnrepeated(ledger, name, 'limited');
   for (const run of runs) {
     reportInterruptedPlan(ledger, name, run, out);
     addUnrepeated(ledger, { ...run, job: name });
@@ -173,7 +172,7 @@ function reportInterruptedPlan(ledger: Ledger, job: JobName, listed: UnrepeatedR
   const { reason, atMs } = listed;
   const planKey = planKeyOf(listed);
   const isInterrupted = reason?.code === 'open_in_backup' || reason?.code === 'job_deleted_during_run';
-  if (planKey === undefined || !isInterrupted || !ledger.hasRules(release012Level)) return;
+  if (planKey === undefined || !isInterrupted) return;
   const run = findPlan(ledger.runs.reads, job, planKey);
   if (run === undefined || !isRunResult(run.result) || isCancelled(run)) return;
   const note = { job, kind: 'missed', result: 'missed', fromMs: atMs, toMs: atMs, count: 1 } as const;

@@ -4,7 +4,6 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../launch/purposes.ts';
 import { planSettled } from '../planned/plan-events.ts';
-import { settlingMs } from '../planned/plan-expiry.ts';
 import { forgetNodeInSteps, unlistPlansInSteps } from '../planned/plan-holds.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { EndedRun, RunInput, RunPurpose, WorkRef } from '../records.ts';
@@ -27,7 +26,7 @@ export function settle(ledger: Ledger, name: JobName, runs: readonly UnrepeatedR
   for (const { purpose } of runs) {
     const taken = takeUnrepeated(ledger, name, purpose);
     if (taken === undefined) ledger.quarantine(name, 'some work that is not done is not counted');
-    planSettled(ledger.runs, name, purpose, settlingMs(ledger));
+    planSettled(ledger.runs, name, purpose, ledger.nowMs);
   }
   const times = runs.map(({ atMs }) => atMs).sort((a, b) => a - b);
   const range = { firstMs: times[0] ?? wallMs(0), lastMs: times.at(-1) ?? wallMs(0), count: times.length };

@@ -3,7 +3,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
@@ -269,6 +268,3 @@ export const expireUnrepeated = (ledger: Ledger, job: JobName, nowMs: WallMs): v
 
 export const forgetUnrepeated = (ledger: Ledger, job: JobName, lists: Lists = 'all'): void =>
   dropUnrepeated(ledger, job, lists, () => false, Number.POSITIVE_INFINITY);
-
-/** The lists that a deletion or a restore replaces. Release 0.11 includes the planned runs. */
-export const replacedLists = (ledger: Ledger): Lists => (ledger.hasRules(release012Level) ? 'limited' : 'all');

@@ -2,7 +2,6 @@ import { type NodeName, type WallNs, wallMsOf } from '../../../common/units.ts';
 import { withFields } from '../../../common/with-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release012Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { giveUpPart, noteDeadNodes, openParts, postponePart } from '../absences/absent-parts.ts';
@@ -196,7 +195,7 @@ function place(
   // A run that has begun on other nodes isn't limited by the queue, so its remaining parts always find space.
   const hasBegun = (keepsItsNodes(job) && work.node !== null) || work.isPart === true;
   // Planned runs and their reruns are only opened when it is their turn, so their number is already limited.
-  const isPaced = planKeyOf(run) !== undefined && ledger.hasRules(release012Level);
+  const isPaced = planKeyOf(run) !== undefined;
   const full = hasBegun || isPaced || isCapacityWait(waits?.for) ? null : queueFull(ledger, job, targets);
   if (full !== null) {
     dropUnplaced(ledger, work, full, nowNs, out);

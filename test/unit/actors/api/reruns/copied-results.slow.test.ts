@@ -6,7 +6,8 @@ import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts'
 import { limits as cycleLimits } from '../../../../../src/state/runs/chains/stored-cycles.ts';
 import { limits as sweepLimits } from '../../../../../src/state/runs/planned/sweep-plans.ts';
 import { type ExecutionRecord, keyOfRun } from '../../../../../src/state/runs/records.ts';
-import { limits, undoneTotalsOf } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
+import { limits, undoneTotalsOf, writeUndonePlan } from '../../../../../src/state/runs/unrepeated/undone-plans.ts';
+import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { HOUR_MS, ReminderWorld } from '../../../../support/api/reminder-world.ts';
 
 beforeEach(() => {
@@ -130,8 +131,16 @@ describe("if many planned steps of a child are not done, its parent doesn't keep
   it('gets the same if release 0.11 has listed the steps', () => {
     const chain = new Chain({ placement: 'parent' });
     const { state } = chain;
-    state.useRules(release011Level);
-    for (const key of numbers(18)) chain.remind(key, [`n${key % 7}`]);
+    for (const key of numbers(18)) {
+      chain.remind(key, [`n${key % 7}`]);
+      state.useRules(release011Level, (ledger) => {
+        for (const listed of unrepeatedRuns(ledger.runs.reads, jobName('log'))) {
+          const { passed: _, ...withoutCopies } = listed;
+          writeUndonePlan(ledger.overlay, ledger.idOf(listed.job), listed, -1);
+          writeUndonePlan(ledger.overlay, ledger.idOf(listed.job), withoutCopies, 1);
+        }
+      });
+    }
     expect(state.executions('remind')).toHaveLength(18);
     state.adoptRules();
     expect(undoneTotalsOf(state.reader, jobName('log')).withoutCopies).toBe(10);

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { NightWorld } from '../../../../support/api/night-world.ts';
@@ -48,11 +47,8 @@ describe.each([
     expect(started()).toEqual(['c']);
   });
 
-  it.each([
-    ['if the requester may run it', ['b', 'c'], undefined],
-    ['while a server may have the previous release', ['b'], oldestLevel],
-  ])('starts %s', (_, prefixes, level) => {
-    const { post, started } = withPausedStep(prefixes, level);
+  it('starts if the requester may run it', () => {
+    const { post, started } = withPausedStep(['b', 'c']);
     post(path, body);
     expect(started()).toEqual(['b', 'b2', 'c']);
   });

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { executionStart } from '../../../../../actors/transport/message-codec.ts';
 import { placeholderWarnings } from '../../../../../src/state/jobs/definition/placeholder-warnings.ts';
 import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
-import { type ExecutionStart, startFields } from '../../../../../src/state/machine/changes.ts';
+import type { ExecutionStart } from '../../../../../src/state/machine/changes.ts';
 import {
   placeholderLookupOf,
   resolvePlaceholders,
@@ -33,12 +32,6 @@ describe('a job with placeholders: off', () => {
     expect(fillPlaceholders(executorConfig, () => 'leaked', 'http').body).toBe(body);
     expect(fillEnvironment({ placeholders: 'off', env: `A=${written('var.a')}` }, () => 'leaked')).toEqual({});
     expect(placeholderWarnings(job, () => false)).toEqual([]);
-  });
-
-  it('starts although a leader of release 0.11 adds a hint for older nodes to its executor', () => {
-    const executor = 'http with placeholders off (upgrade this node) with params';
-    const sent = startFields.write({ ...startOf(executorConfig), executor, params: { a: 'b' } }, '');
-    expect(executionStart.read(sent, '').executor).toBe('http');
   });
 });
 

@@ -77,7 +77,6 @@ it.each([
 
 it('removes exactly the details that the oldest server in the cluster cannot read', () => {
   const namesAt = (level: number): readonly string[] => Object.keys(readableBy(level, { job: 'a', ...details }));
-  expect(readableBy(oldestLevel, { warning: 'line 2', printedPasswords: [] })).toEqual({});
   expect(namesAt(oldestLevel - 1)).toEqual(['job']);
   expect(namesAt(oldestLevel)).toEqual(['job', ...Object.keys(details)]);
 });
