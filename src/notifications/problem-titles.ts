@@ -66,6 +66,7 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
   no_leader: () => 'No leader',
   runs_twice: () => 'Also run by cron',
   runs_nowhere: () => 'Run by neither cron nor Carillon',
+  unaccounted: () => 'Unaccounted work: it was due, but has no record',
   quarantine: () => 'Disabled because of an internal error',
   earlier_runs: ({ job }) => `${job} started late, because earlier runs were still active`,
   no_next_run: () => 'No next run',

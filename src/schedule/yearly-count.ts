@@ -1,10 +1,10 @@
 import { keepRecent } from '../common/caches.ts';
-import { wallMs } from '../common/units.ts';
+import { type WallMs, wallMs } from '../common/units.ts';
 import { civilDay } from '../encoding/calendar.ts';
-import { noCalendars } from './calendars.ts';
+import { type CalendarSource, noCalendars } from './calendars.ts';
 import type { Schedule } from './compiled-schedule.ts';
 import { cronExtensions } from './cron-extensions.ts';
-import { compileSchedule, nextDueMs } from './schedule.ts';
+import { compileSchedule, nextDueMs, type ScheduleSpec } from './schedule.ts';
 import { ZoneTable } from './zone-table.ts';
 
 const DAY_MS = 86_400_000;
@@ -119,4 +119,28 @@ function daysOfFirstYear(schedule: Schedule): readonly number[] {
   const first = firstFrom(FIRST_DAY);
   for (let day = first; day < first + DAYS; day = firstFrom(day + 1)) days.push(day);
   return days;
+}
+
+/** No time zone is further from UTC. */
+const MAX_OFFSET_MS = 14 * 3_600_000;
+
+/**
+ * Whether a schedule has a due time after `fromMs`, and until `untilMs`. This needs no data about time zones: the UTC offset
+ * follows from one known due time, so it can be an hour off after a change of the clocks.
+ */
+export function isDueIn(
+  job: Pick<ScheduleSpec, 'schedule' | 'calendars'> & { readonly name: string },
+  knownMs: WallMs,
+  { fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number },
+  calendars: CalendarSource,
+): boolean {
+  const compiled = compileSchedule({ ...job, timezone: '' }, { ...options, jobName: job.name, calendars });
+  if (!compiled.ok) return true;
+  const dueAfter = (atMs: number): number =>
+    nextDueMs(compiled.schedule, wallMs(Math.floor(atMs)), knownMs) ?? Number.POSITIVE_INFINITY;
+  const laterMs = dueAfter(knownMs - 1) - knownMs;
+  const earlierMs = dueAfter(knownMs - MAX_OFFSET_MS) - knownMs;
+  const closestMs = laterMs <= Math.abs(earlierMs) ? laterMs : earlierMs;
+  const offsetMs = Math.abs(closestMs) <= MAX_OFFSET_MS ? closestMs : 0;
+  return (fromMs < knownMs && knownMs <= untilMs) || dueAfter(fromMs + offsetMs) <= untilMs + offsetMs;
 }

@@ -8,15 +8,15 @@ import { actionsOfKind } from '../../../src/state/runs/actions/actions.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
 import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
-import { keyOfRun } from '../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { judgeJob } from '../../../src/state/runs/verdict/judge.ts';
+import { describeVerdict } from '../../../src/state/runs/verdict/verdict-words.ts';
 import type { Caller } from '../access/authentication.ts';
 import { pauseTestFor } from '../reruns/passed-pauses.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 import { blockedInstances } from './nodes/read-nodes.ts';
-import { findStoppedJob } from './stopped-job.ts';
 
 /**
  * Returns what Dkron's fields don't say about a job. Clients have to ask for it, so that Dkron's responses stay the same.
@@ -26,38 +26,40 @@ export function healthJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   caller: Caller | null,
   name: JobName,
-  json: string,
   known?: JobRecord,
 ) {
   const { state, rules } = services;
-  const progress = known ?? state.get('progress', name);
-  // Reading the definition takes much longer, and most jobs don't need it.
-  const isSpecial = progress?.blocked != null || json.includes('"starts_at":"') || json.includes('"heartbeat":{');
-  const job = isSpecial ? (known ?? state.job(name)) : undefined;
-  const { unrepeated = null, lastDone = null } = progress ?? {};
+  const job = known ?? state.job(name);
+  if (job === undefined) return {};
+  const { unrepeated, lastDone, schedule, parentJob } = job;
   const isBehindSuccess = unrepeated !== null && unrepeated.latestMs < (lastDone?.forMs ?? 0);
-  const isUndecided = isBehindSuccess && job?.heartbeat == null && !/"latest_only":(?:true|false)/.test(json);
-  const timing = timingIn(json);
-  const undone = progress && findUndoneDueRun(state, name, progress);
+  const isUndecided = isBehindSuccess && job.heartbeat === null && job.latestOnly === null;
+  const undone = findUndoneDueRun(state, name, job);
+  const verdict = judgeJob(services, job);
+  const blockers = blockingParents(job) ?? undefined;
+  const isLost = job.status === 'failed' && (verdict.state === 'lost' || verdict.earlier?.state === 'lost');
   return {
-    stopped_job: progress && findStoppedJob(state, name, progress, timing.parentJob !== ''),
-    is_lost: (progress && isLost(state, name, progress, undone)) || undefined,
-    blocked_by: (job && blockingParents(job)) ?? undefined,
-    not_repeated: (progress && countUnrepeated(progress)) || undefined,
+    verdict: verdict.state,
+    earlier_verdict: verdict.earlier?.state === verdict.state ? undefined : verdict.earlier?.state,
+    verdict_text: describeVerdict(verdict, blockers ?? []),
+    stopped_job: verdict.state === 'stopped' ? (verdict.decidedFor ?? name) : undefined,
+    is_lost: isLost || undefined,
+    blocked_by: blockers,
+    not_repeated: countUnrepeated(job) || undefined,
     only_earlier: isUndecided || undefined,
     undone_due_time: undone && timeOf(undone.atMs),
-    ...chainJson(services, caller, name, json, progress),
-    ...(json.includes('"per_node":true') && instancesJson(state, name, timing.parentJob !== '')),
-    first_due: job && firstDueOf(rules, job),
-    actions: actionsOfKind({ runsElsewhere: job?.heartbeat != null, ...timing }),
+    ...chainJson(services, caller, job),
+    ...(job.perNode === true && instancesJson(state, name, parentJob !== '' && verdict.state !== 'fine')),
+    first_due: firstDueOf(rules, job),
+    actions: actionsOfKind({ runsElsewhere: job.heartbeat !== null, schedule, parentJob }),
   };
 }
 
 /** With `per_node`, the status of the job only changes when a failing node counts, and only instances are blocked. */
-function instancesJson(state: Services['state'], name: JobName, hasParent: boolean) {
+function instancesJson(state: Services['state'], name: JobName, mayBeBlocked: boolean) {
   return {
     failing_nodes: state.get('nodeTotals', name)?.failing || undefined,
-    blocked_nodes: (hasParent && blockedInstances(state, name).length) || undefined,
+    blocked_nodes: (mayBeBlocked && blockedInstances(state, name).length) || undefined,
   };
 }
 
@@ -65,36 +67,20 @@ function instancesJson(state: Services['state'], name: JobName, hasParent: boole
 function chainJson(
   { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   caller: Caller | null,
-  name: JobName,
-  json: string,
-  progress: Pick<JobRecord, 'unrepeated'> | undefined,
+  job: JobRecord,
 ) {
-  const hasChildren = json.includes('"dependent_jobs":["');
-  const { unrepeated = null } = progress ?? {};
-  const isStep = unrepeated !== null && (hasChildren || timingIn(json).parentJob !== '');
+  const { name, unrepeated } = job;
+  const hasChildren = job.dependentJobs !== null;
+  const isStep = unrepeated !== null && (hasChildren || job.parentJob !== '');
   const listed = isStep
     ? findUnrepeated(state, { name, unrepeated }, { forMs: unrepeated.latestMs, id: '' })
     : undefined;
-  const hasOffsets = json.includes('"offsets":{');
   const paused = hasChildren ? findPausedSteps(state, name, nowMs()).filter(pauseTestFor(caller)) : [];
-  const job = listed !== undefined || hasOffsets ? state.job(name) : undefined;
   return {
     undone_for: listed && localTimeOfRun(rules, dateOfWork(state, listed.purpose, job)),
     paused_steps: paused.length > 0 ? paused : undefined,
-    keeps_offsets: (job && keptOffsets(state, job) != null) || undefined,
+    keeps_offsets: keptOffsets(state, job) != null || undefined,
   };
-}
-
-/** Dkron's status has no word for a lost run, and calls it failed. */
-function isLost(
-  state: Services['state'],
-  name: JobName,
-  { status, failure }: Pick<JobRecord, 'status' | 'failure'>,
-  undone: UnrepeatedRun | undefined,
-): boolean {
-  if (status !== 'failed' || failure === null) return false;
-  if (undone?.runStamp === failure.runStamp) return undone.state === 'lost';
-  return state.get('runs', keyOfRun(name, failure.runStamp))?.result === 'lost';
 }
 
 /** Returns the run for the latest due time, if its work is not done. */
@@ -105,13 +91,6 @@ export function findUndoneDueRun(
 ): UnrepeatedRun | undefined {
   if (unrepeated === null || unrepeated.dueRecords === 0 || unrepeated.latestMs < highWaterMs) return undefined;
   return findUnrepeated(state, { name, unrepeated }, { forMs: highWaterMs, id: '' });
-}
-
-/** Reads two keys without parsing the text. Users can have the same names in maps, but not in these places. */
-function timingIn(json: string): { readonly schedule: string; readonly parentJob: string } {
-  const [, schedule = ''] = /"schedule":"([^"]*)"/.exec(json) ?? [];
-  const [, parentJob = ''] = /"parent_job":"([^"]*)","processors"/.exec(json) ?? [];
-  return { schedule, parentJob };
 }
 
 /** Returns the first due time of a job whose `starts_at` is in the future. */

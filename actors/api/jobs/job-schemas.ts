@@ -17,6 +17,7 @@ import {
 import { type FieldType, keyOf, namedFields, type Part } from '../../../src/state/jobs/job-fields.ts';
 import { renamedFromKey, shortKeys } from '../../../src/state/jobs/spelling/short-keys.ts';
 import { jobActions } from '../../../src/state/runs/actions/actions.ts';
+import { verdictStates } from '../../../src/state/runs/verdict/verdict-states.ts';
 
 const described = (schema: Schema, about: string): Schema => ({ ...schema, description: about });
 
@@ -83,6 +84,18 @@ export const listedJobSchema = named('ListedJob', {
       ...listOf(text),
       description:
         'The parents because of which the job could not start in its latest cycle. Empty if their results had expired. Omitted if it is not blocked.',
+    }),
+    verdict: optional({
+      ...oneOf(verdictStates),
+      description: 'With `health`: whether the latest work that was due is done. `fine` requires a success.',
+    }),
+    earlier_verdict: optional({
+      ...oneOf(verdictStates),
+      description: 'With `health`: earlier trouble that no success has ended.',
+    }),
+    verdict_text: optional({
+      ...text,
+      description: 'With `health`: both verdicts in words, such as `blocked by export`.',
     }),
     stopped_job: optional({
       ...text,

@@ -6,14 +6,19 @@ import { chainFrom, instanceNames } from '../../../src/state/jobs/instances/inst
 import type { NodeChanges } from '../../../src/state/jobs/instances/instances.ts';
 import { instanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import { matchesTags, neededTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
+import { findPeriodReason } from '../../../src/state/runs/launch/launch-rules.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { firstUnlaunchedTime } from '../../../src/state/runs/verdict/due-work.ts';
 import type { Services } from '../server/services.ts';
 
 export const limits = {
   /** Maximum number of instances that one command creates or changes, which takes about a tenth of a second. */
   instancesPerCommand: 1_000,
+  /** Maximum number of due times of a job without nodes that one command records. */
+  missesPerCommand: 10_000,
   /** An instance that owes nothing is deleted when its node hasn't been a member for this long, in ms. */
   forgottenNodeMs: 86_400_000,
 } as const;
@@ -23,7 +28,7 @@ const SETTLING_SECONDS = 30;
 /** Only their tables and problems depend on the rows of other jobs, so these are checked less often. */
 const ROWS_EVERY_SECONDS = 30;
 
-type Sources = Pick<Services, 'state' | 'cluster' | 'nowMs' | 'after'> & {
+type Sources = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs' | 'after'> & {
   readonly writes: Pick<Services['writes'], 'propose'>;
 };
 
@@ -85,6 +90,7 @@ export class NodeMatching {
       if (at % 100 === 99) yield;
       const job = this.#sources.state.job(name);
       if (job === undefined || (job.perNode === true && job.parentJob !== '')) continue;
+      if (job.perNode === true && this.#isSettled) this.#missWithoutNodes(job);
       const chain = job.perNode === true ? chainFrom(this.#sources.state, job) : [job];
       const circumstances = this.#circumstancesOf(chain, members);
       if (this.#checked.get(name) === circumstances) continue;
@@ -94,6 +100,25 @@ export class NodeMatching {
       yield;
     }
     return found;
+  }
+
+  /** Without a matching node, a job has no instance that the scheduler could launch. */
+  #missWithoutNodes(job: JobRecord): void {
+    const { state, rules, writes } = this.#sources;
+    if (job.disabled || state.get('nodeTotals', job.name) !== undefined || !hasCurrentRules(state)) return;
+    const nowMs = wallMs(Math.trunc(this.#sources.nowMs()));
+    // The instances of a new job need a moment.
+    if (nowMs < job.effectiveFromMs + SETTLING_SECONDS * 1_000) return;
+    const fromMs = firstUnlaunchedTime({ state, rules, nowMs }, job);
+    if (fromMs === undefined) return;
+    const due = { fromMs, toMs: fromMs, count: 1 };
+    for (const atMs of rules.dueTimes(job, job.anchorMs, fromMs)) {
+      if (atMs > nowMs || due.count === limits.missesPerCommand || findPeriodReason(job, atMs) !== null) break;
+      due.toMs = atMs;
+      due.count += 1;
+    }
+    const next = rules.next(job, job.anchorMs, due.toMs);
+    writes.propose({ type: 'missWithoutNodes', nowMs, job: job.name, ...due, next }, () => undefined);
   }
 
   #readMembers(): Members {
@@ -138,9 +163,19 @@ export class NodeMatching {
     const matching = [...listed].filter(([node, tags]) => isUnknown || matchesTags(query, tagsWithName(node, tags)));
     const wanted = new Set(matching.map(([node]) => node));
     const rows = chain.map(({ name }) => new Set(rowsOf(state, name).map(({ node }) => node)));
-    const isUnwanted = (node: NodeName): boolean => !wanted.has(node) && (all.has(node) || this.#isSettled);
+    // An older backup lacks the tags that an agent sets itself, so these are unknown until it has connected.
+    const hasUnknownTags = (node: NodeName): boolean => {
+      const tags = state.get('outboundAgents', node)?.restored?.tags;
+      return tags !== undefined && Object.keys(tags).length === 0 && state.get('agentSessions', node) === undefined;
+    };
+    const isUnwanted = (node: NodeName): boolean =>
+      !wanted.has(node) && !hasUnknownTags(node) && (all.has(node) || this.#isSettled);
     const unmatched = [...new Set(rows.flatMap((nodes) => [...nodes]))].filter(isUnwanted);
-    if (job.perNode !== true) return { matched: [], unmatched, removed: [] };
+    if (job.perNode !== true) {
+      const idle = rowsOf(state, job.name, 'idleRows').map(({ node }) => node);
+      const removed = this.#isSettled ? idle.filter((node) => !all.has(node)) : [];
+      return { matched: idle.filter((node) => wanted.has(node)), unmatched, removed };
+    }
     const instances = chain.map(({ name }) => new Set(instanceNames(state, name).map(nodeOfInstance)));
     const matched = [...wanted].filter((node) => [...rows, ...instances].some((nodes) => !nodes.has(node)));
     const missing = [...(instances[0] ?? [])].filter((node) => !all.has(node));

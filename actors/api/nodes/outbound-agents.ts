@@ -1,14 +1,18 @@
 import { isNodeName } from '../../../src/common/servers.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
-import { objectOf, stringMap, text } from '../../../src/encoding/json-schema.ts';
+import { listOf, objectOf, stringMap, text } from '../../../src/encoding/json-schema.ts';
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
+import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
+import { tagsOf } from '../../../src/state/jobs/listed-job.ts';
 import type { OutboundAgent } from '../../../src/state/nodes/records.ts';
-import { isOwnTag, nodeTag } from '../../../src/state/nodes/targets.ts';
+import { isOwnTag, matchesTags, nodeTag, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+
+const LISTED_JOBS = 100;
 
 export const limits = {
   /** Maximum size of all tags of an outbound agent, in bytes. Each list of nodes contains them. */
@@ -43,17 +47,41 @@ const setTags = route('PUT /v1/members/:node/tags', {
   answers: {
     200: [
       'The tags, and those that the agent no longer has.',
-      objectOf({ node: text, tags: stringMap, removed: stringMap }),
+      objectOf({
+        node: text,
+        tags: stringMap,
+        removed: stringMap,
+        lost_jobs: { ...listOf(text), description: `Up to ${LISTED_JOBS} jobs whose tags no longer select the agent.` },
+      }),
     ],
   },
   errors: ['node_not_found', ...writeCodes],
-  handle({ path, body }, services: Pick<Services, 'state' | 'writes'>) {
+  handle({ path, body }, services: Pick<Services, 'state' | 'writes' | 'cluster' | 'jobIndex'>) {
     const { name, tags: former } =
       findOutboundAgent(services, path.node) ??
       refuse('node_not_found', `${path.node} is not an outbound agent. Other nodes set their own tags with --tag`);
     const tags = checkAgentTags(body.tags);
     const removed = Object.fromEntries(Object.entries(former).filter(([key]) => !Object.hasOwn(tags, key)));
-    return propose(services.writes, { type: 'setAgentTags', name, tags }, () => ({ node: name, tags, removed }));
+    const before = services.cluster.members().find((member) => member.name === name)?.tags ?? former;
+    const kept = Object.fromEntries(Object.entries(before).filter(([key]) => !Object.hasOwn(removed, key)));
+    const after = { ...services.state.get('agentSessions', name)?.report.tags, ...kept, ...tags };
+    const losesNode = (tagPairs: string): boolean => {
+      const query = parseTags(tagsOf(tagPairs));
+      return matchesTags(query, tagsWithName(name, before)) && !matchesTags(query, tagsWithName(name, after));
+    };
+    return ({ reply }) =>
+      services.jobIndex((index) => {
+        const losing = index.stuck((tagPairs) => !losesNode(tagPairs)).filter(({ lacks }) => lacks === 'node');
+        const jobs = [...new Set(losing.map((job) => jobOfInstance(job.name)))].sort().slice(0, LISTED_JOBS);
+        reply(() =>
+          propose(services.writes, { type: 'setAgentTags', name, tags }, () => ({
+            node: name,
+            tags,
+            removed,
+            lost_jobs: jobs,
+          })),
+        );
+      });
   },
 });
 

@@ -28,7 +28,9 @@ export function findGoneHosts(
 ): readonly NodeName[] {
   const isGone = ({ name, status }: ClusterMember): boolean => {
     if (status === 'alive' || state.get('outboundAgents', name)?.isShortLived !== true) return false;
-    const awaySinceMs = state.get('agentSessions', name)?.end?.atMs;
+    const session = state.get('agentSessions', name);
+    // A restored host has no session.
+    const awaySinceMs = session === undefined ? state.get('outboundAgents', name)?.taggedMs : session.end?.atMs;
     return awaySinceMs !== undefined && nowMs - awaySinceMs >= limits.shortLivedAwayMs;
   };
   return members

@@ -23,6 +23,7 @@ import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.t
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { firstUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import { UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
+import type { VerdictSources } from '../../../src/state/runs/verdict/judge.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { visibleJobs } from '../access/authentication.ts';
 import { actionsOnJob } from '../jobs/job-actions.ts';
@@ -199,10 +200,10 @@ function* readUnrepeated(state: Situation['state'], problem: Problem, jobs: read
   return { unrepeated, counts: { total, jobs: owing.size } };
 }
 
-function* readNodeErrors(state: StateReads, jobs: readonly OwnedJob[]) {
+function* readNodeErrors(sources: VerdictSources, jobs: readonly OwnedJob[]) {
   const found: ReturnType<typeof nodeErrorsJson>[number][] = [];
   for (const { job } of jobs.slice(0, limits.entriesOfProblem)) {
-    const errors = nodeErrorsJson(state, job);
+    const errors = nodeErrorsJson(sources, job);
     if (found.push(...errors) === limits.jobsWithNodeErrors) break;
     if (errors.length > 0) yield;
   }
@@ -211,7 +212,7 @@ function* readNodeErrors(state: StateReads, jobs: readonly OwnedJob[]) {
 
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 function* readAccount(
-  sources: DateSources & JobSources,
+  sources: DateSources & JobSources & VerdictSources,
   problem: Problem,
   situation: Situation,
   known: readonly OwnedJob[] | undefined,
@@ -262,7 +263,7 @@ function* readAccount(
     yield;
   }
   const { unrepeated, counts } = yield* readUnrepeated(state, problem, jobs);
-  const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(state, open) : [];
+  const nodeErrors = kindOf(problem.cause) === 'failure' ? yield* readNodeErrors(sources, open) : [];
   const cause = causeJson({ problem, jobs: open }, acknowledged, situation, true);
   return {
     ...headJson({ problem: seenBy(problem, prefix), jobs }, times),

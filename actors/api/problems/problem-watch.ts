@@ -23,6 +23,7 @@ import type {
   ReportFinding,
 } from '../../../src/state/problems/records.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import type { VerdictSources } from '../../../src/state/runs/verdict/judge.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { endedRefusals } from '../inbound/refused-deliveries.ts';
@@ -40,6 +41,7 @@ import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
 import { PlanWatch } from './plan-watch.ts';
 import { findRefusingHosts } from './refusing-hosts.ts';
 import { isStopping } from './stopping-servers.ts';
+import { VerdictWatch } from './verdict-watch.ts';
 
 export const limits = {
   /** Minimum time between two searches of the leader for nodes that are down and jobs that can't run. */
@@ -73,13 +75,14 @@ interface Findings {
   readonly expiredRuns: readonly JobName[];
 }
 
-type Sources = ConditionSources & {
-  readonly problems: Pick<OpenProblems, 'read'>;
-  readonly metrics: Pick<MetricsSource, 'readGauges'>;
-  readonly node: { readonly name: NodeName };
-  readonly writes: Pick<Writes, 'propose'>;
-  readonly requests: Pick<ClusterRequests, 'listRefusing'>;
-};
+type Sources = ConditionSources &
+  VerdictSources & {
+    readonly problems: Pick<OpenProblems, 'read'>;
+    readonly metrics: Pick<MetricsSource, 'readGauges'>;
+    readonly node: { readonly name: NodeName };
+    readonly writes: Pick<Writes, 'propose'>;
+    readonly requests: Pick<ClusterRequests, 'listRefusing'>;
+  };
 
 /**
  * Looks for trouble that no run shows, such as a node that is down, or a job that no node can run. It only proposes what
@@ -91,6 +94,7 @@ export class ProblemWatch {
   readonly #endDates: EndDates;
   readonly #refusing: RefusingNodes;
   readonly #plans = new PlanWatch();
+  readonly #verdicts: VerdictWatch;
   #isSearching = false;
   #secondsAsLeader = 0;
   #secondsInBurst = 0;
@@ -104,6 +108,7 @@ export class ProblemWatch {
     this.#disk = new DiskWatch(sources.state);
     this.#endDates = new EndDates(sources.state);
     this.#refusing = new RefusingNodes(sources);
+    this.#verdicts = new VerdictWatch(sources);
   }
 
   /** Must be called every second. */
@@ -116,6 +121,9 @@ export class ProblemWatch {
     this.#secondsAsLeader = cluster.isLeader() && cluster.isReady() ? this.#secondsAsLeader + 1 : 0;
     this.#secondsInBurst = metrics.readGauges().get('scheduler_due_held') === 1 ? this.#secondsInBurst + 1 : 0;
     if (this.#secondsInBurst > 0 && this.#secondsInBurst <= BURST_SECONDS) return;
+    const trustsClock = this.#secondsSinceJump * 1_000 >= scheduleLimits.clockSettlesMs;
+    if (this.#secondsAsLeader <= SETTLING_SECONDS || !trustsClock) this.#verdicts.reset();
+    else if (this.#secondsInBurst === 0) this.#verdicts.check();
     // The clock may have been set back.
     if (this.#isSearching || Math.abs(nowMs() - this.#endedMs) < this.#restMs) return;
     if (this.#secondsAsLeader > SETTLING_SECONDS) this.search();

@@ -18,7 +18,9 @@ import { pausesInForce } from '../../../src/state/pauses/pauses-in-force.ts';
 import { findDatedStep, isStepDate } from '../../../src/state/reruns/dated-steps.ts';
 import { followsSuccess } from '../../../src/state/reruns/followers.ts';
 import { awaitsAll, childrenOf, readValues } from '../../../src/state/runs/chains/after.ts';
-import { markDoneError } from '../../../src/state/runs/chains/mark-done.ts';
+import { markDoneError, runsOfWork } from '../../../src/state/runs/chains/mark-done.ts';
+import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
+import { isOutstanding } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -100,6 +102,10 @@ const markDone = route('POST /v1/jobs/:job/done', {
     const { purpose, follows, localTime } = step;
     const error = markDoneError(state, job, purpose, values);
     if (error !== null) refuse('step_conflict', error);
+    // Retention may have deleted the run. Marking it again would start its children a second time.
+    const isForgotten = runsOfWork(state, job.name, purpose).length === 0 && !isOutstanding(state, job, purpose);
+    if (isForgotten && new StoredOutcomes(state, job.name, rules).of(purpose.forMs)?.kind === 'succeeded')
+      refuse('step_conflict', `${job.name} has already succeeded for this cycle`);
     const next = nextSteps(services, job).filter((child) => mayAccessJob(caller, child.job));
     const shown = { job: job.name, for: localTime, values, next };
     if (body.dry_run === true) return { ...shown, done: false };

@@ -34,14 +34,17 @@ import { planRedo } from '../../../src/state/reruns/redo.ts';
 import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
-import { parentsOf } from '../../../src/state/runs/chains/after.ts';
+import { childrenOf, parentsOf } from '../../../src/state/runs/chains/after.ts';
+import { findOwedParts } from '../../../src/state/runs/chains/partly-done-steps.ts';
 import {
   describePausedSteps,
   describeRunAfterPause,
   describeRunWithoutParents,
 } from '../../../src/state/runs/explanations/manual-runs.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
+import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
@@ -277,6 +280,8 @@ const planned =
       prefixes: runnablePrefixes(caller ?? local),
       passesPauseOf: pauseTestFor(caller),
       mayUseInput: (job, input) => refuseOverrides(state, caller, job, input) === null,
+      namesJob:
+        (step ?? runs) === undefined ? (job) => request.selector.names?.includes(jobName(job)) === true : undefined,
     };
     const sources = { state, rules, nowMs: nowMs() };
     const folded = new FoldedPlans(state, fold === true);
@@ -310,12 +315,26 @@ const planned =
             planner,
           )
         : isListed === true || problem !== undefined
-          ? planUnrepeated(sources, listed, planner)
+          ? planUnrepeated(sources, withPartlyDoneSteps(state, listed, request.selector.names ?? []), planner)
           : planRerun(sources, request, planner);
     runInSlices(work, after, (plan) =>
       reply(() => make(typeof plan === 'string' ? reject('', plan) : folded.complete(plan))),
     );
   };
+
+/** If a node has caught up by itself, only the steps after the named job remain to be repeated. */
+function* withPartlyDoneSteps(
+  state: Services['state'],
+  listed: Iterable<readonly UnrepeatedRun[]>,
+  names: readonly string[],
+): Generator<readonly UnrepeatedRun[]> {
+  yield* listed;
+  for (const parent of names.flatMap((name) => state.job(jobName(name)) ?? []))
+    for (const child of childrenOf(state, parent))
+      yield unrepeatedRuns(state, child.name, 'limited').filter(
+        (run) => run.lacks !== undefined && findOwedParts(state, child, run).length === 0,
+      );
+}
 
 /**
  * Returns the prefixes of job names for which the caller may run jobs. A viewer can't run any job, but may see which

@@ -10,7 +10,7 @@ import {
 } from '../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { maxNodesOf, neededTags } from '../../../src/state/nodes/targets.ts';
+import { maxNodesOf, neededTags, UNLIMITED } from '../../../src/state/nodes/targets.ts';
 import { findLatestFailures, readUnstartedRequests } from '../../../src/state/reruns/latest-work.ts';
 import { openWorkIn, type PastRun } from '../../../src/state/reruns/past-runs.ts';
 import { type Planner, planLatestFailures, type RerunPlan } from '../../../src/state/reruns/plan.ts';
@@ -18,6 +18,7 @@ import type { Rerun } from '../../../src/state/reruns/records.ts';
 import { commandsToStart } from '../../../src/state/reruns/start-commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
+import { findPartlyDoneSteps } from '../../../src/state/runs/chains/partly-done-steps.ts';
 import { refusalOf } from '../../../src/state/runs/launch/check-run.ts';
 import { isSameWork, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
@@ -98,8 +99,10 @@ const planOnFailedNodes = route('POST /v1/jobs/:job/run-failed/plan', {
     const repair = chooseRepair(services, caller, job, undefined);
     if (repair.type === 'continuation') return { runs: groupByInput([repair.run]), left_out: [] };
     return withPlan(services, job, repair.planning, (plan) => ({
-      runs: groupByInput(plan.steps.map(workOfStep)),
-      left_out: describeLeftOut(job.name, plan),
+      runs: groupByInput(
+        plan.steps.filter((step) => jobOfInstance(step.job) === jobOfInstance(job.name)).map(workOfStep),
+      ),
+      left_out: describePlan(services, job.name, plan),
     }));
   },
 });
@@ -119,7 +122,10 @@ function chooseRepair(
   const isDivided = maxNodesOf(neededTags(job), untaggedRule(services)) !== 1;
   const failures = findLatestFailures(sourcesOf(services), job, isDivided);
   const found = findFailedNodes(services, job);
-  if (failures.some((run) => needsRerun(services, job, found, run))) {
+  // Only a rerun waits for the nodes that are still away.
+  const needsAll = maxNodesOf(neededTags(job), untaggedRule(services)) === UNLIMITED;
+  const lacksNodes = needsAll && typeof found !== 'string' && absentAmong(services, found.nodes).length > 0;
+  if (failures.some((run) => lacksNodes || needsRerun(services, job, found, run))) {
     const ownNodes = isDivided ? matchingNodes(services.cluster.regionMembers(), neededTags(job)) : [];
     const planner = plannerFor(services, caller, job, ownNodes);
     return { type: 'rerun', planning: planLatestFailures(sourcesOf(services), [[job, failures]], planner) };
@@ -159,7 +165,7 @@ const sourcesOf = ({ state, rules, nowMs }: Repeating) => ({
 function needsRerun({ state }: Repeating, job: JobRecord, found: FailedNodes | string, run: PastRun): boolean {
   if (found === stillRunning)
     return state.openRuns(job.name).every((open) => (purposeOf(open)?.forMs ?? open.scheduledAtMs) < run.purpose.forMs);
-  if (typeof found === 'string') return true;
+  if (typeof found === 'string' || findPartlyDoneSteps(state, job, run.purpose).length > 0) return true;
   const latest = state.run({ job: job.name, runStamp: found.runStamp });
   if (latest === undefined) return true;
   const work = purposeOf(latest);
@@ -176,12 +182,16 @@ const plannerFor = (
   job: JobRecord,
   ownNodes: readonly NodeName[],
 ): Planner => ({
-  prefixes: [job.name],
+  // A child may have run without the parts that are repeated.
+  prefixes: [
+    job.name,
+    ...(job.dependentJobs ?? []).filter((child) => !child.startsWith(job.name) && pauseTestFor(caller)(child)),
+  ],
   passesPauseOf: pauseTestFor(caller),
-  mayUseInput(_, input) {
+  mayUseInput(step, input) {
     const { node, ...shared } = input;
     const isOwn = node !== undefined && ownNodes.includes(node);
-    return refuseOverrides(state, caller, job, isOwn ? shared : input) === null;
+    return refuseOverrides(state, caller, job.perNode === true ? job : step, isOwn ? shared : input) === null;
   },
 });
 
@@ -226,7 +236,7 @@ function withPlan<Body>(
 function startPlan(input: RunningInput, services: Repeating, job: JobRecord, plan: RerunPlan): Reply<never> {
   return proposeInOrder(services.writes, commandsOf(services, input.caller, job, plan), () => {
     const rerun = services.state.list('reruns').findLast((one) => one.plan === plan.id) ?? refuse('outcome_unknown');
-    return respond(input, services, job, rerun, describeLeftOut(job.name, plan));
+    return respond(input, services, job, rerun, describePlan(services, job.name, plan));
   });
 }
 
@@ -235,7 +245,7 @@ function commandsOf({ nowMs }: Repeating, caller: Caller | null, job: JobRecord,
   const selector = { ...everyJob, names: [job.name] };
   const request = { fromMs, toMs: nowMs(), causes: [], selector, skipsRecovered: false };
   // Only an ordinary rerun leaves out the nodes on which the parent still owes its part.
-  const awaitsParts = job.perNode !== true && followsParentNodes(job);
+  const awaitsParts = job.perNode !== true && (followsParentNodes(job) || steps.some((step) => step.job !== job.name));
   return commandsToStart({
     ...(!awaitsParts && { kind: 'failed_nodes' }),
     nowNs: wallNsOf(nowMs()),
@@ -246,6 +256,33 @@ function commandsOf({ nowMs }: Repeating, caller: Caller | null, job: JobRecord,
     steps,
   });
 }
+
+/** Returns what a person wouldn't expect of the plan. */
+function describePlan(services: Repeating, job: JobName, plan: RerunPlan): readonly string[] {
+  const away = absentAmong(
+    services,
+    plan.steps.flatMap((step) => workOfStep(step).nodes),
+  );
+  const repeated = new Set(
+    plan.steps.filter((step) => plan.listedOf(step)?.lacks !== undefined).map((step) => step.job),
+  );
+  return [
+    ...describeLeftOut(job, plan),
+    ...(away.length === 0 ? [] : [`${describeAbsent(away)}: the work only starts there if it returns in time`]),
+    ...[...repeated].map((step) => `${step} runs a second time, after the parts that it lacked have succeeded`),
+  ];
+}
+
+function absentAmong({ cluster }: Repeating, nodes: readonly NodeName[]): readonly NodeName[] {
+  const wanted = new Set(nodes);
+  return cluster
+    .regionMembers()
+    .filter(({ name, status }) => wanted.has(name) && status !== 'alive')
+    .map(({ name }) => name);
+}
+
+const describeAbsent = (nodes: readonly NodeName[]): string =>
+  `${describeNames(nodes)} ${nodes.length === 1 ? 'is' : 'are'} still away`;
 
 /** Returns one sentence for each reason, with its nodes. */
 function describeLeftOut(job: JobName, { leftOut }: RerunPlan): readonly string[] {

@@ -180,7 +180,7 @@ function checkAvailability(
     const instance = state.job(instanceName(job.name, node));
     return instance !== undefined && findParentNodes(state, instance, {}).length === 0;
   };
-  if (followsParentNodes(job) && !job.disabled && nodes.every(lacksParentRun))
+  if (chosen === undefined && followsParentNodes(job) && !job.disabled && nodes.every(lacksParentRun))
     refuse('no_targets', `the job was not run: ${reasonText(unknownParentNode(job))}`);
   const members = cluster.regionMembers().filter(({ status, cordon }) => status === 'alive' && cordon === undefined);
   const available = new Set(members.map(({ name }) => name));

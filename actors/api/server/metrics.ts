@@ -335,11 +335,21 @@ const getMetrics = route('GET /metrics', {
         after,
         nowMs,
         state,
+        rules,
         nodeCounts,
         problems: shared,
       }: Pick<
         Services,
-        'problems' | 'metrics' | 'cluster' | 'jobIndex' | 'activeWork' | 'after' | 'nowMs' | 'state' | 'nodeCounts'
+        | 'problems'
+        | 'metrics'
+        | 'cluster'
+        | 'jobIndex'
+        | 'activeWork'
+        | 'after'
+        | 'nowMs'
+        | 'state'
+        | 'rules'
+        | 'nodeCounts'
       >,
     ) =>
     () => {
@@ -358,7 +368,7 @@ const getMetrics = route('GET /metrics', {
           const heldRuns = unstarted + countSkippedJobs(problems);
           if (!cluster.isLeader()) answer({ ...noJobFacts, heldRuns });
           else {
-            nodeCounts.refresh({ state, cluster, nowMs, after });
+            nodeCounts.refresh({ state, rules, cluster, nowMs, after });
             jobIndex((jobs) => {
               const counts = jobs.endCounts(limits.jobsInMetrics);
               // Each series costs Prometheus memory long after its job is gone, so ephemeral jobs are only counted.

@@ -156,7 +156,7 @@ export class RunsWithoutNodes {
   /** Whether a part may go on waiting after the end of its run. It must not delay the next one. */
   mayCatchUp({ job: name, isPart, isCatchUp }: UnplacedWork): boolean {
     const job = isPart === true && isCatchUp !== true ? this.#stored.job(name) : undefined;
-    return job !== undefined && job.catchup !== null && job.runsWaiting === 0 && !isDueAfterEnd(job.schedule);
+    return job !== undefined && job.runsWaiting === 0 && !isDueAfterEnd(job.schedule);
   }
 
   /** Returns the work without which the next run of the job can start. Call this before the job is launched. */

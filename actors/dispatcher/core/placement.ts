@@ -13,6 +13,7 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
+import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { neededTags, UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
@@ -26,9 +27,12 @@ import {
   isFirstAttempt,
   isNodeWait,
 } from '../../../src/state/runs/launch/launch-rules.ts';
+import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { hasDefaultWindow } from '../../../src/state/schedules/catchup.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import { awaitedNodes, mayHaveRun, nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {
@@ -44,7 +48,7 @@ import { type HostHolds, missedInHold } from './host-holds.ts';
 import { dispatcherLimits } from './limits.ts';
 import { NodeCapacity, probeQueues, type Queues } from './node-capacity.ts';
 import { NodeQueues } from './node-queues.ts';
-import type { NodeRecord, Nodes } from './nodes.ts';
+import type { Nodes } from './nodes.ts';
 import { PlacementRules } from './placement-rules.ts';
 import { PlanLaunches } from './plan-launches.ts';
 import { PoolPace } from './pool-pace.ts';
@@ -433,8 +437,11 @@ export class Placement {
    * listed as not done. A run for a single node, or only for cordoned ones, waits as a whole.
    */
   #withAbsent(name: JobName, tags: StringMap | null, chosen: readonly Target[]): RunNodes {
-    const hasPart = ({ isCordoned }: NodeRecord): boolean => !isCordoned || chosen.length > 0;
-    const absent = this.#nodes.absent(tags).filter(hasPart);
+    const all = this.#nodes.absent(tags);
+    const absent =
+      chosen.length > 0 || all.some(({ isCordoned, isLongAway }) => !isCordoned && !isLongAway)
+        ? all
+        : all.filter(({ isCordoned }) => !isCordoned);
     const job = absent.length === 0 ? undefined : this.#stored.job(name);
     const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes.isHandingOver);
     if (absentNodes.length === 0) return { targets: chosen, absentNodes };
@@ -447,8 +454,11 @@ export class Placement {
     if (!this.#nodes.hasLongAway) return {};
     const dead = this.#nodes
       .absent(tags)
-      .filter(({ name, isLongAway, isCordoned }) => isLongAway && !isCordoned && !awaited.includes(name));
-    return dead[0] === undefined ? {} : { deadNodes: { count: dead.length, first: dead[0].name } };
+      .filter(({ name, isLongAway }) => isLongAway && !awaited.includes(name))
+      .map(({ name }) => name);
+    const [first] = dead;
+    if (first === undefined) return {};
+    return { deadNodes: { count: dead.length, first, ...(hasCurrentRules(this.#stored) && { names: dead }) } };
   }
 
   #only(node: NodeName): readonly Target[] {
@@ -604,7 +614,7 @@ export class Placement {
     const isForAll = !isForOneNode(work) && chosen.length > 0;
     const { absentNodes, ...nodes } = isForAll ? this.#withAbsent(job, tags, chosen) : { ...noNodes, targets: chosen };
     const targets = this.#capacity.take(nodes.targets, waiting.host, queues);
-    if (absentNodes.length > 0) return { job, stamp, targets, absentNodes };
+    if (absentNodes.length > 0) return { job, stamp, targets, absentNodes, ...this.#deadNodes(tags, absentNodes) };
     if (targets.length > 0) return { job, stamp, targets, ...(isForAll && this.#deadNodes(tags, [])) };
     const untilMs = waiting.nodeUntilMs ?? nodeUntilMs(now, waiting);
     const returnUntilMs = this.#returnUntilMs(job, tags, needsItsNode === true ? work.node : null, isForOneNode(work));
@@ -613,7 +623,8 @@ export class Placement {
       return this.#withoutNode(waiting);
     const patienceMs = Math.max(untilMs, this.#excusedUntilMs(waiting, true));
     const usualMs = Math.min(patienceMs, returnUntilMs, limitOf(waiting));
-    const againMs = Math.max(usualMs, this.#excusedUntilMs(waiting, false));
+    const plannedMs = this.#waitsWithoutLimit(waiting) ? now.monoMs + scheduleLimits.catchupWindowMs : 0;
+    const againMs = Math.max(usualMs, plannedMs, this.#excusedUntilMs(waiting, false));
     if (now.monoMs >= againMs) {
       const catchesUp = now.monoMs < Math.min(untilMs, returnUntilMs) && this.#heldUp.mayCatchUp(work);
       return { ...this.#withoutNode(waiting), ...(catchesUp && { catchesUp }) };
@@ -624,6 +635,16 @@ export class Placement {
     }
     this.#work.awaitNode(waiting, untilMs, againMs);
     return null;
+  }
+
+  /** No later run takes the place of a planned one. So it waits for a node as it does for a server, unless its job sets a limit. */
+  #waitsWithoutLimit({ work, needsItsNode }: WaitingWorkInput): boolean {
+    if (work.cause !== 'manual' || work.isPart === true) return false;
+    const run = this.#stored.get('runs', keyOfRun(work.job, work.runStamp));
+    if (run === undefined || planKeyOf(run) === undefined || run.pending + run.succeeded + run.failed > 1) return false;
+    const job = this.#stored.job(work.job);
+    const isNodeRemoved = needsItsNode === true && !this.#nodes.isListed(null, work.node);
+    return job?.disabled === false && hasDefaultWindow(job.catchup) && !isNodeRemoved;
   }
 
   #currentTags({ work, tags }: WaitingWorkInput): StringMap | null {

@@ -1,4 +1,4 @@
-import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
@@ -9,6 +9,7 @@ import { findMissedDueTime } from '../../../src/state/runs/deadlines/done-by.ts'
 import { findOverdueSince } from '../../../src/state/runs/deadlines/overdue.ts';
 import type { FateReads } from '../../../src/state/runs/deadlines/owed-times.ts';
 import { type DelayReads, findDelayReason } from '../../../src/state/runs/explanations/delay-reason.ts';
+import { firstKeys } from '../../../src/state/runs/planned/find-plan.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { millisecondsOf, repeatMsOf } from './durations.ts';
@@ -76,10 +77,18 @@ export class Alarms {
    */
   check(nowMs: WallMs): readonly RaisedAlarm[] {
     this.#search();
-    if (this.#round.length === 0) this.#round = [...this.#jobs.keys()];
+    if (this.#round.length === 0) this.#round = [...new Set([...this.#jobs, ...this.#jobsWithoutInstances()])];
     const pauses = this.#reads.pauses().filter(({ fromMs }) => fromMs <= nowMs);
     this.#remember(pauses, nowMs);
     return this.#round.splice(0, JOBS_CHECKED).flatMap((name) => this.#checkJob(name, this.#reads.job(name), nowMs));
+  }
+
+  /** The deadlines of a job with `per_node` apply to its instances. If no node matches, they apply to the job itself. */
+  #jobsWithoutInstances(): readonly JobName[] {
+    const { state } = this.#reads;
+    return firstKeys(state, 'perNodeJobs', '', Number.POSITIVE_INFINITY)
+      .filter((name) => state.get('nodeTotals', name) === undefined)
+      .map(jobName);
   }
 
   #remember(current: readonly SchedulePause[], nowMs: WallMs): void {
@@ -100,7 +109,8 @@ export class Alarms {
 
   #checkJob(name: JobName, job: JobRecord | undefined, nowMs: WallMs): readonly RaisedAlarm[] {
     const alarms = job === undefined ? null : alarmsOf(job);
-    if (job === undefined || alarms === null) {
+    const hasInstances = job?.perNode === true && this.#reads.state.get('nodeTotals', name) !== undefined;
+    if (job === undefined || alarms === null || hasInstances) {
       this.#jobs.delete(name);
       return [];
     }
@@ -167,9 +177,7 @@ export class Alarms {
 }
 
 /** Returns the settings of a job's alarms. Null if the job has no alarms. */
-function alarmsOf({ notify, perNode }: JobRecord) {
-  // Only its instances have runs.
-  if (perNode === true) return null;
+function alarmsOf({ notify }: JobRecord) {
   const [slowMs, overdueMs] = [notify?.slowAfter, notify?.overdueAfter].map(millisecondsOf);
   const doneBy = notify?.doneBy ?? null;
   if ((slowMs ?? overdueMs ?? doneBy) === null) return null;

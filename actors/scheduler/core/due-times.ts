@@ -16,7 +16,13 @@ import { nextDueMs } from '../../../src/schedule/schedule.ts';
 import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
-import { defaultWindowMs, hasDefaultWindow, lastWindowMs, lateLaunches } from '../../../src/state/schedules/catchup.ts';
+import {
+  defaultWindowMs,
+  hasDefaultWindow,
+  type LateLaunches,
+  lastWindowMs,
+  lateLaunches,
+} from '../../../src/state/schedules/catchup.ts';
 import type { CatchupWindow } from '../../../src/state/settings/records.ts';
 
 export const limits = {
@@ -237,6 +243,8 @@ export interface DueBounds {
   readonly unknownUntilMs?: WallMs;
   /** This server has waited for its jobs before it last stopped. That time doesn't count against the default window. */
   readonly shutdownWait?: { readonly fromMs: WallMs; readonly untilMs: WallMs } | undefined;
+  /** Cron never starts several copies of a line together, so only the latest due time of that wait is launched. */
+  readonly isFromCrontab?: true | undefined;
   /** Applies if the job names no window. */
   readonly catchupWindow?: CatchupWindow;
   /** Due times from this time on are ignored. */
@@ -279,10 +287,8 @@ export function planDue(
   const first = firstDueTimes(of, afterMs, untilMs, limits.walkedDueTimes);
   const [fromMs] = first;
   if (fromMs === undefined) return { missed: null, launches: [] };
-  const { windowMs, cap } = lateLaunches(catchup);
-  const wait = hasDefaultWindow(catchup) ? bounds.shutdownWait : undefined;
-  const excusedMs = wait !== undefined && wait.untilMs >= nowMs - windowMs ? wait.untilMs - wait.fromMs : 0;
-  let earliestMs = nowMs - windowMs - excusedMs;
+  const { windowMs, cap } = withShutdownWait(catchup, bounds, nowMs);
+  let earliestMs = nowMs - windowMs;
   if (fromMs < earliestMs && hasDefaultWindow(catchup) && bounds.catchupWindow === 'half_interval') {
     // The windows of all other due times have ended before the latest one.
     const latestMs = lastDueMs(of, afterMs, untilMs) ?? fromMs;
@@ -309,6 +315,16 @@ export function planDue(
   }
   const toMs = lastDueMs(of, afterMs, rangeUntilMs) ?? fromMs;
   return { missed: { fromMs, toMs, count: Math.max(1, countDueTimes(of, afterMs, rangeUntilMs)) }, launches };
+}
+
+function withShutdownWait(
+  catchup: CatchupPolicy | null,
+  { shutdownWait: wait, isFromCrontab }: DueBounds,
+  nowMs: WallMs,
+): LateLaunches {
+  const late = lateLaunches(catchup);
+  if (wait === undefined || !hasDefaultWindow(catchup) || wait.untilMs < nowMs - late.windowMs) return late;
+  return { windowMs: late.windowMs + wait.untilMs - wait.fromMs, cap: isFromCrontab ? 1 : late.cap };
 }
 
 /**

@@ -444,6 +444,7 @@ export class Planner {
       unknownUntilMs: this.#unknownUntilMs,
       pauseLimitsMs: this.#pauseLimitsMs,
       shutdownWait: this.shutdownWait,
+      isFromCrontab: job.isFromCrontab,
       catchupWindow: job.isFromCrontab ? 'minute' : this.#catchupWindow,
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     });

@@ -13,6 +13,8 @@ export const limits = {
   agentReturnMs: 8_000,
   /** The same if its server has failed or stopped. If that was silent, an idle agent needs 30 s to notice it. */
   orphanReturnMs: 40_000,
+  /** A restored agent counts as down if it hasn't connected within this time. */
+  restoredReturnMs: 300_000,
 } as const;
 
 /** Agents that fail at about the same time are handled together. */
@@ -176,7 +178,7 @@ export class Roster {
       name: agent.name,
       address: session?.report.address || (session?.address ?? ''),
       port: 0,
-      tags: { ...session?.report.tags, ...agent.tags, ...own },
+      tags: { ...(session?.report ?? agent.restored)?.tags, ...agent.tags, ...own },
       ...this.#statusOf(entry, nowMs),
       epoch: session?.report.epoch ?? epoch(0),
       storeId: null,
@@ -186,7 +188,7 @@ export class Roster {
   }
 
   #statusOf(
-    { session, downSinceMs }: Entry,
+    { agent, session, downSinceMs }: Entry,
     nowMs: MonoMs,
   ): Pick<Member, 'status' | 'hasLeft' | 'isLongAway' | 'hasDied'> {
     const how = session?.end?.how;
@@ -195,10 +197,14 @@ export class Roster {
       if (nowMs < untilMs) this.#deadlineMs = Math.min(this.#deadlineMs, untilMs);
       return nowMs < untilMs;
     };
-    if (session === undefined || how === 'left') return { status: 'left', hasLeft: true };
+    const hasLeft = session === undefined ? agent.restored?.hasLeft !== false : how === 'left';
+    if (hasLeft) return { status: 'left', hasLeft: true };
     const returnMs =
       (how === 'lost' ? limits.agentReturnMs : limits.orphanReturnMs) + returnSpreadMs(this.#entries.size);
-    if (how !== 'stopped' && isWithin(returnMs)) return { status: session.report.isLeaving ? 'leaving' : 'alive' };
+    // After a restore, agents may be in a long pause between their attempts to connect.
+    if (session === undefined && isWithin(limits.restoredReturnMs)) return { status: 'left' };
+    if (session !== undefined && how !== 'stopped' && isWithin(returnMs))
+      return { status: session.report.isLeaving ? 'leaving' : 'alive' };
     if (!isWithin(this.#options.forgetFailedMs))
       return { status: 'left', hasLeft: true, isLongAway: true, ...(how !== 'stopped' && { hasDied: true }) };
     return { status: how === 'stopped' ? 'left' : 'failed' };

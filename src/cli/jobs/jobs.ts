@@ -5,6 +5,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { shortChange } from '../../state/jobs/spelling/short-change.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
+import { verdictClasses, verdictStates } from '../../state/runs/verdict/verdict-states.ts';
 import type { AnyJob, Listed } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, listOf, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
@@ -247,13 +248,15 @@ function lastEnd(job: AnyJob): string {
 /** A job is only green if it works, and if all of its work was done. */
 function statusCell(job: AnyJob): Cell {
   const missing = numberOf(job, 'not_repeated');
-  const health = healthText(job);
-  const parts = missing === 0 ? [health] : [health === 'not done' ? '' : health, `${missing} not done`];
+  const health = job.verdict === 'new' && job.last_success === null ? '' : healthText(job);
+  const parts = missing === 0 ? [health] : [health, `${missing} not done`];
   const text = parts.filter((part) => part !== '').join(', ');
-  if (text === '') return '';
-  if (textOf(job, 'status').endsWith('failed')) return { text, style: 'red' };
-  const trouble = job.blocked_by ?? job.stopped_job ?? job.failing_nodes ?? job.blocked_nodes;
-  return { text, style: missing > 0 || trouble !== undefined ? 'yellow' : 'green' };
+  const classes = verdictStates
+    .filter((state) => state === job.verdict || state === job.earlier_verdict)
+    .map((state) => verdictClasses[state]);
+  if (classes.includes('failure') || textOf(job, 'status').endsWith('failed')) return { text, style: 'red' };
+  if (classes.includes('undone') || missing > 0) return { text, style: 'yellow' };
+  return classes.includes('success') ? { text, style: 'green' } : text;
 }
 
 async function getJob(name: string, { api, json, secrets }: GetOptions, host: CliHost): Promise<void> {

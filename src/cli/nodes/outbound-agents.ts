@@ -86,6 +86,8 @@ async function setTags(
     // Servers of release 0.8 don't report them.
     const removed = tagsText(objectIn(answer).removed ?? {});
     if (removed !== '') host.output.error(`Removed ${visible(removed)}. To keep a tag, name it in the command too\n`);
+    const { lost_jobs: jobs = [] } = objectIn(answer);
+    if (jobs.length > 0) host.output.error(`${visible(`These jobs no longer run on ${node}: ${jobs.join(', ')}`)}\n`);
     if (Object.hasOwn(tags, 'dc'))
       host.output.error(
         `Note: jobs that only require the tag dc don't run on ${visible(node)}. Select it with a tag of your own, such as kind=db\n`,

@@ -27,6 +27,11 @@ export const asksForNodes = ({ nodes, failing, withoutSuccess, node }: NodeOptio
 const styles: Readonly<Record<Group['state'], StyleName>> = {
   failed: 'red',
   lost: 'red',
+  unaccounted: 'red',
+  partly_done: 'yellow',
+  disabled: 'yellow',
+  skipped: 'yellow',
+  dismissed: 'yellow',
   away: 'yellow',
   cordoned: 'yellow',
   slow: 'yellow',

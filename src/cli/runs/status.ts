@@ -16,7 +16,7 @@ import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { executionsOf, isRunning, jobPath } from './execution-requests.ts';
 import { executionColumns, executionRow } from './executions.ts';
 import { asksForNodes, type NodeOptions, nodesText, readRunningLines, showNodes } from './job-nodes.ts';
-import { readJobNodes } from './node-requests.ts';
+import { type JobNodes, readJobNodes } from './node-requests.ts';
 import { readPlanLines } from './planned-runs.ts';
 import { showBriefly, showTop } from './top.ts';
 import { healthText, readUnrepeatedText } from './unrepeated.ts';
@@ -93,16 +93,9 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const timezone = textOf(latest, 'timezone');
     const time = timesIn(timezone);
     const isActive = nodes === null ? executions.some(isRunning) : latest.outcome === 'running';
-    const isWaiting =
-      textOf(latest, 'outcome') === 'waiting' &&
-      job.blocked_by === undefined &&
-      !textOf(job, 'status').endsWith('failed');
-    const health = healthText(job) || 'not run yet';
-    const state = isWaiting ? 'waiting' : health;
-    const trouble = nodes?.trouble?.state === 'failed' ? undefined : nodes?.trouble?.text;
-    const heading = trouble ?? (isActive ? 'running' : state);
+    const heading = headingOf(job, nodes, isActive ? 'running' : latest.outcome);
     const lines = [
-      `${name}: ${job.disabled === true ? 'disabled' : heading}`,
+      `${name}: ${heading}`,
       ...(await readWaitLines(client, job, time)),
       // For a job that was never due, the server explains its first due time.
       ...(latest.outcome === 'upcoming' || nodes?.per_node ? [] : [`Latest run: ${textOf(latest, 'answer')}`]),
@@ -120,6 +113,15 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const rows = executions.slice(0, listedExecutions).map((one) => executionRow(one, host.clock.nowMs(), time));
     host.output.out(`\n${renderTable(executionColumns, rows, painter(host))}`);
   });
+}
+
+/** `outcome`: that of the latest run. A run that nobody expects, such as a manual one, doesn't change a good verdict. */
+function headingOf(job: Answer<'GET /v1/jobs/{job}'>, nodes: JobNodes | null, outcome: string): string {
+  if (job.disabled) return 'disabled';
+  if (nodes?.trouble !== undefined && nodes.trouble.state !== 'failed') return nodes.trouble.text;
+  const isQuiet = job.verdict === undefined || job.verdict === 'fine' || job.verdict === 'new';
+  if (isQuiet && (outcome === 'running' || outcome === 'waiting')) return outcome;
+  return healthText(job) || 'not run yet';
 }
 
 /** Names the hosts that the job's tags leave out. */

@@ -1,8 +1,8 @@
-import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { runWord } from '../../state/runs/explanations/run-words.ts';
 import type { Answer, AnyJob } from '../client/answer-types.ts';
-import { type ApiClient, listOf, objectIn } from '../client/api-client.ts';
+import { type ApiClient, objectIn } from '../client/api-client.ts';
 import { wordOf } from '../crontabs/switch-steps.ts';
 import type { CliHost } from '../program/types.ts';
 import { painter, renderTable } from '../show/table.ts';
@@ -12,19 +12,8 @@ import { dueTimeOf } from './due-time.ts';
 import { jobPath } from './execution-requests.ts';
 import { shownParams } from './params.ts';
 
-/** Says whether a job works. Empty if it hasn't run yet. */
-export function healthText(job: AnyJob): string {
-  const [status, parents] = [textOf(job, 'status'), listOf(job, 'blocked_by')];
-  const stopped = textOf(job, 'stopped_job');
-  if (stopped !== '') return stopped === job.name ? 'stopped' : `stopped with ${stopped}`;
-  if (job.is_lost === true) return runWord('lost');
-  if (job.failing_nodes !== undefined && !status.endsWith('failed')) return runWord('partially_failed');
-  if (job.blocked_nodes !== undefined && !status.endsWith('failed'))
-    return `blocked on ${quantity(numberOf(job, 'blocked_nodes'), 'node')}`;
-  if (job.undone_due_time !== undefined && !status.endsWith('failed')) return 'not done';
-  if (job.blocked_by === undefined || status.endsWith('failed')) return runWord(status);
-  return parents.length === 0 ? 'blocked' : `blocked by ${parents.join(' and ')}`;
-}
+/** Returns the verdict of a job in words. Servers of earlier releases only report its status, which may be empty. */
+export const healthText = (job: AnyJob): string => textOf(job, 'verdict_text') || runWord(textOf(job, 'status'));
 
 export type Unrepeated = Answer<'GET /v1/not-repeated-runs'>['runs'][number];
 

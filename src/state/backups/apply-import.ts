@@ -26,6 +26,7 @@ import { hasPassedSinceBackup, restorePlan } from '../runs/planned/restore-plans
 import type { Run } from '../runs/records.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { deriveFromPastRuns, findLatestRun } from '../runs/unrepeated/past-runs.ts';
+import { deriveDecision, excuseWork } from '../runs/verdict/decisions.ts';
 import { catchupWindowOf } from '../schedules/catchup.ts';
 import { restartInterval } from '../schedules/interval-after-end.ts';
 import { changeTimezone, setCatchupWindow, setClockChange, setUntagged } from '../settings/apply-settings.ts';
@@ -101,6 +102,7 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
     else deriveFromPastRuns(ledger, name, command.nowMs, command.hasLists === true);
     const job = ledger.job(name);
     if (job !== undefined) recordPastTroubles(ledger, job, command.nowMs, []);
+    if (job?.lastDecision === null) deriveDecision(ledger, name, command.nowMs);
   }
   for (const item of command.items) {
     if (item.type === 'work') importWork(ledger, item, command.nowMs, out);
@@ -147,6 +149,7 @@ function importJob(
   if (result.type === 'refused') return { job: job.name, code: result.code, message: result.message };
   // A job that already has a URL keeps it.
   if (item.urlSecret !== undefined) applySetJobUrl(ledger, { job: job.name, secret: item.urlSecret, replaces: false });
+  excuseWork(ledger, job.name, wallMs(Math.max(nowMs, highWaterMs)));
   const set = ledger.job(job.name);
   if (set !== undefined && item.health !== undefined) restoreHealth(ledger, set, before, item.health);
   const stored = ledger.job(job.name);
@@ -162,7 +165,7 @@ function importJob(
   const restored = { ...stored, next: job.next, effectiveFromMs, anchorMs, highWaterMs, quarantine, failuresInRow };
   // `changes` contains the new job without its restored times, so it is discarded, and the restored job is reported.
   const skipsNext = item.skipsNext === true && wallMsOfInstant(job.next) > nowMs;
-  const created = putAndNotify(ledger, { ...restored, skipsNext }, 'created', out);
+  const created = putAndNotify(ledger, { ...restored, skipsNext, returnedMs: nowMs }, 'created', out);
   // The run that was open during the backup will never end here.
   if (anchorMs === openAnchorMs) restartInterval(ledger, created, nowMs, out);
   return null;
@@ -302,10 +305,11 @@ function importClockChange(ledger: Ledger, index: LogIndex, rule: ClockChangeRul
 function importLaterSettings(
   ledger: Ledger,
   index: LogIndex,
-  { catchupWindow, weeklySummary }: BackedUpSettings,
+  { catchupWindow, weeklySummary, formerZones: former }: BackedUpSettings,
   out: Change[],
 ): void {
   const { overlay, timezone } = ledger;
+  if (timezone !== null && former !== undefined) ledger.timezone = { former, ...timezone };
   const rule = catchupWindow ?? 'minute';
   if (catchupWindowOf(timezone) !== rule && timezone?.catchupWindow?.isChosen !== true)
     setCatchupWindow(ledger, index, rule, true, out);

@@ -466,6 +466,7 @@ function settingsOf(snapshot: StoredTables, { defaultUntagged }: BackupOrigin): 
     ...ifAny('defaultRecipients', snapshot.single('defaultRecipients')),
     ...(catchupWindowOf(meta.timezone) === 'half_interval' && { catchupWindow: 'half_interval' }),
     ...(snapshot.single('hasWeeklySummary') === false && { weeklySummary: 'never' }),
+    ...ifAny('formerZones', meta.timezone?.former),
   };
 }
 
@@ -510,7 +511,11 @@ function* sharedFrames(snapshot: StoredTables, writer: FrameWriter): Generator<U
 
 /** Identities come last, so that agents can only connect when they are known. */
 function* outboundRecords(snapshot: StoredTables): Generator<OutboundRecord> {
-  for (const agent of snapshot.list('outboundAgents')) yield { type: 'agent', agent };
+  for (const agent of snapshot.list('outboundAgents')) {
+    const session = snapshot.get('agentSessions', agent.name);
+    const restored = session && { tags: session.report.tags, hasLeft: session.end?.how === 'left' };
+    yield { type: 'agent', agent: { ...agent, ...(restored && { restored }) } };
+  }
   for (const token of snapshot.list('registrationTokens')) yield { type: 'token', token };
   for (const identity of snapshot.list('clusterIdentities')) yield { type: 'identity', identity };
 }

@@ -6,7 +6,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { StoredTables } from '../machine/stored-tables.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
-import { saveRows, saveSteps, saveWork } from '../runs/unrepeated/saved-work.ts';
+import { awaitedPings, saveRows, saveSteps, saveWork } from '../runs/unrepeated/saved-work.ts';
 import type { BackedUpDelivery } from './records.ts';
 
 /** Unfinished work continues in the original cluster, so after a restore, it may have run. */
@@ -18,6 +18,8 @@ export function* workOf(snapshot: StoredTables, job: JobRecord, nowMs: WallMs): 
     yield piece.isFirst && keepsHealth ? { ...piece, health: { status, failuresInRow, failure } } : piece;
   yield* saveRows(snapshot, job.name);
   yield* saveSteps(snapshot, job);
+  const pings = awaitedPings(snapshot, job);
+  if (pings.length > 0) yield { job: job.name, isFirst: false, runs: [], cycles: [], pings };
 }
 
 /** Yields the deliveries of a job with their bodies. Their states follow from the restored work. */

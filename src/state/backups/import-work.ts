@@ -1,6 +1,8 @@
 import { stamp, type WallMs, wallNsOf } from '../../common/units.ts';
 import { addDelivery, deliveryOf, stateOfWork } from '../inbound/deliveries.ts';
+import { resumePings } from '../inbound/due-pings.ts';
 import type { Change } from '../machine/changes.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { passOn } from '../runs/chains/apply-after.ts';
@@ -10,13 +12,20 @@ import { because } from '../runs/reasons/reasons.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { restoreWork } from '../runs/unrepeated/saved-work.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
+import { recordDecision } from '../runs/verdict/decisions.ts';
 import type { BackedUpDelivery, RestoreGap } from './records.ts';
 
 /* Restores what a job still has to do. None of it starts by itself, because the original cluster may have done it. */
 
 export function importWork(ledger: Ledger, work: BackedUpWork, nowMs: WallMs, out: Change[]): void {
+  const replacedMs = work.isFirst ? ledger.job(work.job)?.unrepeated?.latestMs : undefined;
   restoreWork(ledger, work, nowMs, out);
+  // The list of the backup replaces the job's own, whose work must not seem done afterwards.
+  if (replacedMs !== undefined && replacedMs > (ledger.job(work.job)?.unrepeated?.latestMs ?? 0))
+    recordDecision(ledger, work.job, 'dismissed', { forMs: replacedMs });
   const job = ledger.job(work.job);
+  if (job !== undefined && work.pings !== undefined && ledger.hasRules(release013Level))
+    resumePings(ledger, job, work.pings, out);
   if (job?.perNode === true && work.nodes !== undefined) {
     // The job has no runs of its own that could show its error.
     ledger.nodeRows.review(job.name, nowMs);

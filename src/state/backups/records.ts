@@ -21,6 +21,7 @@ import { pausedJob, schedulePause } from '../pauses/records.ts';
 import { acknowledgement } from '../problems/records.ts';
 import { dayLines } from '../runs/days/records.ts';
 import { plannedRun, workRef } from '../runs/records.ts';
+import { formerZones } from '../settings/former-zones.ts';
 import { untaggedRules } from '../settings/records.ts';
 import { variableRecord } from '../variables/records.ts';
 
@@ -54,6 +55,7 @@ export const backedUpSettings = record({
   /** These two are absent if they have their default values. */
   catchupWindow: later(oneOf('half_interval')),
   weeklySummary: later(oneOf('never')),
+  formerZones: later(formerZones),
 });
 export type BackedUpSettings = Static<typeof backedUpSettings>;
 
@@ -76,6 +78,8 @@ export const jobAttachments = {
       failuresInRow: count(),
       failure: progressFields.failure,
       lastDone: progressFields.lastDone,
+      lastDecision: progressFields.lastDecision,
+      formerZones: progressFields.formerZones,
     }),
   ),
 };

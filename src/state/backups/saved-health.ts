@@ -6,6 +6,7 @@ import { purposeOf } from '../runs/launch/purposes.ts';
 import { startedRuns } from '../runs/records.ts';
 import { afterFailure } from '../runs/results/job-health.ts';
 import { attemptsOf } from '../runs/storage/attempt-reads.ts';
+import { decisionAfterEdit } from '../runs/verdict/decisions.ts';
 import type { ImportItem } from './command-fields.ts';
 
 type SavedHealth = NonNullable<Extract<ImportItem, { readonly type: 'job' }>['health']>;
@@ -20,10 +21,10 @@ export function healthOf(snapshot: StoredTables, job: JobRecord, nowMs: WallMs):
     const result = run.succeeded > 0 ? 'partially_failed' : 'lost';
     health = { ...health, ...afterFailure(health, purpose, { result, runStamp: run.runStamp }, nowMs) };
   }
-  const { status, failure, lastDone } = health;
+  const { status, failure, lastDone, formerZones } = health;
   // A restore must not pause a job.
   const { failuresInRow } = job.pauseAfterFailures === null ? health : job;
-  return { status, failuresInRow, failure, lastDone };
+  return { status, failuresInRow, failure, lastDone, lastDecision: decisionAfterEdit(job, nowMs), formerZones };
 }
 
 /** `before`: the job that the restore has replaced. If it has run since the backup, it knows more. */

@@ -2,6 +2,7 @@ import type { JobName, WallMs } from '../../common/units.ts';
 import { wallMsOf } from '../../common/units.ts';
 import type { ZoneSource } from '../../schedule/zone-table.ts';
 import type { Store } from '../../store/port.ts';
+import { isInstanceName } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { singleKey } from '../machine/keys.ts';
 import { Ledger } from '../machine/ledger.ts';
@@ -14,6 +15,8 @@ import { runLimits } from '../runs/limits.ts';
 import { convertBegunPlans, convertOwnPlans } from '../runs/planned/convert-plans.ts';
 import type { Run } from '../runs/records.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
+import { deriveDecision } from '../runs/verdict/decisions.ts';
+import { indexInstance } from '../runs/verdict/unproved-instances.ts';
 import type { ConversionStep } from './conversion-step.ts';
 import { limits } from './conversion-step.ts';
 import { withPurpose } from './convert-runs.ts';
@@ -32,6 +35,7 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     return { writes: [{ key: singleKey('check'), value: null }, ...moved], jobs: 0 };
   }
   const nowMs = wallMsOf(ledger.lastStampNs);
+  ledger.nowMs = nowMs;
   const format = reader.meta().format ?? 0;
   const hasPurposes = format >= RELEASE_08_FORMAT;
   const hasDays = format >= RELEASE_010_FORMAT;
@@ -50,6 +54,9 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
         reader.list('history', `${name}\0`).flatMap(({ ranges }) => ranges),
       );
     records += convertBegunPlans(ledger, name);
+    if (isInstanceName(name)) indexInstance(ledger.overlay, name, undefined, ledger.job(name));
+    deriveDecision(ledger, name, nowMs);
+    records += job?.notesKept ?? 0;
     ledger.overlay.setSingle('convertedJob', name);
     jobs += 1;
   }

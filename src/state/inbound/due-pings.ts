@@ -1,3 +1,5 @@
+import { recordOmission } from '../runs/verdict/decisions.ts';
+
 /*
  * The due times of a heartbeat. The scheduler launches them like those of other jobs, but they then wait for a ping
  * instead of a node, and only get a run when it arrives or their grace time is over.
@@ -61,6 +63,12 @@ export function expectPing(ledger: Ledger, job: JobRecord, { forMs: dueMs, gapMs
 
 const WAITING_DUE_TIMES = 100;
 
+/** Called when a restore or an undo has brought a job back. A job that was there all along knows more. */
+export function resumePings(ledger: Ledger, job: JobRecord, awaited: readonly RunPurpose[], out: Change[]): void {
+  if (job.heartbeat === null || ledger.overlay.table('pings').get(job.name) !== undefined) return;
+  for (const due of awaited) expectPing(ledger, job, due, out);
+}
+
 export function skipDueTimes(
   ledger: Ledger,
   job: JobName,
@@ -71,6 +79,7 @@ export function skipDueTimes(
   for (const due of times) {
     dropPingDeadline(ledger, job, due);
     recordSkippedRun(ledger, job, due.dueMs, because(code), out);
+    recordOmission(ledger, job, because(code), { forMs: due.dueMs });
   }
 }
 
@@ -150,7 +159,7 @@ function restartPeriod(
   const [job, anchorMs] = [ledger.job(name), wallMs(Math.floor(nowMs / 1_000) * 1_000)];
   if (job === undefined || anchorMs < job.highWaterMs) return undefined;
   const next = instantOfMs(wallMs(anchorMs + intervalMs));
-  ledger.changeProgress(job, { anchorMs, highWaterMs: anchorMs, next });
+  ledger.changeProgress(job, { anchorMs, highWaterMs: anchorMs, excusedUntilMs: anchorMs, next });
   out.push({ type: 'duePassed', job: name });
   return anchorMs > job.highWaterMs ? forDueTime(anchorMs, anchorMs + intervalMs) : undefined;
 }

@@ -47,6 +47,8 @@ import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { settleWorkBeforeSuccess } from '../runs/unrepeated/settle-work.ts';
 import { beforeTime } from '../runs/unrepeated/undone-plans.ts';
 import { adoptUndonePlans, forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
+import { decisionAfterEdit, recordDecision } from '../runs/verdict/decisions.ts';
+import { withFormerZone } from '../settings/former-zones.ts';
 import type { SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { instanceNames } from './instances/instance-reads.ts';
@@ -76,6 +78,7 @@ const countersOf = (stored: Progress | undefined) => ({
   unrepeated: stored?.unrepeated ?? null,
   heldDeliveries: stored?.heldDeliveries ?? 0,
   replacedInRow: stored?.replacedInRow ?? 0,
+  returnedMs: stored?.returnedMs ?? derivedProgress.returnedMs,
 });
 
 const recounted = (ledger: Ledger, job: JobRecord): JobRecord => ({
@@ -89,6 +92,23 @@ function disabledPeriod(stored: JobRecord | undefined, disabled: boolean, nowMs:
   const before = stored?.lastDisabled ?? null;
   if (disabled === (stored?.disabled ?? false)) return before;
   return disabled ? { fromMs: nowMs, untilMs: wallMs(0) } : { fromMs: before?.fromMs ?? wallMs(0), untilMs: nowMs };
+}
+
+/** Past work can't be judged by other parents or other nodes. */
+function excusedAfterEdit(stored: JobRecord | undefined, job: SubmittedJob, nowMs: WallMs): WallMs {
+  if (stored === undefined) return wallMs(0);
+  const demandOf = ({ parentJob, after, tags, placement, perNode, executor }: JobDefinition): string =>
+    JSON.stringify([
+      parentJob,
+      after?.jobs,
+      after?.on,
+      after?.when,
+      Object.entries(tags ?? {}).sort(),
+      placement,
+      perNode,
+      executor,
+    ]);
+  return demandOf(stored) === demandOf(job) ? stored.excusedUntilMs : wallMs(Math.max(nowMs, stored.highWaterMs));
 }
 
 /** Creates or replaces a job. Computed fields are merged as in Dkron. */
@@ -129,6 +149,12 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     waitsFor: keepsParents ? stored.waitsFor : null,
     blocked: keepsParents ? stored.blocked : null,
     lastDisabled: disabledPeriod(stored, submitted.disabled, command.nowMs),
+    lastDecision: decisionAfterEdit(stored, command.nowMs),
+    excusedUntilMs: excusedAfterEdit(stored, submitted, command.nowMs),
+    formerZones:
+      stored === undefined
+        ? null
+        : withFormerZone(stored.formerZones, stored.timezone, submitted.timezone, command.nowMs),
     quarantine: null,
   });
   if (stored === undefined && command.jobId !== undefined) Object.assign(computed, withoutGrace(command));
@@ -415,6 +441,7 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
     ...stored,
     disabled: command.disabled,
     lastDisabled: disabledPeriod(stored, command.disabled, command.nowMs),
+    lastDecision: decisionAfterEdit(stored, command.nowMs),
     quarantine: enabled ? null : stored.quarantine,
     ...(enabled && withNewRow(stored)),
     // Launches that were planned earlier are ignored, even if the clock was set back in between.
@@ -434,6 +461,8 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
 export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandResult {
   if (ledger.job(name)?.perNode === true)
     for (const instance of instanceNames(ledger.reads, name)) applyDeleteExecutions(ledger, instance);
+  const undone = ledger.job(name)?.unrepeated;
+  if (undone != null) recordDecision(ledger, name, 'dismissed', { forMs: undone.latestMs });
   const lists = unlistPlansInSteps(ledger, name, beforeTime(NEVER_MS), null);
   forgetUnrepeated(ledger, name, lists);
   const stored = ledger.job(name);

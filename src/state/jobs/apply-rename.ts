@@ -105,6 +105,7 @@ class Renaming {
     this.#move(overlay.table('unrepeated'), (run) => ({ ...run, job: to }));
     this.#move(overlay.table('cycles'));
     this.#move(overlay.table('nodeRows'));
+    this.#move(overlay.table('idleRows'));
     this.#moveOne(overlay.table('nodeTotals'));
     this.#move(overlay.table('jobChanges'));
     moveRunKeys(overlay, from, to);

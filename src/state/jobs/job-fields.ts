@@ -747,6 +747,10 @@ export function jobRecordOf(definition: JobDefinition, settings: ServerSettings,
     heldDeliveries: progress.heldDeliveries,
     replacedInRow: progress.replacedInRow,
     lastDisabled: progress.lastDisabled,
+    lastDecision: progress.lastDecision,
+    excusedUntilMs: progress.excusedUntilMs,
+    returnedMs: progress.returnedMs,
+    formerZones: progress.formerZones,
   };
 }
 

@@ -1,6 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { Instant, JobName, NodeName, Stamp, WallMs } from '../../common/units.ts';
-import { stamp } from '../../common/units.ts';
+import { stamp, wallMs } from '../../common/units.ts';
 import {
   amount,
   count,
@@ -19,7 +19,9 @@ import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import { type endedStatuses, parentEnd } from '../runs/records.ts';
 import { unrepeatedSummary } from '../runs/unrepeated/records.ts';
+import { decision } from '../runs/verdict/records.ts';
 import { timeRange } from '../schedules/time-range.ts';
+import { formerZones } from '../settings/former-zones.ts';
 
 /**
  * What to do with due times that were missed, for example during an outage (guarantee P1). `window`: how long after its
@@ -266,6 +268,10 @@ export const derivedProgress = {
   heldDeliveries: 0,
   replacedInRow: 0,
   lastDisabled: null,
+  lastDecision: null,
+  excusedUntilMs: wallMs(0),
+  returnedMs: wallMs(0),
+  formerZones: null,
 } as const;
 
 /** What changes when a job runs. */
@@ -360,6 +366,13 @@ export const progressFields = {
   replacedInRow: later(count(), 0),
   /** The latest period in which the job was disabled. `untilMs` is 0 while it lasts. */
   lastDisabled: later(record({ fromMs: amount<WallMs>(), untilMs: amount<WallMs>() }), null),
+  /** The decision for the latest time, even if a later success has followed it. */
+  lastDecision: later(decision, null),
+  /** Work up to this time needs no evidence of its own, for example because it was skipped for an overlap. */
+  excusedUntilMs: later(amount<WallMs>(), wallMs(0)),
+  /** When a restore or an undo has brought the job back. 0 if none has. */
+  returnedMs: later(amount<WallMs>(), wallMs(0)),
+  formerZones: later(formerZones, null),
 };
 export type Progress = StaticFields<typeof progressFields>;
 

@@ -10,6 +10,7 @@ import { continueChangedJoins } from '../runs/chains/changed-joins.ts';
 import { continuePlans, reviewPlans } from '../runs/planned/continue-plans.ts';
 import { dropFormerRetries } from '../runs/retries/former-retries.ts';
 import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
+import { continueReturnedJobs } from '../runs/unrepeated/undone-deletions.ts';
 import type { Change } from './changes.ts';
 import type { CommandResult, Origin } from './command-results.ts';
 import type { Command } from './commands.ts';
@@ -59,6 +60,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     updateInstances(ledger, first, { nowMs: commandMs, index, out }, command.type === 'import');
     dropFormerRetries(ledger, out, first, wallNsOf(commandMs));
   }
+  continueReturnedJobs(ledger, command.type === 'import', out);
   // Waiting work takes the room that the command has made, in an order that must be the same on all servers.
   continueChangedJoins(ledger, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs), out);
   continueReruns(ledger, out);

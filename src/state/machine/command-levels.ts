@@ -18,6 +18,10 @@ export const release012Level = 14;
 
 export const release013Level = 15;
 
+/** For code outside the state machine: whether the cluster has adopted the rules of this release. */
+export const hasCurrentRules = (reads: { single(name: 'ruleLevel'): number | undefined }): boolean =>
+  (reads.single('ruleLevel') ?? 0) >= release013Level;
+
 /**
  * Whether the state was converted from a release before the previous one, and no leader has adopted newer rules since.
  * The rules by which that release would have applied the rest of its log are not known here. See `origin` in `StateMeta`.

@@ -19,11 +19,12 @@ import { reviewCycles } from '../runs/chains/changed-joins.ts';
 import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { runCommands } from '../runs/commands.ts';
 import { copyResultsInSteps } from '../runs/planned/plan-holds.ts';
+import { excuseWork } from '../runs/verdict/decisions.ts';
 import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
 import { settingCommands } from '../settings/commands.ts';
 import { variableCommands } from '../variables/commands.ts';
-import { release08Level, release011Level, release012Level } from './command-levels.ts';
+import { release08Level, release011Level, release012Level, release013Level } from './command-levels.ts';
 import { DONE } from './command-results.ts';
 import { command } from './command-row.ts';
 
@@ -68,6 +69,9 @@ export const commands = {
         storeLearnedOffsets(ledger, (job) => putAndNotify(ledger, job, 'updated', out));
       // The offsets decide which of the results that still wait belong together.
       if (level >= release08Level && !ledger.hasRules(release08Level)) leaveEarlyRules(ledger, index);
+      // Until now, runs have left out long-absent nodes without listing their parts.
+      if (level >= release013Level && !ledger.hasRules(release013Level))
+        for (const job of ledger.nodeRows.jobs()) excuseWork(ledger, job, ledger.nowMs);
       const leavesRelease011 = level >= release012Level && !ledger.hasRules(release012Level);
       ledger.adoptRules(level);
       if (leavesRelease011) {

@@ -31,6 +31,8 @@ import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
 import { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { type Rollback, type UnplacedWork, type WaitCause, type WorkWait, workKey } from '../runs/records.ts';
 import { RunLedger } from '../runs/storage/run-ledger.ts';
+import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
+import { indexInstance } from '../runs/verdict/unproved-instances.ts';
 import { ownZoneOf, utcZone, type Zone } from '../schedules/local-time.ts';
 import { SecretLedger } from '../secrets/stored-secrets.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
@@ -162,6 +164,8 @@ export class Ledger {
   timezone: DefaultTimezone | null;
   rollback: Rollback | null;
   #followers: number;
+  /** The jobs whose deletion the current command has undone. */
+  readonly returnedJobs: BackedUpWork[] = [];
   #ruleLevel: number;
   /** The counters before this batch. */
   #meta: StateMeta;
@@ -472,7 +476,10 @@ export class Ledger {
 
   /** An instance uses what its job uses, so lists of users only name the job. */
   #indexJob(name: JobName, before: JobRecord | undefined, after: JobRecord | undefined): void {
-    if (isInstanceName(name)) return;
+    if (isInstanceName(name)) {
+      indexInstance(this.overlay, name, before, after);
+      return;
+    }
     this.calendars.jobChanged(before, after);
     this.secrets.jobChanged(before, after);
     if (after?.perNode === true && before?.perNode !== true) this.overlay.table('perNodeJobs').put(name, true);
@@ -480,6 +487,7 @@ export class Ledger {
   }
 
   #addToJob(before: JobRecord, after: JobRecord): void {
+    indexInstance(this.overlay, after.name, before, after);
     const job = this.job(jobOfInstance(after.name));
     const changes = job && progressOfJob(job, before, after);
     if (job !== undefined && changes != null) this.changeProgress(job, changes);

@@ -1,11 +1,13 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { NodeName, WallMs } from '../../common/units.ts';
+import { sortedMap } from '../../encoding/json-writer.ts';
 import { amount, listOf, nullable, record, type Static, tagged, text } from '../../encoding/shapes.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applySetCordon } from './apply-cordon.ts';
 import {
+  type AgentSession,
   agentReport,
   agentSession,
   type OutboundAgent,
@@ -61,7 +63,7 @@ export function applySetAgentTags(ledger: Ledger, name: NodeName, tags: StringMa
   const agents = ledger.overlay.table('outboundAgents');
   const agent = agents.get(name);
   if (agent === undefined) return notRegistered(name);
-  agents.put(name, { ...agent, tags });
+  agents.put(name, { ...agent, tags, taggedMs: ledger.nowMs });
   out.push({ type: 'agentChanged', node: name });
   return DONE;
 }
@@ -129,9 +131,18 @@ export function applySessionChanges(
     else if (change.type === 'copy') sessions.put(name, { ...session, copy: { address: change.address, atMs: nowMs } });
     else if (change.type === 'report') sessions.put(name, { ...session, report: change.report });
     else sessions.put(name, { ...session, end: session.end ?? { how: change.how, atMs: nowMs } });
+    noteNewTags(ledger, name, session, nowMs);
     out.push({ type: 'agentChanged', node: name });
   }
   return DONE;
+}
+
+function noteNewTags({ overlay }: Ledger, name: NodeName, before: AgentSession | undefined, nowMs: WallMs): void {
+  const tagsOf = (session: AgentSession | undefined): string =>
+    session === undefined || session.end?.how === 'left' ? '' : JSON.stringify(sortedMap(session.report.tags));
+  if (tagsOf(before) === tagsOf(overlay.table('agentSessions').get(name))) return;
+  const agent = overlay.table('outboundAgents').get(name);
+  if (agent !== undefined) overlay.table('outboundAgents').put(name, { ...agent, taggedMs: nowMs });
 }
 
 /** Agents of releases before 0.10 had no receipts. Their records keep saying so until they connect again. */
@@ -191,7 +202,10 @@ export function restoreOutbound(ledger: Ledger, given: OutboundRecord, out: Chan
   } else {
     const { agent } = given;
     if (overlay.table('outboundAgents').get(agent.name) !== undefined || access.isRevoked(agent.id)) return;
-    overlay.table('outboundAgents').put(agent.name, agent);
+    // Backups of releases before 0.13 lack the tags that the agent has set itself.
+    overlay
+      .table('outboundAgents')
+      .put(agent.name, { restored: { tags: {}, hasLeft: false }, ...agent, taggedMs: ledger.nowMs });
     out.push({ type: 'agentChanged', node: agent.name });
   }
 }

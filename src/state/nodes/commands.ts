@@ -1,10 +1,11 @@
 import type { NodeName } from '../../common/units.ts';
 import { type JobName, type WallMs, wallNsOf } from '../../common/units.ts';
 import { amount, flag, later, listOf, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
-import { matchInstances } from '../jobs/instances/instances.ts';
+import { matchInstances, matchRows } from '../jobs/instances/instances.ts';
+import { applyMissWithoutNodes, missWithoutNodes } from '../jobs/instances/without-nodes.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
-import { dropRows } from '../problems/spreading-failures.ts';
 import { releaseNode } from '../runs/absences/removed-nodes.ts';
 import { applySetCordon } from './apply-cordon.ts';
 import {
@@ -116,8 +117,19 @@ export const nodeCommands = {
       for (const { job: name, ...nodes } of jobs) {
         const job = ledger.job(name);
         if (job?.perNode === true) matchInstances(ledger, job, nodes, { nowMs, index, out });
-        else dropRows(ledger, name, [...nodes.unmatched, ...nodes.removed], nowMs);
+        else if (job !== undefined) matchRows(ledger, name, nodes, nowMs);
       }
+      return DONE;
+    },
+  }),
+  missWithoutNodes: command({
+    code: 219,
+    fields: missWithoutNodes,
+    level: release013Level,
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, miss, out) {
+      applyMissWithoutNodes(ledger, miss, out);
       return DONE;
     },
   }),

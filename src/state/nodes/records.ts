@@ -71,6 +71,10 @@ export const outboundAgent = record({
   needsReceipts: later(flag),
   /** Copied from the token. */
   isShortLived: later(flag),
+  /** When it last got other tags, or became a member. Runs from before then didn't have to include it. */
+  taggedMs: later(amount<WallMs>()),
+  /** What a backup says about its last connection. This applies until it connects to the restored cluster. */
+  restored: later(record({ tags: sortedStringMap, hasLeft: flag })),
 });
 export type OutboundAgent = Static<typeof outboundAgent>;
 

@@ -8,6 +8,7 @@ import { startedByParents, startedByWebhook } from '../runs/entrance/requests.ts
 import type { DueTimes } from '../runs/history/outcome-ranges.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { RunInput, RunParent, RunPurpose } from '../runs/records.ts';
+import { recordDecision } from '../runs/verdict/decisions.ts';
 import { keepLaterRun, listEarlierDueTimes } from './earlier-runs.ts';
 import type { SchedulePause } from './records.ts';
 
@@ -67,5 +68,6 @@ export function recordPaused(
     ...(latest.purpose && { purpose: latest.purpose }),
     ...(latest.input && { input: latest.input }),
   });
+  recordDecision(ledger, job.name, 'paused', purpose);
   return isOwed;
 }

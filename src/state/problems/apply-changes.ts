@@ -15,10 +15,11 @@ import type { LateStartCause, RunNote } from '../runs/records.ts';
 import { newRun, type Run } from '../runs/records.ts';
 import { isAbandoned, isCutShort } from '../runs/results/conclude-run.ts';
 import { reaches } from '../runs/results/job-health.ts';
-import { isFailedResult } from '../runs/results/run-results.ts';
+import { isFailedResult, newlyAbsentNodes } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { needsEachNode } from '../runs/unrepeated/each-node.ts';
 import { needsOnlyLatest } from '../runs/unrepeated/latest-only.ts';
+import { isBesideUndoneWork } from '../runs/unrepeated/overridden-params.ts';
 import { endsAlarm, isOutdatedAlarm } from './alarm-ends.ts';
 import { hasParentOfOtherTeam } from './blocked-jobs.ts';
 import { kindOf } from './causes.ts';
@@ -259,7 +260,7 @@ const endAlarms = ({ alarms }: AffectedJob, ends: (alarm: JobAlarm) => boolean):
 function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] {
   const { problems, runs } = ledger;
   const job = ledger.job(run.job);
-  const hasSucceeded = run.result === 'succeeded' && !isTrialRun(run);
+  const hasSucceeded = run.result === 'succeeded' && !isTrialRun(run) && !isBesideUndoneWork(ledger, run);
   const isOfRun = ({ execution }: { readonly execution: string }): boolean =>
     runs.executionsOf(run).some(({ stamp, node }) => execution === executionId(stamp, node));
   const wasPunctual = (): boolean => run.cause === 'schedule' && findLateStart(runs, run) === undefined;
@@ -278,7 +279,9 @@ function runEnded(ledger: Ledger, run: Run, nowMs: WallMs): readonly Recovery[] 
     const alarms = endAlarms(affected, (alarm) =>
       alarm.event === 'slow'
         ? isOfRun(alarm)
-        : works && (alarm.event !== 'deadline' || run.absentNodes === undefined) && endsAlarm(job, alarm, run, nowMs),
+        : works &&
+          (alarm.event !== 'deadline' || newlyAbsentNodes(run).length === 0) &&
+          endsAlarm(job, alarm, run, nowMs),
     );
     const condition = affected.condition !== null && isOfRun(affected.condition) ? null : affected.condition;
     if (awaits === affected.awaits && alarms === affected.alarms && condition === affected.condition) continue;

@@ -5,6 +5,7 @@ import type { StateReads } from '../machine/state-reader.ts';
 import { defaultRecipientsIn } from '../notifications/default-recipients.ts';
 import { recipientsOfJob } from '../notifications/job-recipients.ts';
 import { childrenOf } from '../runs/chains/after.ts';
+import { followsParentNodes } from '../runs/chains/parent-nodes.ts';
 import type { AffectedJob } from './records.ts';
 
 export const limits = {
@@ -40,6 +41,12 @@ export function findBlockedJobs(
       .slice(0, limits.blockedJobs)
       .map(({ job, latest }) => [job, latest?.run.runStamp ? { job, runStamp: latest.run.runStamp } : null]),
   );
+  // The children of a run that only lacks the parts of absent nodes start anyway.
+  const partlyDone = new Set(
+    stopped
+      .filter(({ latest, failures }) => failures === 0 && latest?.reason?.code === 'nodes_away')
+      .map(({ job }) => job),
+  );
   const blocked: BlockedJob[] = [];
   // The map grows while it is iterated, because a blocked job blocks its own children.
   for (const [name, stop] of parents) {
@@ -47,6 +54,7 @@ export function findBlockedJobs(
     for (const child of parent === undefined ? [] : childrenOf(state, parent)) {
       const { name: job, disabled, after } = child;
       if (stop !== null && hasStartedDespite(child, stop.runStamp)) continue;
+      if (partlyDone.has(name) && !followsParentNodes(child)) continue;
       const hasOtherParent = after?.when === 'any' && after.jobs.some((other) => !parents.has(other as JobName));
       const needsSuccess = (after?.on ?? 'success') === 'success';
       if (disabled || isAffected.has(job) || parents.has(job) || hasOtherParent || !needsSuccess) continue;

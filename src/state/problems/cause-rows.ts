@@ -16,6 +16,7 @@ export const problemKinds = [
   'refusal',
   'keeper',
   'planned',
+  'unaccounted',
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
@@ -85,6 +86,8 @@ export const causeRows = {
   silent_keeper: { kind: 'keeper', values: ['pid', 'node', 'nodes'] },
   /** All trouble of a job's planned runs. `flow`: see `PlanFlow`. */
   planned_runs: { kind: 'planned', values: ['job', 'notDone', 'flow'] },
+  /** Work was due, and has left no trace. */
+  unaccounted: { kind: 'unaccounted', values: [] },
 } as const satisfies Record<string, CauseRow>;
 
 export type CauseCode = keyof typeof causeRows;

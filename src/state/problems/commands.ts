@@ -1,8 +1,10 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, later, listOf, nullable, record, text } from '../../encoding/shapes.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { expireUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
+import { applyUnaccounted, unaccountedWork } from '../runs/verdict/apply-unaccounted.ts';
 import { applyAcknowledge, jobsOfCause } from './acknowledgements.ts';
 import {
   applyAlarm,
@@ -70,6 +72,17 @@ export const problemCommands = {
     isRequested: false,
     apply(ledger, { nowMs, findings }) {
       for (const finding of findings) applyPlanFinding(ledger, finding, nowMs);
+      return DONE;
+    },
+  }),
+  recordUnaccounted: command({
+    code: 218,
+    fields: record({ nowMs: amount<WallMs>(), items: listOf(unaccountedWork) }),
+    level: release013Level,
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, { items }, out) {
+      for (const item of items) applyUnaccounted(ledger, item, out);
       return DONE;
     },
   }),

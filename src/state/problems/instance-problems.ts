@@ -16,6 +16,7 @@ import {
 import type { Run } from '../runs/records.ts';
 import { isFailedResult, lastAttempts } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
+import { isBesideUndoneWork } from '../runs/unrepeated/overridden-params.ts';
 import { endsAlarm, isOutdatedAlarm } from './alarm-ends.ts';
 import { kindOf, nodeOfCause } from './causes.ts';
 import { recoveryIn } from './job-events.ts';
@@ -79,7 +80,8 @@ export function recordEndOfInstance(ledger: Ledger, run: Run, isNewFailure: bool
   const last = lastAttempts(attempts).at(-1);
   const { absence: _, ...present } = before;
   const counted = (last && withResult(ledger, name, present, run, last)) ?? before;
-  const hasWorked = run.result === 'succeeded' && !isTrialRun(run) && instance.failure === null;
+  const hasWorked =
+    run.result === 'succeeded' && !isTrialRun(run) && instance.failure === null && !isBesideUndoneWork(ledger, run);
   const isOver = (alarm: JobAlarm): boolean =>
     alarm.event === 'slow'
       ? attempts.some((one) => alarm.execution === executionId(one.stamp, node))

@@ -137,6 +137,7 @@ function causeOfMiss(job: JobRecord, reason: Reason): ProblemCause {
     case 'absent_node':
       return causeOf('node_down', { node: reason.values[1] });
     case 'quarantine':
+    case 'unaccounted':
       return causeOf(problem);
     case 'obstacle':
     case null:

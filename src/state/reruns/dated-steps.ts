@@ -29,7 +29,7 @@ import { workKey } from './triggered-work.ts';
 /* Users address a step of a chain by its job and its `${run.date}`. */
 
 export interface StepSources {
-  readonly state: Pick<StateReads, 'get' | 'scan' | 'job' | 'list'>;
+  readonly state: Pick<StateReads, 'get' | 'scan' | 'job' | 'list' | 'single'>;
   readonly rules: JobRules;
   readonly nowMs: WallMs;
 }

@@ -161,7 +161,8 @@ export function pastRunOf(
   const isRunning = job.openRuns > 0 && sources.openWorkOf(job.name).has(workKey(job.name, purpose));
   return {
     ...stepOfListed(run),
-    purpose: repairing(withGap(sources, job, purpose)),
+    // The later steps have already run after a partly done one, so they are repeated like those of a success.
+    purpose: (run.lacks === undefined ? repairing : repeating)(withGap(sources, job, purpose)),
     blockedBy,
     listed: run,
     haveChildrenRun: wasDone,

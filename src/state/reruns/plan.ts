@@ -15,6 +15,8 @@ import { isRunnable } from '../pauses/pause-rules.ts';
 import { pausesInForce } from '../pauses/pauses-in-force.ts';
 import { shortHash } from '../problems/causes.ts';
 import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
+import { followsParentNodes } from '../runs/chains/parent-nodes.ts';
+import { findOwedParts, findPartlyDoneSteps } from '../runs/chains/partly-done-steps.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
 import { StoredOutcomes } from '../runs/history/stored-outcomes.ts';
 import { checkRequestedRun } from '../runs/launch/check-run.ts';
@@ -64,6 +66,8 @@ export interface Planner {
   readonly mayUseInput: (job: JobRecord, input: RunInput) => boolean;
   /** Whether this job starts after a step although it is paused. */
   readonly passesPauseOf: (job: JobName) => boolean;
+  /** Whether the request names this job. Undefined if it names all that it selects. */
+  readonly namesJob?: ((job: string) => boolean) | undefined;
 }
 
 /** Runs of one job that the plan leaves out for the same reason. */
@@ -216,7 +220,12 @@ export function* planLatestFailures(
     if (jobs % CHOSEN_PER_SLICE === 0) yield;
   }
   const plan = yield* draft.complete();
-  return typeof plan === 'string' ? plan : { ...plan, steps: plan.steps.map((step) => ({ ...step, after: [] })) };
+  return typeof plan === 'string'
+    ? plan
+    : {
+        ...plan,
+        steps: plan.steps.map((step) => (plan.listedOf(step)?.lacks === undefined ? { ...step, after: [] } : step)),
+      };
 }
 
 /** How the user has selected the runs: by period, one by one, from the list of work that is not done, or by failed nodes. */
@@ -330,6 +339,7 @@ class PlanDraft {
       this.#jobs.set(name, job);
       if (run.listed !== undefined) this.#listed.set(key, run.listed);
       if (run.haveChildrenRun !== true) this.#noteDismissedChildren(job, purpose);
+      if (run.listed !== undefined) this.#addPartsAndSteps(job, run.listed);
     } else {
       if (verdict.type === 'blocked' && this.#selection !== 'nodes') this.#addBlockers(job, run, verdict.by);
       if ('by' in verdict && !this.#childNotes.has(name))
@@ -338,6 +348,17 @@ class PlanDraft {
     }
     for (const { blocked } of this.#selection === 'listed' ? this.#followersOf(job, purpose) : [])
       if (blocked !== undefined && mayRun(this.#planner, blocked.job)) this.addListed(blocked.job, blocked);
+  }
+
+  /** A partly done step is repeated together with the parts that it lacks, after them. */
+  #addPartsAndSteps(job: JobRecord, listed: UnrepeatedRun): void {
+    const { state } = this.sources;
+    if (listed.lacks !== undefined) {
+      const message = 'runs a second time, after the parts that it lacked have succeeded';
+      this.#childNotes.set(`${job.name} partly done`, [{ job: job.name, message }]);
+    }
+    const steps = listed.wasDone === true ? findPartlyDoneSteps(state, job, listed.purpose) : [];
+    for (const other of [...findOwedParts(state, job, listed), ...steps]) this.addListed(other.job, other);
   }
 
   /** A success always starts the children, even if somebody has done their work by hand. */
@@ -353,6 +374,12 @@ class PlanDraft {
   #judge(job: JobRecord, run: PastRun): Verdict {
     const { scheduledAtMs, settled, input, isInputLost } = run;
     if (settled !== null) return { type: 'settled', why: settled };
+    const { namesJob = () => true } = this.#planner;
+    if (run.listed?.lacks !== undefined && ![job.name, ...parentsOf(job)].some(namesJob))
+      return {
+        type: 'settled',
+        why: `is partly done, and would run a second time. To repeat it: carillon rerun ${job.name}`,
+      };
     const outdated = findOutdatedReason(job, run);
     if (outdated !== null) return { type: 'refused', reason: outdated };
     if (this.#isOvertaken(job, run)) return { type: 'refused', reason: because('overtaken') };
@@ -482,6 +509,8 @@ class PlanDraft {
     const open = works.map((work) => ({ parent: first, work }));
     for (const { parent, work } of open)
       for (const { job, blocked } of this.#followersOf(parent, work)) {
+        // After the missing parts, only the children on the same nodes start by themselves.
+        if (this.#listed.get(workKey(parent.name, work))?.wasDone === true && !followsParentNodes(job)) continue;
         if (found.has(job.name) || (awaitsAll(job) && blocked === undefined)) continue;
         found.add(job.name);
         open.push({ parent: job, work: blocked?.purpose ?? work });

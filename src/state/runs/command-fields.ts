@@ -22,7 +22,7 @@ import { plannedRun, runInput, runSeries, target, workRef } from './records.ts';
 const cordonedNode = later(text<NodeName>());
 
 /** The matching nodes that have been down for so long that runs no longer wait for them. */
-const deadNodes = later(record({ count: count(), first: text<NodeName>() }));
+const deadNodes = later(record({ count: count(), first: text<NodeName>(), names: later(listOf(text<NodeName>())) }));
 
 export const launchItem = record({
   name: job,

@@ -63,6 +63,9 @@ const workFields = {
 export const workRef = record(workFields);
 export type WorkRef = Static<typeof workRef>;
 
+/** The parts of its parents' work without which a step has begun, by the permanent ID of the parent. */
+export const lackingParts = listOf(record({ jobId: text(), work: workRef, nodes: listOf(text<NodeName>()) }));
+
 const purposeRecord = record({
   ...workFields,
   /** The time until the job that began the chain is due again. 0 if it has no regular schedule, and for requests. */
@@ -426,6 +429,9 @@ export const rareRunFields = {
   windowMs: later(count()),
   /** Set if the user who has begun the chain may only run some jobs. Only these ignore their pauses. */
   runnable: runnableJobs,
+  /** Those of `absentNodes` that have been away for so long that the run didn't wait for them. */
+  deadNodes: later(listOf(text<NodeName>())),
+  lacks: later(lackingParts),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */

@@ -1,5 +1,5 @@
 import type { WallMs } from '../../common/units.ts';
-import { amount, count, listOf, record } from '../../encoding/shapes.ts';
+import { amount, count, flag, listOf, record } from '../../encoding/shapes.ts';
 import {
   clusterInternals,
   derivedData,
@@ -81,6 +81,10 @@ export const runTables = {
   nodeRows: table(200, fields(nodeRow), inBackups),
   /** Keys: the job. */
   nodeTotals: table(201, fields(nodeTotals), derivedData),
+  /** The rows of nodes that no longer match, with the same keys. They count for nothing until the node matches again. */
+  idleRows: table(211, fields(nodeRow), inBackups),
+  /** Keys: the job, a group, and the node. */
+  unprovedInstances: table(212, field(flag), derivedData),
   /** Keys: the job that runs after several parents, and the number of the cycle. */
   cycles: table(116, fields(waitingCycle), inBackups),
   /** Keys: see `stepKey`. */

@@ -1,7 +1,8 @@
-import { type LogIndex, type WallMs, wallMs, wallMsOfInstant, ZERO_INSTANT } from '../../common/units.ts';
+import { type Instant, type LogIndex, type WallMs, wallMs, wallMsOfInstant, ZERO_INSTANT } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { childrenOf } from '../runs/chains/after.ts';
@@ -12,8 +13,9 @@ import { noteOf, type Run } from '../runs/records.ts';
 import { visitExecutions } from '../runs/storage/attempt-reads.ts';
 import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { shortLists } from '../runs/unrepeated/unrepeated-reads.ts';
-import { isMissedAhead, lacksNotes } from './clock-ahead.ts';
+import { isIntervalAhead, isMissedAhead, lacksNotes } from './clock-ahead.ts';
 import type { RewindClock } from './command-fields.ts';
+import { restartInterval } from './interval-after-end.ts';
 import { isLongRewind, rememberRewind } from './long-rewinds.ts';
 import type { TimeRange } from './time-range.ts';
 
@@ -31,45 +33,67 @@ export function applyRewind(
   for (const { job: name, next } of items) {
     const stored = ledger.job(name);
     if (stored === undefined) continue;
-    const found = aheadOf(ledger, stored, nowMs);
-    const isLong = isLongRewind(stored, nowMs);
-    const keepsMisses =
-      isLong &&
-      stored.highWaterMs - nowMs > DAY_MS &&
-      mayBeRealMisses(found, next === null ? nowMs : wallMsOfInstant(next));
-    const ahead = keepsMisses ? { ...found, missed: [], firstMs: Math.min(found.firstMs, firstMissOf(found)) } : found;
-    const again = dueAgain(stored, ahead, nowMs);
-    const isSettled = stored.effectiveFromMs <= nowMs && (stored.highWaterMs <= nowMs || !lacksNotes(stored));
-    if (again.length === 0 && isSettled) continue;
-    let dropped = 0;
-    ledger.runs.visitAbsences(name, (run) => {
-      if (keepsMisses || !isMissedAhead(noteOf(run), nowMs)) return true;
-      dropped += 1;
-      ledger.runs.deleteAbsence(run, true);
-      // The due times in the past were really missed.
-      const ranges: OutcomeRange[] = [];
-      addRun(ranges, run, false);
-      ledger.runs.history.change(name, (latest) => latest.push(...ranges.filter(({ firstMs }) => firstMs <= nowMs)));
-      ledger.runs.days.addRanges(name, ranges, nowMs);
-      return true;
-    });
-    if (isLong) rememberRewind(ledger, stored, dropped > 0);
-    if (!keepsMisses) ledger.runs.days.dueAgain(name, nowMs);
-    for (const period of again) ledger.runs.history.dueAgain(name, period);
-    const job: JobRecord = {
-      ...stored,
-      // Because of the new revision, launches that were planned while the clock was ahead are ignored.
-      scheduleRevision: index,
-      effectiveFromMs: wallMs(Math.min(stored.effectiveFromMs, nowMs)),
-      highWaterMs: wallMs(Math.min(stored.highWaterMs, nowMs, ...again.map(({ fromMs }) => fromMs - 1))),
-      recordedAhead: recordedBeside(again, stored, ahead, nowMs),
-      notesKept: stored.notesKept - dropped,
-      next: stored.schedule === '' ? stored.next : (next ?? ZERO_INSTANT),
-    };
-    putAndNotify(ledger, job, 'updated', out);
-    if (!keepsMisses) forgetMissesAhead(ledger, job, nowMs);
+    if (isIntervalAhead(stored, nowMs) && ledger.hasRules(release013Level))
+      rewindInterval(ledger, { ...stored, scheduleRevision: index }, nowMs, out);
+    else rewindSchedule(ledger, stored, { nowMs, next, index }, out);
   }
   return DONE;
+}
+
+function rewindSchedule(
+  ledger: Ledger,
+  stored: JobRecord,
+  { nowMs, next, index }: { readonly nowMs: WallMs; readonly next: Instant | null; readonly index: LogIndex },
+  out: Change[],
+): void {
+  const { name } = stored;
+  const found = aheadOf(ledger, stored, nowMs);
+  const isLong = isLongRewind(stored, nowMs);
+  const keepsMisses =
+    isLong &&
+    stored.highWaterMs - nowMs > DAY_MS &&
+    mayBeRealMisses(found, next === null ? nowMs : wallMsOfInstant(next));
+  const ahead = keepsMisses ? { ...found, missed: [], firstMs: Math.min(found.firstMs, firstMissOf(found)) } : found;
+  const again = dueAgain(stored, ahead, nowMs);
+  const isSettled = stored.effectiveFromMs <= nowMs && (stored.highWaterMs <= nowMs || !lacksNotes(stored));
+  if (again.length === 0 && isSettled) return;
+  let dropped = 0;
+  ledger.runs.visitAbsences(name, (run) => {
+    if (keepsMisses || !isMissedAhead(noteOf(run), nowMs)) return true;
+    dropped += 1;
+    ledger.runs.deleteAbsence(run, true);
+    // The due times in the past were really missed.
+    const ranges: OutcomeRange[] = [];
+    addRun(ranges, run, false);
+    ledger.runs.history.change(name, (latest) => latest.push(...ranges.filter(({ firstMs }) => firstMs <= nowMs)));
+    ledger.runs.days.addRanges(name, ranges, nowMs);
+    return true;
+  });
+  if (isLong) rememberRewind(ledger, stored, dropped > 0);
+  if (!keepsMisses) ledger.runs.days.dueAgain(name, nowMs);
+  for (const period of again) ledger.runs.history.dueAgain(name, period);
+  const job: JobRecord = {
+    ...stored,
+    // Because of the new revision, launches that were planned while the clock was ahead are ignored.
+    scheduleRevision: index,
+    effectiveFromMs: wallMs(Math.min(stored.effectiveFromMs, nowMs)),
+    highWaterMs: wallMs(Math.min(stored.highWaterMs, nowMs, ...again.map(({ fromMs }) => fromMs - 1))),
+    recordedAhead: recordedBeside(again, stored, ahead, nowMs),
+    notesKept: stored.notesKept - dropped,
+    excusedUntilMs: nowMs,
+    returnedMs: wallMs(0),
+    next: stored.schedule === '' ? stored.next : (next ?? ZERO_INSTANT),
+  };
+  putAndNotify(ledger, job, 'updated', out);
+  if (!keepsMisses) forgetMissesAhead(ledger, job, nowMs);
+}
+
+/** Such a job has no fixed due times that could run twice, so its interval simply begins again. */
+function rewindInterval(ledger: Ledger, stored: JobRecord, nowMs: WallMs, out: Change[]): void {
+  const times = { effectiveFromMs: nowMs, highWaterMs: nowMs, excusedUntilMs: nowMs, recordedAhead: [] };
+  const job = putAndNotify(ledger, { ...stored, ...times }, 'updated', out);
+  restartInterval(ledger, job, nowMs, out);
+  forgetMissesAhead(ledger, job, nowMs);
 }
 
 /** Within this distance, misses are always due again. If the clock returns, they are recorded once more. */

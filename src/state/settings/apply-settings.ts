@@ -4,7 +4,9 @@ import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { firstKeys } from '../runs/planned/find-plan.ts';
 import type { CorrectNextRuns } from '../schedules/command-fields.ts';
+import { withFormerZone } from './former-zones.ts';
 import type { CatchupWindow, UntaggedRule } from './records.ts';
 
 export function setUntagged(ledger: Ledger, untagged: UntaggedRule, out: Change[]): void {
@@ -21,7 +23,10 @@ export function changeTimezone(ledger: Ledger, index: LogIndex, name: string, si
     ledger.timezone = { ...stored, isChosen: true };
     return;
   }
-  ledger.timezone = { ...stored, name, isChosen: true, sinceMs, index };
+  // A cluster without jobs has no runs in its former time zone, but may get those of a backup.
+  const hasJobs = firstKeys(ledger.reads, 'jobIds', '', 1).length > 0;
+  const former = stored !== null && hasJobs ? withFormerZone(stored.former ?? null, stored.name, name, sinceMs) : null;
+  ledger.timezone = { ...stored, ...(former && { former }), name, isChosen: true, sinceMs, index };
   out.push({ type: 'timezoneSet', timezone: name });
 }
 

@@ -1,6 +1,7 @@
 import type { LogIndex, WallMs } from '../../common/units.ts';
 import { amount, count, flag, later, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
+import { formerZones } from './former-zones.ts';
 
 /** Where jobs without `tags` run: on all nodes, as in Dkron, or on one. */
 export const untaggedRules = ['all', 'one'] as const;
@@ -33,5 +34,6 @@ export const defaultTimezone = record({
   isClockChangeChosen: later(flag),
   /** Absent if it was never set, which means `minute`. */
   catchupWindow: later(record({ rule: oneOf(...catchupWindows), isChosen: flag })),
+  former: later(formerZones),
 });
 export type DefaultTimezone = Static<typeof defaultTimezone>;

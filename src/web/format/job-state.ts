@@ -55,39 +55,44 @@ export function historyOf<One extends Pick<Run, 'state' | 'stop' | 'started_at'>
   return (missed.length === 0 ? entries : entries.sort((a, b) => b.atMs - a.atMs)).slice(0, most);
 }
 
-type Health = Pick<ListedJob, 'status' | 'blocked_by' | 'stopped_job'>;
+type Health = Pick<ListedJob, 'verdict' | 'verdict_text' | 'status' | 'failing_nodes'>;
 
-/** Answers whether a job works. The server decides this, because the run that ended last may be a backfill or a trial. */
-export function healthOf({ status, blocked_by: parents, stopped_job: stopped }: Health): StateName {
-  if (status === 'failed') return 'failed';
-  if (status === 'partially_failed') return 'partly';
-  if (parents !== undefined) return 'blocked';
-  if (stopped !== undefined) return 'stopped';
-  return status === 'success' ? 'succeeded' : 'fresh';
+const shownVerdicts: Readonly<Record<NonNullable<ListedJob['verdict']>, StateName>> = {
+  unaccounted: 'lost',
+  failed: 'failed',
+  lost: 'lost',
+  partly_done: 'unrepeated',
+  overdue: 'late',
+  missed: 'missed',
+  blocked: 'blocked',
+  stopped: 'stopped',
+  open: 'waiting',
+  paused: 'paused',
+  disabled: 'disabled',
+  skipped: 'skipped',
+  dismissed: 'skipped',
+  fine: 'succeeded',
+  new: 'fresh',
+};
+
+/** Returns the icon and colour for the verdict of the server. */
+export function healthOf({ verdict = 'new', status, failing_nodes: failing }: Health): StateName {
+  const hasFailures = status === 'partially_failed' || failing !== undefined;
+  return verdict === 'partly_done' && hasFailures ? 'partly' : shownVerdicts[verdict];
 }
 
-/** Returns whether a job is running, disabled or about to be retried, and otherwise whether it works. */
-export function jobState(
-  job: Health & Pick<ListedJob, 'disabled' | 'runs' | 'missed_runs' | 'not_repeated' | 'undone_due_time'>,
-): StateName {
+/** Returns whether a job is running, disabled or about to be retried, and otherwise its verdict. */
+export function jobState(job: Health & Pick<ListedJob, 'disabled' | 'runs'>): StateName {
   const [last] = job.runs ?? [];
   if (last?.state === 'running') return 'running';
   if (job.disabled) return 'disabled';
-  if (last?.awaits_retry === true) return 'waiting';
-  const health = healthOf(job);
-  if (isUnwell(health)) return last?.state === 'lost' ? 'lost' : health;
-  const [missed] = job.missed_runs ?? [];
-  const isLatestMissed = missed?.state === 'missed' && Date.parse(missed.to) > Date.parse(last?.started_at ?? '0');
-  if (isLatestMissed && health !== 'blocked' && job.not_repeated !== undefined) return 'missed';
-  if (health === 'succeeded' && job.undone_due_time !== undefined) return 'unrepeated';
-  return last?.stop !== undefined && health !== 'blocked' ? runState(last) : health;
+  return last?.awaits_retry === true ? 'waiting' : healthOf(job);
 }
 
-/** Returns the word for the state of a job, with the other jobs that have caused it. */
-export function jobStateWords(state: StateName, job: Health & { readonly name?: string }): string {
-  const { name, blocked_by: parents = [], stopped_job: stopped = name } = job;
-  if (state === 'stopped' && stopped !== name) return `Stopped with ${stopped}`;
-  return state === 'blocked' && parents.length > 0 ? `Blocked by ${parents.join(' and ')}` : stateWords[state];
+/** Returns the words for the state of a job. Those of its verdict also name the other jobs that have caused it. */
+export function jobStateWords(state: StateName, job: Health): string {
+  const words = state === healthOf(job) ? job.verdict_text : undefined;
+  return words === undefined ? stateWords[state] : words.charAt(0).toUpperCase() + words.slice(1);
 }
 
 export const isUnwell = (state: StateName): boolean => ['failed', 'partly', 'stopped', 'lost'].includes(state);

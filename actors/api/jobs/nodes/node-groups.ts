@@ -17,9 +17,10 @@ import { instanceName } from '../../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { groupOf, shortHash } from '../../../../src/state/problems/causes.ts';
 import type { NodeRow } from '../../../../src/state/runs/node-rows/records.ts';
-import { isFailing } from '../../../../src/state/runs/node-rows/spread.ts';
+import { failureOfRow } from '../../../../src/state/runs/verdict/evidence.ts';
+import type { Verdict } from '../../../../src/state/runs/verdict/verdict-states.ts';
+import { type VerdictState, verdictStates } from '../../../../src/state/runs/verdict/verdict-states.ts';
 import { timeOf, timeOrNull } from '../../server/answers.ts';
-import type { Shortfall } from './due-work.ts';
 
 export const limits = {
   /** Maximum number of errors in the table of a job's nodes. The nodes with rarer ones form one group. */
@@ -31,6 +32,7 @@ export const nodeStates = [
   'failed',
   'away',
   'cordoned',
+  'unaccounted',
   'lost',
   'slow',
   'blocked',
@@ -38,12 +40,17 @@ export const nodeStates = [
   'paused',
   'stopped',
   'missed',
+  'partly_done',
+  'disabled',
+  'skipped',
+  'dismissed',
   'new',
   'fine',
 ] as const;
 export type NodeState = (typeof nodeStates)[number];
 
-const titles: Readonly<Record<Exclude<NodeState, 'failed'>, string>> = {
+const titles: Readonly<Record<NodeState, string>> = {
+  failed: 'Failed',
   away: 'Away',
   cordoned: 'Cordoned',
   lost: 'Lost, outcome unknown',
@@ -53,6 +60,11 @@ const titles: Readonly<Record<Exclude<NodeState, 'failed'>, string>> = {
   paused: 'Paused',
   stopped: 'Stopped',
   missed: 'Missed',
+  unaccounted: 'Unaccounted',
+  partly_done: 'Partly done',
+  disabled: 'Disabled',
+  skipped: 'Skipped',
+  dismissed: 'Dismissed',
   new: 'No result yet',
   fine: 'Fine',
 };
@@ -71,6 +83,7 @@ export interface JobNode {
   readonly absence: Absence | null;
   /** The state that the node would have if it were available. */
   readonly work: NodeState;
+  readonly verdict: VerdictState;
 }
 
 export interface NodeGroup {
@@ -81,30 +94,44 @@ export interface NodeGroup {
 }
 
 /** A node that fails keeps its error while it is away, because going offline is no recovery. */
-export function jobNodeOf(row: NodeRow, absence: Absence | null, shortfall: Shortfall | null = null): JobNode {
-  const work = stateOfWork(row, shortfall);
-  const { state, sinceMs } = work.state === 'failed' ? work : (absence ?? work);
-  return { row, state, sinceMs, absence, work: work.state };
+export function jobNodeOf(row: NodeRow, verdict: Verdict, absence: Absence | null, pausedSinceMs?: WallMs): JobNode {
+  const work = groupOfVerdict(row, verdict, pausedSinceMs);
+  const { state, sinceMs = null } = work.state === 'failed' ? work : (absence ?? work);
+  return { row, state, sinceMs, absence, work: work.state, verdict: verdict.state };
 }
 
-function stateOfWork(row: NodeRow, shortfall: Shortfall | null): Pick<JobNode, 'state' | 'sinceMs'> {
-  if (row.failuresInRow > 0) return { state: isFailing(row) ? 'failed' : 'lost', sinceMs: row.failingSinceMs };
+/** The table has groups for errors, alarms and current pauses, but none for runs that are within their time. */
+function groupOfVerdict(
+  row: NodeRow,
+  verdict: Verdict,
+  pausedSinceMs: WallMs | undefined,
+): { readonly state: NodeState; readonly sinceMs?: WallMs | undefined } {
+  const { state, sinceMs } = failureOfRow(row) ?? (verdict.state === 'open' ? verdict.earlier : undefined) ?? verdict;
+  if (state === 'failed' || state === 'lost' || state === 'unaccounted') return { state, sinceMs };
   const alarm = row.alarms.find(({ event }) => event === 'slow') ?? row.alarms[0];
   if (alarm?.event === 'slow') return { state: 'slow', sinceMs: alarm.sinceMs };
-  if (alarm !== undefined && shortfall?.state !== 'blocked') return { state: 'overdue', sinceMs: alarm.sinceMs };
-  return shortfall ?? { state: row.lastSuccess === null ? 'new' : 'fine', sinceMs: null };
+  if (alarm !== undefined && state !== 'blocked') return { state: 'overdue', sinceMs: alarm.sinceMs };
+  if (pausedSinceMs !== undefined && state !== 'blocked' && state !== 'overdue')
+    return { state: 'paused', sinceMs: pausedSinceMs };
+  if (state !== 'open') return { state, sinceMs };
+  return { state: row.lastSuccess === null ? 'new' : 'fine' };
 }
 
 /** The states in which a node's latest due work is neither done nor within its time, most urgent first. */
 export const troubledStates = [
   'failed',
+  'unaccounted',
   'lost',
   'slow',
   'overdue',
   'missed',
   'blocked',
+  'partly_done',
   'stopped',
   'paused',
+  'disabled',
+  'skipped',
+  'dismissed',
 ] as const satisfies readonly NodeState[];
 
 /** Returns the most urgent state of these nodes, and a text such as `missed on 40 of 300 nodes, paused on 1`. */
@@ -113,7 +140,8 @@ export function troubleOf(nodes: readonly JobNode[]) {
     .map((state) => ({ state, count: nodes.filter(({ work }) => work === state).length }))
     .filter(({ count }) => count > 0);
   if (first === undefined) return undefined;
-  const partOf = ({ state, count }: typeof first): string => `${state === 'slow' ? 'running long' : state} on ${count}`;
+  const partOf = ({ state, count }: typeof first): string =>
+    `${state === 'slow' ? 'running long' : state.replace('_', ' ')} on ${count}`;
   const total = nodes.length === 1 ? '1 node' : `${nodes.length} nodes`;
   return { state: first.state, text: [`${partOf(first)} of ${total}`, ...others.map(partOf)].join(', ') };
 }
@@ -129,7 +157,7 @@ export function groupNodes(nodes: readonly JobNode[]): readonly NodeGroup[] {
     if (known !== undefined) known.nodes.push(node);
     else if (cause !== undefined)
       groups.set(key, { id: shortHash(key), state, title: titleOfCause(cause), nodes: [node] });
-    else if (state !== 'failed') groups.set(key, { id: state, state, title: titles[state], nodes: [node] });
+    else groups.set(key, { id: state, state, title: titles[state], nodes: [node] });
   }
   const sorted = [...groups.values()].sort(
     (a, b) => nodeStates.indexOf(a.state) - nodeStates.indexOf(b.state) || b.nodes.length - a.nodes.length,
@@ -153,6 +181,7 @@ export const jobNodeSchema = named(
     node: text,
     job: { ...text, description: 'The job that has the runs of this node: with `per_node`, `JOB@NODE`.' },
     state: oneOf(nodeStates),
+    verdict: { ...oneOf(verdictStates), description: 'Whether the latest work that was due on this node is done.' },
     absence: optional({ ...oneOf(['away', 'cordoned']), description: 'Set while the node starts no runs.' }),
     since: { ...nullable(time), description: 'Since when the node has this state, if that is known.' },
     failures_in_row: count,
@@ -189,7 +218,10 @@ export const jobOnNode = ({ name, perNode }: Job, node: NodeName): JobName =>
 const latestResultOf = ({ failuresInRow, lastFailure, lastSuccess }: NodeRow) =>
   failuresInRow > 0 ? lastFailure : lastSuccess;
 
-export function jobNodeJson(job: Job, { row, state, sinceMs, absence }: JobNode): ValueOf<typeof jobNodeSchema> {
+export function jobNodeJson(
+  job: Job,
+  { row, state, verdict, sinceMs, absence }: JobNode,
+): ValueOf<typeof jobNodeSchema> {
   const { node, lastSuccess, lastFailure } = row;
   const endedJson = ({ atMs, stamp }: NonNullable<typeof lastSuccess>) => ({
     at: timeOf(atMs),
@@ -201,6 +233,7 @@ export function jobNodeJson(job: Job, { row, state, sinceMs, absence }: JobNode)
     node,
     job: jobOnNode(job, node),
     state,
+    verdict,
     absence: absence?.state,
     since: timeOrNull(sinceMs),
     failures_in_row: row.failuresInRow,

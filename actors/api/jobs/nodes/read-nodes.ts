@@ -3,31 +3,36 @@ import { compareBytewise } from '../../../../src/encoding/bytes.ts';
 import type { ValueOf } from '../../../../src/encoding/json-schema.ts';
 import { instanceNames } from '../../../../src/state/jobs/instances/instance-reads.ts';
 import { jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
+import { changedJob } from '../../../../src/state/jobs/job-fields.ts';
+import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { matchesTags, neededTags, parseTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
+import { pausesInForce } from '../../../../src/state/pauses/pauses-in-force.ts';
 import { followsParentNodes } from '../../../../src/state/runs/chains/parent-nodes.ts';
 import { emptyRow, type NodeRow, rowKey } from '../../../../src/state/runs/node-rows/records.ts';
 import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../../src/state/runs/node-rows/spread.ts';
+import { judgeJob, judgeNodesOf, type VerdictSources } from '../../../../src/state/runs/verdict/judge.ts';
 import type { ClusterMember, ClusterView } from '../../nodes/cluster-view.ts';
-import { shortfallsOf, type WorkSources } from './due-work.ts';
 import {
   type Absence,
   groupNodes,
   type JobNode,
   jobNodeOf,
+  jobOnNode,
   type NodeState,
   type nodeErrorsSchema,
   nodeGroupJson,
 } from './node-groups.ts';
 
-export interface NodeSources extends WorkSources {
+export interface NodeSources extends VerdictSources {
   readonly cluster: ClusterView;
 }
 
 /** Returns the nodes of a job, sorted by name. Empty if the job doesn't run on all of several nodes. */
-export function readJobNodes({ state, cluster, nowMs }: NodeSources, job: JobRecord): readonly JobNode[] {
+export function readJobNodes(sources: NodeSources, job: JobRecord): readonly JobNode[] {
+  const { state, cluster } = sources;
   const rows = rowsOf(state, job.name);
   if (rows.length === 0) return [];
   const members = new Map(cluster.regionMembers().map((member) => [member.name, member]));
@@ -36,23 +41,40 @@ export function readJobNodes({ state, cluster, nowMs }: NodeSources, job: JobRec
     if (member?.status !== 'alive') return { state: 'away', sinceMs: member ? cluster.statusSince(node) : null };
     return member.cordon === undefined ? null : { state: 'cordoned', sinceMs: null };
   };
-  const shortfallOf = shortfallsOf({ state, nowMs }, job);
+  const describe = nodeReaderOf(sources, job);
   return [...rows, ...missingRows(job, rows, [...members.values()])]
     .sort((a, b) => compareBytewise(a.node, b.node))
-    .map((row) => jobNodeOf(row, absenceOf(row.node), shortfallOf(row.node, row.lastSuccess)));
+    .map((row) => describe(row, absenceOf(row.node)));
+}
+
+function nodeReaderOf(sources: VerdictSources, job: JobRecord, judge = judgeNodesOf(sources, job)) {
+  const pauses = pausesInForce(sources.state, sources.nowMs());
+  return (row: NodeRow, absence: Absence | null): JobNode => {
+    const pause = pauses.find(({ selector }) =>
+      selectsJob(selector, changedJob(job, { name: jobOnNode(job, row.node) })),
+    );
+    return jobNodeOf(row, judge(row), absence, pause?.fromMs);
+  };
 }
 
 /**
  * Returns the state of the latest due work of a job or an instance on one node. Undefined if other nodes could do that
  * work instead, unless `isOwn`.
  */
-export function workOnNode(sources: WorkSources, name: JobName, node: NodeName, isOwn: boolean): NodeState | undefined {
+export function workOnNode(
+  sources: VerdictSources,
+  name: JobName,
+  node: NodeName,
+  isOwn: boolean,
+): NodeState | undefined {
   const job = sources.state.job(jobOfInstance(name));
   if (job === undefined) return undefined;
   const row = sources.state.get('nodeRows', rowKey(job.name, node));
-  if (row !== undefined) return jobNodeOf(row, null, shortfallsOf(sources, job)(node, row.lastSuccess)).work;
-  // Without a row, a failure only shows in the job's own progress.
-  return isOwn && job.failure === null ? shortfallsOf(sources, job)(node, job.lastDone)?.state : undefined;
+  if (row !== undefined) return nodeReaderOf(sources, job)(row, null).work;
+  if (!isOwn) return undefined;
+  const own = sources.state.job(name) ?? job;
+  const { work, verdict } = nodeReaderOf(sources, job, () => judgeJob(sources, own))(emptyRow(node), null);
+  return verdict === 'open' && work === 'new' ? undefined : work;
 }
 
 /** Returns the instances of a job with `per_node` that their parents have blocked in the latest cycle. */
@@ -63,19 +85,29 @@ export const blockedInstances = (state: StateReads, job: JobName): readonly JobN
 function missingRows(job: JobRecord, rows: readonly NodeRow[], members: readonly ClusterMember[]): readonly NodeRow[] {
   if (job.perNode === true || followsParentNodes(job)) return [];
   const known = new Set(rows.map(({ node }) => node));
+  return matchingMembers(
+    job,
+    members.filter(({ name }) => !known.has(name)),
+  ).map(emptyRow);
+}
+
+/** Returns the nodes with the tags of a job, including those that are expected to return. */
+export function matchingMembers(job: JobRecord, members: readonly ClusterMember[]): readonly NodeName[] {
   const wanted = parseTags(neededTags(job));
   return members
-    .filter(({ name, hasLeft, isLongAway }) => !known.has(name) && (hasLeft !== true || isLongAway === true))
+    .filter(({ hasLeft, isLongAway }) => hasLeft !== true || isLongAway === true)
     .filter(({ name, tags }) => matchesTags(wanted, tagsWithName(name, tags)))
-    .map(({ name }) => emptyRow(name));
+    .map(({ name }) => name);
 }
 
 /** Returns all errors that a job has on its nodes. Empty if it fails on none, or has no rows. */
-export function nodeErrorsJson(state: StateReads, name: JobName): ValueOf<typeof nodeErrorsSchema> {
+export function nodeErrorsJson(sources: VerdictSources, name: JobName): ValueOf<typeof nodeErrorsSchema> {
+  const { state } = sources;
   const { nodes = 0, failing = 0 } = state.get('nodeTotals', name) ?? {};
   const job = failing > 0 && nodes > 1 ? state.job(name) : undefined;
   if (job === undefined) return [];
   const failed = rowsOf(state, name).filter(isFailing);
-  const groups = groupNodes(failed.map((row) => jobNodeOf(row, null)));
+  const describe = nodeReaderOf(sources, job);
+  const groups = groupNodes(failed.map((row) => describe(row, null)));
   return [{ job: name, nodes, groups: groups.map((group) => nodeGroupJson(job, group)) }];
 }

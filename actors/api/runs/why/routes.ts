@@ -19,6 +19,9 @@ import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instanc
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
+import { judgeJob } from '../../../../src/state/runs/verdict/judge.ts';
+import { type Verdict, verdictStates } from '../../../../src/state/runs/verdict/verdict-states.ts';
+import { describeVerdict } from '../../../../src/state/runs/verdict/verdict-words.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
@@ -67,6 +70,7 @@ const explanation = objectOf({
   decided_by: { ...oneOf(factKinds), description: 'The kind of the facts that led to the answer.' },
   not_repeated: optional({ ...unrepeatedSchema, description: 'Set if the work of this time is still missing.' }),
   problem: optional({ ...objectOf({ id: text, title: text }), description: 'The problem to which the run belongs.' }),
+  verdict: optional({ ...oneOf(verdictStates), description: 'Without `at`: the verdict of the job.' }),
   after_pause_at: optional({
     ...time,
     description: 'Set if the job starts when a pause ends, and not earlier by its schedule: the time of this start.',
@@ -142,6 +146,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));
     const problem = problemOf(services, name, situation);
     const explained = explain({ ...situation, outage: problem?.outage }, earlier[0], later[0]);
+    const verdict = stored !== undefined && query.at === undefined ? judgeJob(services, stored) : undefined;
     const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
     const afterPauseOf = (one: JobName) => findNextAfterPause(services, one, situation.nowMs);
     const runsElsewhere = nodes.some(({ row }) => afterPauseOf(instanceName(path.job, row.node)) === undefined);
@@ -153,13 +158,14 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       answer: name === path.job ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
       detail: [
         detail,
-        trouble === undefined ? '' : `In all: ${trouble.text}`,
+        trouble === undefined ? verdictNote(outcome, verdict) : `In all: ${trouble.text}`,
         name === path.job
           ? isolationHint(services.state, name, situation, decidedBy)
           : `Each node has its own runs. For another one, ask about ${path.job}@NODE`,
       ]
         .filter((part) => part !== '')
         .join('. '),
+      verdict: verdict?.state,
       outcome,
       decided_by: decidedBy,
       not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
@@ -189,6 +195,13 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 });
 
 export const whyRoutes = [explainRun];
+
+/** The latest run can have succeeded although later work is not done, for example because a parent was paused. */
+function verdictNote(outcome: Explanation['outcome'], verdict: Verdict | undefined): string {
+  if (verdict === undefined || ['fine', 'open', 'new'].includes(verdict.state)) return '';
+  const isMisleading = outcome === 'succeeded' || verdict.state === 'unaccounted';
+  return isMisleading ? `The verdict on the job's latest work is: ${describeVerdict(verdict, [])}` : '';
+}
 
 /**
  * A job with `per_node` has no runs. People usually ask because of a node that isn't fine, so that one stands for it.

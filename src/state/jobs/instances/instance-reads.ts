@@ -1,4 +1,4 @@
-import { type JobName, jobName, type WallMs } from '../../../common/units.ts';
+import { type JobName, jobName, type NodeName, type WallMs } from '../../../common/units.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { childrenOf, parentsOf } from '../../runs/chains/after.ts';
 import { rowKey } from '../../runs/node-rows/records.ts';
@@ -22,6 +22,18 @@ export function instanceNames(reads: Pick<TableReader, 'scan'>, job: JobName): r
 /** Returns the name of a job and, with `per_node`, those of its instances. An action on the job applies to all of them. */
 export const withInstances = (reads: Pick<TableReader, 'scan'> & Jobs, job: JobName): readonly JobName[] =>
   reads.job(job)?.perNode === true ? [job, ...instanceNames(reads, job)] : [job];
+
+/** Returns the keys in which each instance differs from its job, apart from those that bind it to its node. */
+export function ownKeysOf(job: JobRecord, node: NodeName) {
+  const parentJob = job.parentJob === '' ? '' : instanceName(job.parentJob, node);
+  return {
+    name: instanceName(job.name, node),
+    parentJob,
+    after: job.after && { ...job.after, jobs: [parentJob] },
+    latestOnly: job.latestOnly ?? true,
+    perNode: null,
+  };
+}
 
 /** Returns the job with which the chain of a job with `per_node` begins. Its tags select the nodes of the whole chain. */
 export function firstOfChain(jobs: Jobs, job: JobRecord): JobRecord {

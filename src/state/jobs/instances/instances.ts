@@ -2,16 +2,20 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { type JobName, type LogIndex, type NodeName, type WallMs, ZERO_INSTANT } from '../../../common/units.ts';
 import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { bindingOf } from '../../nodes/targets.ts';
 import { endStaleAlarms, relieveJob } from '../../problems/instance-problems.ts';
-import { dropRows } from '../../problems/spreading-failures.ts';
+import { recordPastTroubles } from '../../problems/past-troubles.ts';
+import { dropRows, failureProblemOf } from '../../problems/spreading-failures.ts';
 import { emptyRow } from '../../runs/node-rows/records.ts';
+import { isFailing } from '../../runs/node-rows/spread.ts';
+import { excuseWork } from '../../runs/verdict/decisions.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from '../apply-job.ts';
 import { isSameDefinition } from '../job-codec.ts';
 import { changedJob } from '../job-fields.ts';
 import type { JobRecord, SubmittedJob } from '../records.ts';
-import { chainFrom, firstOfChain, instanceNames } from './instance-reads.ts';
+import { chainFrom, firstOfChain, instanceNames, ownKeysOf } from './instance-reads.ts';
 import { instanceName, isInstanceName, nodeOfInstance } from './names.ts';
 
 /*
@@ -27,17 +31,12 @@ export interface Edit {
 
 /** Returns the job that somebody would write for this node. If the node doesn't match, the job is never due. */
 export function instanceOf(job: JobRecord, first: JobRecord, node: NodeName, isMatched: boolean): SubmittedJob {
-  const parentJob = job.parentJob === '' ? '' : instanceName(job.parentJob, node);
   const isIdle = !isMatched && job.notify !== null;
   const instance = changedJob(job, {
-    name: instanceName(job.name, node),
-    schedule: isMatched || parentJob !== '' ? job.schedule : '@manually',
+    ...ownKeysOf(job, node),
+    schedule: isMatched || job.parentJob !== '' ? job.schedule : '@manually',
     tags: inStoredOrder({ ...first.tags, ...bindingOf(node) }),
-    parentJob,
-    after: job.after && { ...job.after, jobs: [parentJob] },
     notify: isIdle ? { ...job.notify, overdueAfter: null, doneBy: null } : job.notify,
-    latestOnly: job.latestOnly ?? true,
-    perNode: null,
   });
   return Object.assign(instance, unused);
 }
@@ -70,10 +69,16 @@ function saveInstance(ledger: Ledger, job: JobRecord, first: JobRecord, node: No
   // With `H`, the instance is due at another time than its job. Its first launch stores that time.
   const next = isMatched ? job.next : null;
   applySetJob(ledger, { nowMs: edit.nowMs, job: wanted, next, ...(hasSavedWork && { jobId }) }, edit.out, edit.index);
+  // The verdict of a node uses the definition of the job, which doesn't say since when the node matches.
+  if (stored?.schedule !== wanted.schedule) excuseWork(ledger, wanted.name, edit.nowMs);
   const saved = ledger.job(wanted.name);
   if (saved !== undefined && stored !== undefined && saved.movedUntilMs !== job.movedUntilMs)
     ledger.putJob({ ...saved, movedUntilMs: job.movedUntilMs });
   if (saved !== undefined && stored !== undefined) endStaleAlarms(ledger, saved, edit.nowMs);
+  // The run that somebody has skipped may have passed while the node didn't match.
+  const hasStaleSkip = saved?.skipsNext === true && !job.skipsNext && stored?.schedule === '@manually';
+  if (hasStaleSkip && ledger.hasRules(release013Level))
+    ledger.changeProgress(ledger.job(wanted.name) ?? saved, { skipsNext: false });
 }
 
 function hasKeyWith({ overlay }: Ledger, table: 'jobIds' | 'deletedWork', prefix: string): boolean {
@@ -146,19 +151,42 @@ export interface NodeChanges {
   readonly removed: readonly NodeName[];
 }
 
+/** A node that stops matching keeps its results. If it was failing, it is a problem again when it returns. */
+export function matchRows(
+  ledger: Ledger,
+  name: JobName,
+  { matched, unmatched, removed }: NodeChanges,
+  nowMs: WallMs,
+): void {
+  const { nodeRows } = ledger;
+  const returned = matched
+    .filter((node) => nodeRows.row(name, node) === undefined)
+    .map((node) => nodeRows.takeIdle(name, node));
+  for (const row of returned) nodeRows.put(name, row);
+  const idle = unmatched.flatMap((node) => nodeRows.row(name, node) ?? []);
+  if (idle.length > 0 && ledger.hasRules(release013Level)) for (const row of idle) nodeRows.keepIdle(name, row);
+  for (const node of removed) nodeRows.takeIdle(name, node);
+  const goneNodes = [...unmatched, ...removed];
+  const hadNodes = nodeRows.totals(name) !== undefined;
+  dropRows(ledger, name, goneNodes, nowMs);
+  if (ledger.job(name)?.perNode === true) {
+    relieveJob(ledger, name, { goneNodes }, nowMs);
+    // Until now, the instances had the due times.
+    if (hadNodes && nodeRows.totals(name) === undefined) excuseWork(ledger, name, nowMs);
+  }
+  const job = returned.some(isFailing) ? ledger.job(name) : undefined;
+  if (job?.failure != null && failureProblemOf(ledger.problems, name) === undefined)
+    recordPastTroubles(ledger, job, nowMs, []);
+}
+
 /** Changes the instances of a whole chain, so that none of them lacks its parent. */
 export function matchInstances(ledger: Ledger, job: JobRecord, nodes: NodeChanges, edit: Edit): void {
   const root = firstOfChain(ledger, job);
   const chain = chainFrom(ledger, root);
   for (const step of chain) {
     const { name } = step;
-    for (const node of nodes.matched) {
-      if (ledger.nodeRows.row(name, node) === undefined) ledger.nodeRows.put(name, emptyRow(node));
-      saveInstance(ledger, step, root, node, edit);
-    }
-    const gone = [...nodes.unmatched, ...nodes.removed];
-    dropRows(ledger, name, gone, edit.nowMs);
-    relieveJob(ledger, name, { goneNodes: gone }, edit.nowMs);
+    matchRows(ledger, name, nodes, edit.nowMs);
+    for (const node of nodes.matched) saveInstance(ledger, step, root, node, edit);
     for (const node of nodes.unmatched)
       if (ledger.job(instanceName(name, node)) !== undefined) saveInstance(ledger, step, root, node, edit);
   }

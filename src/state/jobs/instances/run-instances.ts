@@ -1,11 +1,13 @@
 import { type JobName, type NodeName, stamp, type WallNs, wallMsOf } from '../../../common/units.ts';
 import { later, listOf, long, record, type Static, text } from '../../../encoding/shapes.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import { type CommandResult, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { runnableOf } from '../../pauses/pause-rules.ts';
 import { beginRerun } from '../../reruns/apply-rerun.ts';
 import type { PlannedStep } from '../../reruns/records.ts';
+import { followsParentNodes } from '../../runs/chains/parent-nodes.ts';
 import { checkRequestedRun, refusalOf } from '../../runs/launch/check-run.ts';
 import { forRequest } from '../../runs/launch/purposes.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from '../../runs/launch/run-keys.ts';
@@ -44,8 +46,17 @@ export function applyRunInstances(
   const checked = checkRequestedRun(ledger, instanceName(name, first), input);
   if (!checked.ok) return checked.refusal;
   const purpose = forRequest(nowMs, ledger.allotStamp(nowNs), key);
+  // As for any step, a chosen node takes the place of that of the parent, which may never have run.
+  const namesNodes = chosen !== undefined && followsParentNodes(ledger.job(name)) && ledger.hasRules(release013Level);
   const steps = nodes.map(
-    (node): PlannedStep => ({ job: instanceName(name, node), scheduledAtMs: nowMs, cause: null, after: [], purpose }),
+    (node): PlannedStep => ({
+      job: instanceName(name, node),
+      scheduledAtMs: nowMs,
+      cause: null,
+      after: [],
+      purpose,
+      ...(namesNodes && { input: { params: {}, ...input, node } }),
+    }),
   );
   const given = { kind: 'nodes', who: ledger.requester, atOnce: steps.length, input: input ?? { params: {} } } as const;
   const rerun = beginRerun(ledger, { ...given, ...runnableOf(ledger) }, steps, nowNs, out);

@@ -10,7 +10,7 @@ import { awaitsNode, boundToNode, isFirstAttempt } from '../launch/launch-rules.
 import { isPart, isSameWork, partOf, purposeOf, repairing, wholeOf } from '../launch/purposes.ts';
 import { because, type Reason, reasonOfAbsence } from '../reasons/reasons.ts';
 import type { EndedRun, Run, RunRef, UnplacedWork, WorkRef } from '../records.ts';
-import { isRunResult, isStoppedResult } from '../results/run-results.ts';
+import { isRunResult, isStoppedResult, newlyAbsentNodes } from '../results/run-results.ts';
 import { isRequestedRun } from '../runs.ts';
 import { laterWorkIn } from '../unrepeated/later-work.ts';
 import { dropWork, waitingWorkOf } from '../waiting/drop-work.ts';
@@ -67,9 +67,10 @@ export function findIdleRuns(ledger: Ledger, job: JobRecord, nowMs: WallMs): rea
 
 /** One record stands for all absent nodes of a run, so that hundreds of them cause one problem and one message. */
 export function recordAbsentNodes(ledger: Ledger, run: EndedRun, out: Change[]): void {
-  const { job, scheduledAtMs, absentNodes, result, purpose, cause } = run;
+  const { job, scheduledAtMs, result, purpose, cause } = run;
+  const absentNodes = newlyAbsentNodes(run);
   // The parts that a rerun repeats were reported when they were first missed.
-  if (absentNodes === undefined || !isRunResult(result) || isPart(purpose)) return;
+  if (absentNodes.length === 0 || !isRunResult(result) || isPart(purpose)) return;
   const stored = ledger.job(job);
   const later = stored && laterWorkIn(ledger, stored, purposeOf(run), run.endedAtMs);
   if (absentNodes.every((node) => later?.hasStartedOn(node))) return;
@@ -141,11 +142,13 @@ export function resumeParts(ledger: Ledger, name: JobName, out: Change[]): void 
     if (work.isPart === true && work.waits === null) openUnplacedWork(ledger, work, job, out);
 }
 
-/** A run that leaves out dead nodes says so. Otherwise, it would seem to have succeeded everywhere. */
+/** A run doesn't wait for dead nodes, but they still owe their parts. A manual run is only for the nodes that are there. */
 export function noteDeadNodes(ledger: Ledger, run: RunRef, { deadNodes }: Pick<AssignItem, 'deadNodes'>): void {
   if (deadNodes === undefined) return;
-  ledger.runs.change(run, (open) => ({
-    ...open,
-    reason: because('nodes_long_away', deadNodes.count, deadNodes.first),
-  }));
+  const { count, first, names } = deadNodes;
+  const withParts = (open: Run): Run =>
+    names === undefined || open.startedBy?.how === 'request' || isPart(open.purpose)
+      ? open
+      : { ...open, deadNodes: names, absentNodes: [...new Set([...(open.absentNodes ?? []), ...names])].sort() };
+  ledger.runs.change(run, (open) => ({ ...withParts(open), reason: because('nodes_long_away', count, first) }));
 }

@@ -21,6 +21,7 @@ export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: 
   for (const part of parts) withdrawPart(ledger, part, because('node_removed', node), nowNs, out);
   for (const part of parts) settleRun(ledger, part, nowNs, out);
   for (const job of ledger.nodeRows.jobsOn(node)) dropRows(ledger, job, [node], wallMsOf(nowNs));
+  ledger.nodeRows.forgetIdle('', node);
   applyNodeFinding(ledger, { node, tags: null, end: 'removed' }, wallMsOf(nowNs));
   for (const job of settlePartsOfNode(ledger, node))
     if (ledger.job(job)?.unrepeated === null) endMissesOf(ledger, job, wallMsOf(nowNs));

@@ -162,8 +162,15 @@ export function createParentVariables(parents: readonly ParentRun[]): readonly V
   const values = parents.flatMap((parent) =>
     Object.entries(parent.values).map(([name, value]): Variable => [`VALUE_${name.toUpperCase()}`, value]),
   );
-  return [...ofParents, ...values];
+  const missing = [...new Set(parents.flatMap(({ missingNodes = [] }) => missingNodes))].join(' ');
+  const fitting =
+    missing.length > MISSING_NODES_LENGTH ? missing.slice(0, missing.lastIndexOf(' ', MISSING_NODES_LENGTH)) : missing;
+  const ofNodes: readonly Variable[] = missing === '' ? [] : [['CARILLON_MISSING_NODES', fitting]];
+  return [...ofParents, ...ofNodes, ...values];
 }
+
+/** Linux refuses to start a program with a variable of 128 KiB. */
+const MISSING_NODES_LENGTH = 100_000;
 
 const decoder = new TextDecoder();
 

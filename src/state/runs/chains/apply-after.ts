@@ -4,6 +4,7 @@ import { jobName, stamp, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { findPeriodReason } from '../launch/launch-rules.ts';
 import {
   eachPurposeOf,
   forDelivery,
@@ -20,6 +21,7 @@ import type { EndedRun, RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
+import { recordDecision } from '../verdict/decisions.ts';
 import { awaitsAll, blocksChild, childrenOf, isPoll, parentsOf, startsChild } from './after.ts';
 import { block, isExpectedToRun, unblock } from './blocked-runs.ts';
 import { endOfCycle, type Occasion } from './cycle-end.ts';
@@ -118,7 +120,12 @@ function followParent(ledger: Ledger, child: JobRecord, parent: JobName, end: Wo
     // Otherwise, only a job that waits for several parents can use this news.
     return isBlocked || ledger.followers > 0 ? [end] : [];
   }
-  if (!blocksChild(child, outcome) || !isExpectedToRun(ledger, child, end)) return [];
+  if (!blocksChild(child, outcome)) return [];
+  if (!isExpectedToRun(ledger, child, end)) {
+    const held = findPeriodReason(child, end.endedAtMs) === null ? 'paused' : 'skipped';
+    recordDecision(ledger, child.name, child.disabled ? 'disabled' : held, { forMs: laterMs?.at(-1) ?? purpose.forMs });
+    return [];
+  }
   const blockedBy = [{ job: parent, work: { forMs: purpose.forMs, id: purpose.id } }];
   const run = { job: child.name, purpose, atMs: purpose.forMs, recordedMs: end.endedAtMs, blockedBy };
   const follows = runStamp === 0n ? [] : [parentRunOf(parent, end)];

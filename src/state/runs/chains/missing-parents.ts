@@ -1,6 +1,7 @@
 import { wallMs, wallMsOfInstant } from '../../../common/units.ts';
-import { dueDaysOf } from '../../../schedule/yearly-count.ts';
+import { dueDaysOf, isDueIn } from '../../../schedule/yearly-count.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { currentGapMs, forDueTime, isSameWork, purposeOf, wholeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
@@ -10,7 +11,7 @@ import { isRunResult } from '../results/run-results.ts';
 import { awaitsAll, isPoll, parentsOf } from './after.ts';
 import { readCycles } from './cycle-reads.ts';
 import type { Join } from './join.ts';
-import { usualDistanceMs } from './leaders.ts';
+import { storedCalendarDays, usualDistanceMs } from './leaders.ts';
 import { type Cycle, resultOf } from './records.ts';
 import { readSteps, resultsOfStep } from './step-inputs.ts';
 
@@ -32,7 +33,7 @@ interface Period {
 /** Called when the time of a cycle is up. */
 export function whyMissing(join: Join, cycle: Cycle, parent: number): Lack {
   // Spare results only stand for a cycle if the leader can't begin one.
-  if (join.stateOf(cycle) === 'spare' && !join.isDisabled(join.pairs.leader)) return 'excused';
+  if (join.stateOf(cycle) === 'spare' && !lacksDisabledLeader(join, cycle)) return 'excused';
   if (join.isDisabled(parent)) return 'lacking';
   const line = join.lines[parent] ?? [];
   if (line.some((job) => isAtWork(join, cycle, job))) return 'coming';
@@ -42,6 +43,17 @@ export function whyMissing(join: Join, cycle: Cycle, parent: number): Lack {
   if (idealMs === undefined) return cycle.isChanged || join.stateOf(cycle) === 'spare' ? 'lacking' : 'excused';
   const root = join.rhythms[parent]?.root;
   return root === undefined ? 'lacking' : whyNotOnSchedule(join, cycle, parent, closestDueTime(root, idealMs));
+}
+
+/** Whether the leading parent is disabled, and would otherwise have begun a cycle with these results. */
+function lacksDisabledLeader(join: Join, { results }: Cycle): boolean {
+  const { ledger, leading, pairs } = join;
+  if (!join.isDisabled(pairs.leader)) return false;
+  const dated = results.filter(pairs.isDated);
+  if (leading == null || dated.length === 0 || !ledger.hasRules(release013Level)) return true;
+  const { root } = leading;
+  const calendars = { days: storedCalendarDays(ledger.runs.reads) };
+  return dated.some((result) => isDueIn(root, wallMsOfInstant(root.next), pairs.servedPeriod(result), calendars));
 }
 
 function whyNotOnSchedule(join: Join, cycle: Cycle, parent: number, due: Period): Lack {

@@ -58,7 +58,7 @@ export function nodesOfChild(ledger: Ledger, child: JobRecord, run: Run) {
   const attempts = runsFor(ledger.reads, { name: parentRun.job }, work).flatMap((one) => ledger.runs.executionsOf(one));
   const all = new Set([...nodes, ...attempts.filter(hasSucceeded).map(({ node }) => node)]);
   const owed = findParentParts(ledger, child, { purpose, follows: startedBy?.parents })?.nodes ?? [];
-  return { nodes: [...all].sort(), absent: owed.filter((node) => !all.has(node)) };
+  return { nodes: [...all].sort(), absent: owed.filter((node) => !all.has(node)), deadNodes: parentRun.deadNodes };
 }
 
 /** Marks listed work as blocked if its parent still owes all of its parts. */

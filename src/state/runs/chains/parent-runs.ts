@@ -66,7 +66,9 @@ export class ParentRuns {
     const copies = ownNode === undefined ? [] : copiesOf(this.#reads, job, run?.purpose);
     return parents.map((parent) => {
       const part = ownNode === undefined ? undefined : this.partOf(parent, ownNode, copies);
-      return part ?? (run && findCopy(this.#reads, run, parent)) ?? this.resultOf(parent);
+      const passed = part ?? (run && findCopy(this.#reads, run, parent)) ?? this.resultOf(parent);
+      const missingNodes = run?.lacks?.find(({ jobId }) => jobId === this.#reads.get('jobIds', parent.job))?.nodes;
+      return missingNodes === undefined ? passed : { ...passed, missingNodes };
     });
   }
 

@@ -75,5 +75,7 @@ export const parentRun = record({
   output: text(),
   /** Values that the run passes to the jobs that follow it. */
   values: stringMap,
+  /** The nodes whose parts were not done when the job began. */
+  missingNodes: later(listOf(text())),
 });
 export type ParentRun = Static<typeof parentRun>;

@@ -34,10 +34,10 @@ const NOTHING: Expectation = { type: 'nothing' };
 export function findMissedDueTime(reads: FateReads, job: JobRecord, given: Period): WallMs | null {
   const { forMs, atMs } = job.lastDone ?? { forMs: 0, atMs: 0 };
   const hasDoneSome = forMs >= given.fromMs;
-  const lacksNodes =
-    hasDoneSome &&
-    forMs < given.toMs &&
-    findUnrepeated(reads.state, job, forDueTime(wallMs(forMs)))?.nodes !== undefined;
+  const listed =
+    hasDoneSome && forMs < given.toMs ? findUnrepeated(reads.state, job, forDueTime(wallMs(forMs))) : undefined;
+  // People have already been told of a node that has been away for long.
+  const lacksNodes = listed?.nodes !== undefined && listed.reason?.code !== 'nodes_long_away';
   if (lacksNodes) return wallMs(forMs);
   // Nobody needs an alarm for work that was done a little late.
   if (hasDoneSome && atMs > given.toMs) return null;

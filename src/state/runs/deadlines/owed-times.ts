@@ -85,7 +85,9 @@ function unlaunchedTime({ state, rules }: FateReads, job: JobRecord, fromMs: Wal
 export function nextDueMsOf({ rules }: Pick<FateReads, 'rules'>, job: JobRecord, fromMs = 0): WallMs | null {
   if (job.disabled || job.parentJob !== '' || !hasDueTimes(job.schedule)) return null;
   const startsMs = job.startsAt === null ? 0 : wallMsOfInstant(job.startsAt) - 1;
-  const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs, startsMs, fromMs - 1));
+  const afterMs = wallMs(
+    Math.max(job.highWaterMs, job.excusedUntilMs, job.effectiveFromMs, job.movedUntilMs, startsMs, fromMs - 1),
+  );
   const [nextMs] = rules.dueTimes(job, job.anchorMs, afterMs);
   return nextMs !== undefined && findPeriodReason(job, nextMs) === null ? nextMs : null;
 }

@@ -9,6 +9,7 @@ import { restartInterval } from '../../schedules/interval-after-end.ts';
 import { noteDeadNodes, openParts } from '../absences/absent-parts.ts';
 import { type Opening, openExecution, openOrQueue, openUnplacedWork } from '../attempts/open-attempt.ts';
 import { parentBegan } from '../chains/apply-after.ts';
+import { findLackingParts } from '../chains/partly-done-steps.ts';
 import { checkRun } from '../launch/check-run.ts';
 import { defaultInput, isExclusive } from '../launch/launch-rules.ts';
 import { forPlan, forRequest, isPart, partOf, planKeyOf, wholeOf } from '../launch/purposes.ts';
@@ -209,6 +210,7 @@ function storeRun(
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
   const purpose = choosePurpose(job, given, runStamp);
   const details = {
+    lacks: findLackingParts(ledger, job, purpose, startedBy?.parents),
     input,
     startedBy,
     purpose,

@@ -5,18 +5,21 @@ import { canHoldCycle, isDeliveredCycle } from '../../inbound/held-deliveries.ts
 import { mayHaveMissedPing } from '../../inbound/outages.ts';
 import { findParameterWithoutValue } from '../../jobs/params.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../jobs/records.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { activePauses } from '../../pauses/pause-rules.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
 import { findIdleRuns } from '../absences/absent-parts.ts';
 import { findParentNodes, followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts';
+import { findOwedParts } from '../chains/partly-done-steps.ts';
 import { checkRequestedRun, checkRun } from '../launch/check-run.ts';
 import { findPeriodReason, hasTooManyRuns, isExclusive, missingNodeReason } from '../launch/launch-rules.ts';
 import { isBelated, isPart, isRepair } from '../launch/purposes.ts';
 import { countActiveRuns } from '../planned/sleeping-retries.ts';
+import { owed } from '../reasons/reason-rows.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import { findOutdatedReason } from '../unrepeated/latest-only.ts';
-import { isOutstanding } from '../unrepeated/unrepeated-reads.ts';
+import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { overloadOf, queueFull } from '../waiting/capacity.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Hold, NewRun, OriginType, StartRequest } from './requests.ts';
@@ -162,13 +165,17 @@ function checkSkip(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Ob
   assert(origin.type === 'schedule' || origin.type === 'past_due_times', 'only due times can be skipped');
   const isMoved = origin.type === 'schedule' && run.scheduledAtMs <= job.movedUntilMs;
   if (isMoved) return stoppedBy(because('schedule_moved'));
+  const wasDeleted = job.effectiveFromMs < job.returnedMs && run.scheduledAtMs <= job.returnedMs;
+  if (wasDeleted) return stoppedBy(owed(because('job_deleted')));
   return origin.isSkipped ? stoppedBy(because('skipped_by_user')) : null;
 }
 
-function checkExpectation(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+function checkExpectation(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
   if (origin.type === 'ping') return job.disabled ? stoppedBy(because('disabled')) : null;
   if (job.disabled) return stoppedBy(because('disabled'));
-  const wasChanged = job.heartbeat === null || run.scheduledAtMs <= job.effectiveFromMs;
+  // A restored job still expects the pings for which it was waiting.
+  const isAsRestored = job.effectiveFromMs === job.returnedMs && ledger.hasRules(release013Level);
+  const wasChanged = job.heartbeat === null || (run.scheduledAtMs <= job.effectiveFromMs && !isAsRestored);
   return wasChanged ? stoppedBy(because('no_longer_expected')) : null;
 }
 
@@ -230,6 +237,12 @@ function checkNeeded(ledger: Ledger, job: JobRecord, { origin, run }: StartReque
   if (isRepair(purpose) && !isOutstanding(ledger.runs.reads, job, purpose)) return meanwhile;
   if (origin.type === 'rerun' && origin.kind === 'rerun' && nodesToRepeat(ledger, job, run)?.length === 0)
     return meanwhile;
+  const partlyDone =
+    origin.type === 'rerun' && purpose.isBackfill !== true
+      ? findUnrepeated(ledger.runs.reads, job, purpose)
+      : undefined;
+  const owing = findOwedParts(ledger.reads, job, partlyDone ?? {});
+  if (owing.length > 0) return stoppedBy(because('blocked', ...owing.map((parent) => parent.job)));
   // The sender may have delivered it again since the rerun was planned.
   const state = origin.type === 'rerun' ? deliveryOf(ledger, job.name, input)?.state : undefined;
   if (state === 'open' || state === 'held') return meanwhile;

@@ -11,6 +11,7 @@ import type { Reason } from '../reasons/reasons.ts';
 import { concludeAbsence, concludeMissed } from '../results/conclude-run.ts';
 import { isTrialRun } from '../runs.ts';
 import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
+import { recordOmission } from '../verdict/decisions.ts';
 import type { Fate, NewRun, RunOrigin, StartRequest } from './requests.ts';
 
 /** Records that a request gets no run. If its work remains to be done, that is listed, and its children are blocked. */
@@ -62,7 +63,10 @@ function record(ledger: Ledger, { job, scheduledAtMs, cause, startedBy }: NewRun
 }
 
 function conclude(ledger: Ledger, run: NewRun, reason: Reason, out: Change[]): Fate {
-  if (!isNotDone(reason)) return { type: 'skipped', reason };
+  if (!isNotDone(reason)) {
+    if (run.purpose !== undefined) recordOmission(ledger, run.job, reason, run.purpose);
+    return { type: 'skipped', reason };
+  }
   const { job, purpose, scheduledAtMs: atMs, follows, input } = run;
   assert(purpose !== undefined, 'work that is listed must have a purpose');
   const work = { job, purpose: withoutRepair(purpose), atMs, ...(follows && { follows }), ...(input && { input }) };
@@ -81,7 +85,7 @@ function turnAwayDueTimes(
   if (!isNotDone(reason)) {
     assert(due.count === 1, 'a user only skips one due time');
     record(ledger, run, reason, out);
-    return { type: 'skipped', reason };
+    return conclude(ledger, run, reason, out);
   }
   recordAbsence(ledger, { ...due, job, kind: 'missed', reason, cause: 'schedule', isDue: true }, out);
   concludeMissed(ledger, { job, reason, recordedMs: wallMsOf(run.nowNs) }, due, { nextMs, gapBeforeMs }, out);

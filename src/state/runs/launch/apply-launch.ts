@@ -25,6 +25,7 @@ import { enterRun } from '../entrance/enter-run.ts';
 import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { because } from '../reasons/reasons.ts';
 import type { LateStartCause, RunPurpose } from '../records.ts';
+import { excuseWork } from '../verdict/decisions.ts';
 import { isExclusive, isStartedLate } from './launch-rules.ts';
 import { forDueTime } from './purposes.ts';
 
@@ -48,6 +49,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     skipsNext: stored.skipsNext && scheduledAtMs <= stored.movedUntilMs,
   });
   if (hasEarlyPing(ledger, job, scheduledAtMs)) {
+    excuseWork(ledger, name, scheduledAtMs);
     out.push({ type: 'duePassed', job: name });
     return;
   }
@@ -86,6 +88,7 @@ function missOne(ledger: Ledger, item: MissedItem, nowNs: WallNs, out: Change[])
   const highWaterMs = raiseHighWater(stored, toMs);
   const job = ledger.changeProgress(stored, { highWaterMs, next: next ?? ZERO_INSTANT, skipsNext: false });
   if (due === null) {
+    excuseWork(ledger, name, toMs);
     out.push({ type: 'duePassed', job: name });
     return;
   }

@@ -1,11 +1,21 @@
 import type { JobName, NodeName } from '../../../common/units.ts';
-import { compareInstants, instantOfMs, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
+import {
+  compareInstants,
+  instantOfMs,
+  type WallMs,
+  type WallNs,
+  wallMs,
+  wallMsOf,
+  wallNs,
+} from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { runsOutsideNodes } from '../../jobs/executors.ts';
 import { jobLimits } from '../../jobs/limits.ts';
 import { resolveParams } from '../../jobs/params.ts';
 import type { JobDefinition, JobRecord, Priority, RetryPolicy } from '../../jobs/records.ts';
 import type { PlacementWish, RetryPauses } from '../../machine/changes.ts';
+import { release013Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
 import { namesNode, neededTags, parseTags, UNLIMITED } from '../../nodes/targets.ts';
 import type { PoolRecord } from '../../pools/records.ts';
 import { scheduleLimits } from '../../schedules/limits.ts';
@@ -57,11 +67,18 @@ export function keepsSlot(job: JobRecord, pool: Pick<PoolRecord, 'size'> | null)
 export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLimits.openRunsPerJob;
 
 /**
- * Whether a waiting attempt is dropped because its job is disabled. As in Dkron, retries are not dropped if the job is
- * triggered by other jobs.
+ * Whether a waiting attempt is dropped because its job is disabled. As in Dkron, a disabled step can still be run
+ * manually, and that run keeps its retries.
  */
-export const isWorkDisabled = (job: JobRecord, reason: UnplacedWork['reason']): boolean =>
-  job.disabled && (isFirstAttempt(reason) || job.parentJob === '');
+export function isWorkDisabled(
+  ledger: Pick<Ledger, 'hasRules'>,
+  job: JobRecord,
+  { reason, runStamp }: Pick<UnplacedWork, 'reason' | 'runStamp'>,
+): boolean {
+  if (!job.disabled) return false;
+  if (isFirstAttempt(reason) || job.parentJob === '') return true;
+  return wallMsOf(wallNs(runStamp)) < (job.lastDisabled?.fromMs ?? 0) && ledger.hasRules(release013Level);
+}
 
 export const isStartedLate = (dueMs: WallMs, startedAtNs: WallNs): boolean =>
   wallMsOf(startedAtNs) - dueMs > runLimits.lateStartThresholdMs;

@@ -9,7 +9,8 @@ import type { ExecutionRecord, Run } from '../records.ts';
 import { reaches } from '../results/job-health.ts';
 import { hasSucceeded } from '../results/run-results.ts';
 import { needsEachNode } from '../unrepeated/each-node.ts';
-import { emptyRow, type NodeRow } from './records.ts';
+import { isBesideUndoneWork } from '../unrepeated/overridden-params.ts';
+import type { NodeRow } from './records.ts';
 import { isFailing } from './spread.ts';
 
 /** Updates the row of a node when the last attempt of a run has ended there, or when a late report has corrected it. */
@@ -21,7 +22,13 @@ export function noteNodeResult(ledger: Ledger, run: Run, attempt: ExecutionRecor
   if (nodes === 1 && nodeRows.totals(name) === undefined) return;
   const job = ledger.job(name);
   if (job === undefined || isInstanceName(name) || attempt.node === noNode || !needsEachNode(ledger, job)) return;
-  const row = withResult(ledger, name, nodeRows.row(name, attempt.node) ?? emptyRow(attempt.node), run, attempt);
+  const row = withResult(
+    ledger,
+    name,
+    nodeRows.row(name, attempt.node) ?? nodeRows.takeIdle(name, attempt.node),
+    run,
+    attempt,
+  );
   if (row !== null) nodeRows.put(name, { ...row, counts: true }, { job: name, runStamp, nodes });
 }
 
@@ -37,7 +44,7 @@ export function withResult(
   if (forMs === undefined) return null;
   const ended = { forMs, atMs: wallMsOf(attempt.finishedAtNs), stamp: attempt.stamp };
   const nowMs = wallMsOf(ledger.lastStampNs);
-  if (hasSucceeded(attempt)) return afterSuccess(row, ended, nowMs);
+  if (hasSucceeded(attempt)) return isBesideUndoneWork(ledger, run) ? null : afterSuccess(row, ended, nowMs);
   if (attempt.stop !== null) return null;
   const { cause, line } = failureOfAttempt(ledger.runs, job, attempt);
   // A host that fails and then dies still has its error.

@@ -1,10 +1,19 @@
 import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
+import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { groupOf } from '../../problems/causes.ts';
 import type { AbsenceKind } from '../../problems/records.ts';
 import type { RunRef } from '../records.ts';
-import { type AbsenceTotals, emptyTotals, type NodeRow, type NodeTotals, noAbsence, rowKey } from './records.ts';
+import {
+  type AbsenceTotals,
+  emptyRow,
+  emptyTotals,
+  type NodeRow,
+  type NodeTotals,
+  noAbsence,
+  rowKey,
+} from './records.ts';
 import { groupByError, rowsOf } from './row-reads.ts';
 import { countingAbsences, countingNodes, hasDoubled, isCounting, isFailing, isWide } from './spread.ts';
 
@@ -45,11 +54,19 @@ export class RowLedger {
     return countingNodes(this.totals(job) ?? emptyTotals);
   }
 
+  /** Returns the jobs that have rows. */
+  jobs(): readonly JobName[] {
+    const jobs: JobName[] = [];
+    this.#totals.visit('', (job) => {
+      jobs.push(job as JobName);
+      return true;
+    });
+    return jobs;
+  }
+
   /** Returns the jobs that have a row for this node. */
   jobsOn(node: NodeName): readonly JobName[] {
-    const jobs: JobName[] = [];
-    this.#totals.visit('', (job) => jobs.push(job as JobName) > 0);
-    return jobs.filter((job) => this.row(job, node) !== undefined);
+    return this.jobs().filter((job) => this.row(job, node) !== undefined);
   }
 
   put(job: JobName, row: NodeRow, run?: ChangingRun): void {
@@ -67,7 +84,30 @@ export class RowLedger {
     return true;
   }
 
+  /** Keeps the results of a node that no longer matches. The caller then deletes its row. */
+  keepIdle(job: JobName, { absence: _, ...row }: NodeRow): void {
+    this.#overlay.table('idleRows').put(rowKey(job, row.node), { ...row, alarms: [] });
+  }
+
+  /** Returns the row with which a node begins when it matches, which may be for the second time. */
+  takeIdle(job: JobName, node: NodeName): NodeRow {
+    const idle = this.#overlay.table('idleRows');
+    const row = idle.get(rowKey(job, node));
+    if (row !== undefined) idle.delete(rowKey(job, node));
+    return row ?? emptyRow(node);
+  }
+
+  /** Deletes the idle rows whose keys have this prefix. With `node`, only those of that node. */
+  forgetIdle(prefix: string, node?: NodeName): void {
+    const idle = this.#overlay.table('idleRows');
+    idle.visit(prefix, (key, row) => {
+      if (node === undefined || row.node === node) idle.delete(key);
+      return true;
+    });
+  }
+
   deleteAll(job: JobName): void {
+    if (!isInstanceName(job)) this.forgetIdle(rowKey(job));
     if (this.totals(job) !== undefined) for (const { node } of this.rows(job)) this.delete(job, node);
   }
 

@@ -6,9 +6,13 @@ import { type NodeRow, rowKey } from './records.ts';
 import { isFailing } from './spread.ts';
 
 /** Returns the rows of a job, sorted by node. */
-export function rowsOf(reads: Pick<TableReader, 'scan'>, job: JobName): readonly NodeRow[] {
+export function rowsOf(
+  reads: Pick<TableReader, 'scan'>,
+  job: JobName,
+  table: 'nodeRows' | 'idleRows' = 'nodeRows',
+): readonly NodeRow[] {
   const rows: NodeRow[] = [];
-  reads.scan('nodeRows', rowKey(job), (_, row) => rows.push(row) > 0);
+  reads.scan(table, rowKey(job), (_, row) => rows.push(row) > 0);
   return rows;
 }
 

@@ -7,6 +7,7 @@ import { currentName } from '../../jobs/former-names.ts';
 import type { TimedDefinition } from '../../jobs/job-changes.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { isDueInDefaultZone, type Zone, zoneOfJob } from '../../schedules/local-time.ts';
+import { formerZoneAt } from '../../settings/former-zones.ts';
 import { keyOfRun, type Run, type RunPurpose } from '../records.ts';
 import {
   type bases,
@@ -110,7 +111,7 @@ export const localTimeOfRun = (rules: Rules, { job, dueMs }: RunDate): string =>
 
 /** Like `dateOfWork`, for a stored run. */
 export const dateOfRun = (
-  state: Pick<StateReads, 'get' | 'job'>,
+  state: Pick<StateReads, 'get' | 'job' | 'single'>,
   { job: name, runStamp, scheduledAtMs }: Pick<Run, 'job' | 'runStamp' | 'scheduledAtMs'>,
   job: TimedDefinition | undefined,
 ): RunDate => dateOfWork(state, state.get('runs', keyOfRun(name, runStamp))?.purpose ?? { forMs: scheduledAtMs }, job);
@@ -120,12 +121,17 @@ export const dateOfRun = (
  * has one date: that of the run that began it, in its time zone, unless the job has its own.
  */
 export function dateOfWork(
-  state: Pick<StateReads, 'get' | 'job'>,
-  { origin, forMs: dueMs, previousMs }: Pick<RunPurpose, 'origin' | 'forMs' | 'previousMs'>,
+  state: Pick<StateReads, 'get' | 'job' | 'single'>,
+  { origin, forMs: dueMs, previousMs, isBackfill }: Pick<RunPurpose, 'origin' | 'forMs' | 'previousMs' | 'isBackfill'>,
   job: TimedDefinition | undefined,
 ): RunDate {
   const first = origin === undefined ? undefined : state.job(currentName(state, origin));
-  if (first === undefined || job === undefined) return { job, dueMs, previousMs };
+  if (job === undefined) return { job, dueMs, previousMs };
+  // A backfill has the due times of the current schedule, so it also has the current time zone.
+  const timezone = isBackfill
+    ? job.timezone || (first?.timezone ?? '')
+    : timezoneAt(state, first === undefined ? [job] : [job, first], dueMs);
+  if (first === undefined) return { job: timezone === job.timezone ? job : { ...job, timezone }, dueMs, previousMs };
   const { schedule, anchorMs, startsAt, clockChange, calendars } = first;
   const timing = {
     name: first.name,
@@ -134,7 +140,15 @@ export function dateOfWork(
     startsAt,
     clockChange,
     calendars,
-    timezone: job.timezone || first.timezone,
+    timezone,
   };
   return { job: { ...job, ...timing }, dueMs, previousMs };
+}
+
+/** Returns the first time zone that one of the jobs or the cluster had at this time. Empty for the current one of the cluster. */
+function timezoneAt(state: Pick<StateReads, 'get' | 'single'>, jobs: readonly TimedDefinition[], atMs: WallMs): string {
+  const own = jobs.map(
+    ({ name, timezone }) => formerZoneAt(state.get('progress', name)?.formerZones, atMs) ?? timezone,
+  );
+  return own.find((name) => name !== '') ?? formerZoneAt(state.single('counters')?.timezone?.former, atMs) ?? '';
 }

@@ -1,6 +1,7 @@
 import { type JobName, jobName, type Stamp } from '../../../common/units.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { TableReader } from '../../machine/overlay.ts';
+import type { Table } from '../../machine/tables.ts';
 import { keyOfRun, type PlannedRunRef, type Run, type RunRef, type UnplacedWork } from '../records.ts';
 import { begunKey, parseBegun, parseListKey, planKey, planLists, renamedKey, sleeperKey } from './plan-keys.ts';
 import { isEndedState } from './plan-state.ts';
@@ -109,7 +110,7 @@ export const hasJob = (reads: Reads, { job, plan }: PlannedRecord): boolean => r
 /** Returns the first keys that begin with a text. */
 export function firstKeys(
   reads: Pick<TableReader, 'scan'>,
-  table: 'runs' | 'planIndex' | 'undonePlans',
+  table: Table,
   prefix: string,
   limit: number,
 ): readonly string[] {

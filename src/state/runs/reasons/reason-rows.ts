@@ -36,7 +36,7 @@ export type ReasonSubject =
 interface ReasonRow {
   readonly class: ReasonClass;
   /** The cause of the problem if the work is not done. Null if a person has chosen that, or if a failure already has a problem. */
-  readonly problem: 'no_server' | 'no_node' | 'absent_node' | 'quarantine' | 'obstacle' | null;
+  readonly problem: 'no_server' | 'no_node' | 'absent_node' | 'quarantine' | 'unaccounted' | 'obstacle' | null;
   /** The event for recipients if the run opens no problem. */
   readonly notification: 'not_run' | null;
   /** Set if a later run has taken the place of this one. With `latest_only: true`, that is no problem. */
@@ -545,6 +545,37 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'nodes',
     text: (count, first) =>
       `runs no longer wait for ${count === '1' ? `${first}, which is` : `${count} nodes such as ${first}, which are`} still away`,
+  },
+  unaccounted: {
+    class: 'obstacle',
+    problem: 'unaccounted',
+    notification: 'not_run',
+    subject: 'leader',
+    text: 'unaccounted: it was due, but Carillon has no record of it. Check whether it ran, and report this as a bug',
+  },
+  parts_missing: {
+    class: 'remark',
+    problem: null,
+    notification: null,
+    subject: 'parent',
+    text: (count, first) =>
+      count === '1'
+        ? `it ran without the part of ${first}`
+        : `it ran without the parts of ${count} nodes, such as ${first}`,
+  },
+  later_part: {
+    class: 'remark',
+    problem: null,
+    notification: null,
+    subject: 'nodes',
+    text: 'its node has been away for long, so only its latest part is still needed',
+  },
+  never_began: {
+    class: 'obstacle',
+    problem: null,
+    notification: null,
+    subject: 'overlap',
+    text: 'it was skipped for an earlier run, which was then lost or missed',
   },
   parents_apart: {
     class: 'obstacle',

@@ -108,6 +108,11 @@ export const reasonCodes = [
   'job_is_per_node',
   'marked_done',
   'needs_own_plan',
+  'unaccounted',
+  /** The number of nodes whose parts of a parent's run were not done, and the first of them. */
+  'parts_missing',
+  'never_began',
+  'later_part',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

@@ -1,34 +1,47 @@
 import { assert, assertNever } from '../../../common/assert.ts';
-import type { NodeName, WallMs } from '../../../common/units.ts';
-import { stamp } from '../../../common/units.ts';
+import { type NodeName, stamp, type WallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
+import { scheduleLimits } from '../../schedules/limits.ts';
 import { withDebt } from '../absences/absences.ts';
 import { awaitsAll, childrenOf } from '../chains/after.ts';
 import type { ChildStart, WorkEnd } from '../chains/apply-after.ts';
 import { dropBlockedCycle, dropManualResults, passOn } from '../chains/apply-after.ts';
 import { passOnParts, withParentParts } from '../chains/parent-parts.ts';
+import { listPartlyDone, partsEnded } from '../chains/partly-done-steps.ts';
 import { copyRepairedParts } from '../chains/passed-results.ts';
 import type { DueTimes } from '../history/outcome-ranges.ts';
-import { belated, currentGapMs, isPart, isRepair, purposeOf, sourceOf, wholeOf } from '../launch/purposes.ts';
+import {
+  belated,
+  currentGapMs,
+  forDueTime,
+  isPart,
+  isRepair,
+  purposeOf,
+  sourceOf,
+  wholeOf,
+} from '../launch/purposes.ts';
 import { planSettled } from '../planned/plan-events.ts';
 import { isNotDone } from '../reasons/reason-rows.ts';
 import type { Reason } from '../reasons/reasons.ts';
-import { because, reasonOfAbsence } from '../reasons/reasons.ts';
+import { because } from '../reasons/reasons.ts';
 import type { EndedRun, Run, RunPurpose, RunResult } from '../records.ts';
 import { isRepetition, isTrialRun } from '../runs.ts';
 import { recordOfDueTimes } from '../unrepeated/due-times.ts';
 import { needsEachNode, onlyNodeOf } from '../unrepeated/each-node.ts';
 import { laterWorkIn } from '../unrepeated/later-work.ts';
 import { eachCounts, isBeforeSuccess, needsOnlyLatest } from '../unrepeated/latest-only.ts';
+import { isBesideUndoneWork } from '../unrepeated/overridden-params.ts';
 import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
-import { settleOtherWork } from '../unrepeated/settle-work.ts';
+import { settleEarlierParts, settleOtherWork } from '../unrepeated/settle-work.ts';
 import { addUnrepeated, countUnlisted, takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { findUnrepeated, mayBeCounted, visitListsFrom } from '../unrepeated/unrepeated-reads.ts';
+import { excuseWork, recordDecision, recordOmission } from '../verdict/decisions.ts';
 import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
 import {
   hadNothingToDo,
@@ -36,6 +49,7 @@ import {
   isFailedResult,
   isRunResult,
   isStoppedResult,
+  reasonOfParts,
   statusOfResult,
 } from './run-results.ts';
 
@@ -107,8 +121,11 @@ export function concludeRun(
   const ended: Ended = { job, run, purpose, listed, lost, nowMs, stop: stopOfOwedWork(ledger, job, run) };
   const outcome = conclude(ledger, ended);
   countReplacements(ledger, ended);
+  noteDecision(ledger, ended, outcome);
   const current = ledger.job(run.job);
   if (current?.unrepeated != null && run.succeeded > 0) settleOtherWork(ledger, current, run, purpose, nowMs);
+  if (run.deadNodes !== undefined) settleEarlierParts(ledger, job, purpose, run.deadNodes);
+  listSkipsBehind(ledger, ended, out);
   copyRepairedParts(ledger, job, run);
   if (listed?.wasDone !== true) return tellChildren(ledger, ended, outcome, out);
   // The children have already run, so they only get the missing parts, unless a backfill starts them again.
@@ -116,6 +133,49 @@ export function concludeRun(
   const whole = isBackfill && outcome === 'success' ? tellChildren(ledger, ended, outcome, out) : [];
   const parts = passOnParts(ledger, job, run, listed, nowMs, out);
   return [...whole, ...parts.filter((part) => whole.every((start) => start.job !== part.job))];
+}
+
+/** Leaves evidence for the verdict if the work ends here on purpose, for the job or for its children. */
+function noteDecision(ledger: Ledger, ended: Ended, outcome: WorkEnd['outcome'] | null): void {
+  const { job, run, purpose, listed } = ended;
+  if (run.result === 'stopped' && run.reason?.code !== 'cancelled')
+    recordDecision(ledger, job.name, 'stopped', purpose);
+  else if (run.result === 'skipped' && run.reason !== undefined) recordOmission(ledger, job.name, run.reason, purpose);
+  else if (run.result === 'replaced' || run.startedBy?.how === 'done') excuseWork(ledger, job.name, purpose.forMs);
+  if (outcome !== null && (listed?.wasDone === true || isRedundant(ended)))
+    for (const child of childrenOf(ledger, job)) excuseWork(ledger, child.name, purpose.forMs);
+}
+
+/** Skipping due times while the job works is its owner's choice. A run on a frozen node holds the job without doing anything. */
+function listSkipsBehind(ledger: Ledger, { job, run, purpose, lost, nowMs }: Ended, out: Change[]): void {
+  if (
+    job.latestOnly !== false ||
+    job.notesKept === 0 ||
+    lost !== undefined ||
+    (run.result !== 'lost' && run.result !== 'missed')
+  )
+    return;
+  const beganMs = wallMsOf(wallNs(run.runStamp));
+  const skippedMs: WallMs[] = [];
+  ledger.runs.visitAbsences(job.name, ({ reason, result, cause, scheduledAtMs }) => {
+    if (reason?.code === 'overlap' && result === 'skipped' && cause === 'schedule' && scheduledAtMs > beganMs)
+      skippedMs.push(scheduledAtMs);
+    return true;
+  });
+  if (skippedMs.length === 0 || !ledger.hasRules(release013Level)) return;
+  const gapMs = purpose.gapMs || currentGapMs(job);
+  for (const atMs of skippedMs)
+    concludeAbsence(
+      ledger,
+      {
+        job: job.name,
+        purpose: forDueTime(atMs, atMs + gapMs),
+        atMs,
+        recordedMs: nowMs,
+        reason: because('never_began'),
+      },
+      out,
+    );
 }
 
 /** Undefined unless the run was stopped, and its work is still needed. */
@@ -180,6 +240,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       markDone(ledger, ended);
       if (isPart(purpose)) ledger.runs.put({ ...run, completesWork: true });
       listAbsentParts(ledger, ended);
+      listPartlyDone(ledger, run, purpose, ended.nowMs);
       // A backfill can do the work of a run that waits for the end of a pause.
       if (!isPart(purpose)) cancelRunAfterPause(ledger, run.job, purpose);
       return hadNothingToDo(run) ? 'idle' : 'success';
@@ -231,9 +292,13 @@ const repeatsStoppedWork = ({ listed }: Ended): boolean =>
   (listed?.reason?.code === 'stopped_unfinished' || listed?.reason?.code === 'cut_short') && listed.wasDone !== true;
 
 function noteSuccess(ledger: Ledger, { job, run, lost, nowMs }: Ended, purpose: RunPurpose): void {
+  if (isBesideUndoneWork(ledger, run)) return;
   const before = lost !== undefined ? { ...job, failure: withLongestRow(job) } : job;
   const health = lost === undefined ? job : withoutLoss(before, lost, countLaterFailures(ledger, job, purpose));
-  ledger.changeProgress(job, afterSuccess(health, purpose, hadNothingToDo(run), nowMs));
+  const changed = ledger.changeProgress(job, afterSuccess(health, purpose, hadNothingToDo(run), nowMs));
+  // No real success would reach a decision that was recorded while the clock was ahead.
+  if ((job.lastDecision?.forMs ?? 0) > nowMs + scheduleLimits.clockAheadMs)
+    ledger.changeProgress(changed, { lastDecision: null, excusedUntilMs: nowMs });
 }
 
 function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result: RunResult): void {
@@ -264,7 +329,7 @@ function listAbsentParts(ledger: Ledger, { job, run, purpose, nowMs }: Ended): v
   const later = laterWorkIn(ledger, job, purpose, nowMs);
   const nodes = run.absentNodes.filter((node) => !later.hasSucceededOn(node));
   if (nodes.length === 0) return;
-  const reason = reasonOfAbsence(nodes);
+  const reason = reasonOfParts(run, nodes);
   addUnrepeated(
     ledger,
     withParentParts(ledger, { ...unrepeatedOf(run, purpose, nowMs), reason, nodes, wasDone: true }),
@@ -363,6 +428,7 @@ function missingNodes(
 function markDone(ledger: Ledger, { job, run, purpose, nowMs }: Ended): void {
   if (job.unrepeated === null) return;
   const taken = takeUnrepeated(ledger, job.name, purpose);
+  if (taken?.wasDone === true) partsEnded(ledger, job, purpose, 'done');
   if (taken === undefined && isRepair(purpose) && mayBeCounted(job, purpose.forMs))
     countUnlisted(ledger, { job: job.name, purpose, recordedMs: nowMs }, -1, purpose.forMs);
   // If a lost run succeeds late, it has only corrected itself. A lost rerun has also repaired the run that failed first.

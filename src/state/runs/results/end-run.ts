@@ -1,9 +1,8 @@
 import type { WallMs } from '../../../common/units.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { planEnded } from '../planned/plan-events.ts';
-import { reasonOfAbsence } from '../reasons/reasons.ts';
 import type { EndedRun, ExecutionRecord, Run } from '../records.ts';
-import { hasSucceeded, lastAttempts, withResult } from './run-results.ts';
+import { hasSucceeded, lastAttempts, reasonOfParts, withResult } from './run-results.ts';
 
 /** Stores the result of a run, or corrects it after the `late` report of an attempt. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: ExecutionRecord): EndedRun {
@@ -28,7 +27,7 @@ function withAbsentNodes(run: Run): Run {
   if (run.absentNodes === undefined) return run;
   const { absentNodes, ...rest } = run;
   const own = run.reason?.code === 'nodes_long_away' ? undefined : run.reason;
-  return run.succeeded + run.failed === 0 ? rest : { ...run, reason: own ?? reasonOfAbsence(absentNodes) };
+  return run.succeeded + run.failed === 0 ? rest : { ...run, reason: own ?? reasonOfParts(run, absentNodes) };
 }
 
 /** While a run is open, `failedNodes` only has the nodes that it has left out. */

@@ -1,8 +1,8 @@
-import { executionId, type WallMs } from '../../../common/units.ts';
+import { executionId, type NodeName, type WallMs } from '../../../common/units.ts';
 import { firstResultOf } from '../attempts/attempt-state.ts';
 import { hadNoResult } from '../attempts/ending-rows.ts';
 import { isNotDone } from '../reasons/reason-rows.ts';
-import { because } from '../reasons/reasons.ts';
+import { because, type Reason, reasonOfAbsence } from '../reasons/reasons.ts';
 import type { DueOutcome, EndedRun, ExecutionRecord, endedStatuses, Run, RunResult, StopReason } from '../records.ts';
 
 export const hasSucceeded = ({ state }: Pick<ExecutionRecord, 'state'>): boolean => state.result === 'success';
@@ -90,6 +90,19 @@ export const countLateSuccess = (run: Run, { stop, attempt, hadNothingToDo }: Ex
 
 /** If a run is stopped for both reasons, it counts as replaced. */
 export const withStop = (run: Run, stop: StopReason): Run => (run.stop === 'replaced' ? run : { ...run, stop });
+
+/** Returns the absent nodes that are news. People were told of the dead ones when they went away. */
+export function newlyAbsentNodes({ absentNodes = [], deadNodes }: Run): readonly NodeName[] {
+  if (deadNodes === undefined) return absentNodes;
+  const dead = new Set(deadNodes);
+  return absentNodes.filter((node) => !dead.has(node));
+}
+
+/** Returns why these of the run's nodes lack their parts. */
+export const reasonOfParts = (run: Run, nodes: readonly NodeName[]): Reason =>
+  newlyAbsentNodes(run).length === 0 && run.deadNodes !== undefined
+    ? because('nodes_long_away', nodes.length, nodes[0] ?? '')
+    : reasonOfAbsence(nodes);
 
 export const hadNothingToDo = ({ reason }: Pick<Run, 'reason'>): boolean => reason?.code === 'nothing_to_do';
 

@@ -31,7 +31,12 @@ export function nextAttempt(
   const reason = ended.state.result === 'lost' ? 'rerun' : 'retry';
   const wanted =
     reason === 'rerun' ? repeatsLoss(job, ended) : ended.state.result === 'failed' && ended.attempt <= job.retries;
-  if (!wanted || isWorkDisabled(job, reason) || ended.attempt >= runLimits.attemptsPerRun) return null;
+  if (
+    !wanted ||
+    isWorkDisabled(ledger, job, { reason, runStamp: ended.runStamp }) ||
+    ended.attempt >= runLimits.attemptsPerRun
+  )
+    return null;
   if (job.ephemeral && isForFormerJob(ledger, job, ledger.runs.get(ended))) return null;
   if (hasHadLastAttempt(ledger.runs, ledger.runs.get(ended))) return null;
   const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);

@@ -1,9 +1,10 @@
 import { oncePerKey } from '../../../common/caches.ts';
-import { type JobName, jobName, type NodeName, type WallMs, wallMsOf } from '../../../common/units.ts';
+import { type JobName, jobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
 import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
@@ -12,10 +13,11 @@ import { planDoneAfterDeletion } from '../planned/plan-events.ts';
 import { erasePlans } from '../planned/plans-of-job.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
+import { decisionAfterEdit } from '../verdict/decisions.ts';
 import { findUnrepeatedFor } from './long-lists.ts';
 import type { UnrepeatedRun } from './records.ts';
 import type { BackedUpWork } from './saved-records.ts';
-import { restoreWork, saveRows, saveWork } from './saved-work.ts';
+import { awaitedPings, restoreWork, saveRows, saveWork } from './saved-work.ts';
 import { isPlannedWork, takeUndoneOfDeleted } from './undone-plans.ts';
 import { addUnrepeated, takeUnrepeated } from './unrepeated-ledger.ts';
 import { eachRunOf, runsNeedingResults } from './unrepeated-reads.ts';
@@ -46,6 +48,7 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   if (pieces.length === 0 && overlay.table('deliveryTotals').get(jobId) !== undefined)
     pieces.push({ job: job.name, isFirst: true, runs: [], cycles: [] });
   pieces.push(...saveRows(runs.reads, job.name));
+  if (!job.ephemeral && ledger.hasRules(release013Level)) pieces.push(pieceForUndo(ledger, job));
   for (const [at, piece] of pieces.entries())
     overlay.table('deletedWork').put(prefixOf(job.name, jobId) + timeKey(at), piece);
   const owed = [...pieces.flatMap((piece) => piece.runs), ...runsNeedingResults(runs.reads, job)];
@@ -54,6 +57,14 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
     overlay.table('keptResults').put(`${ledger.idOf(jobName(parent))}\0${jobId}`, results);
   for (const held of heldDeliveriesOf(runs.reads, job)) endHold(ledger, job.name, held);
   ledger.changes.mayBeFinal(job.name, jobId);
+}
+
+function pieceForUndo({ runs, nowMs }: Ledger, job: JobRecord): BackedUpWork {
+  const { name, anchorMs, status, failure, lastDone, formerZones } = job;
+  const recordedMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs));
+  const lastDecision = decisionAfterEdit(job, nowMs);
+  const deleted = { atMs: nowMs, recordedMs, anchorMs, status, failure, lastDone, lastDecision, formerZones };
+  return { job: name, isFirst: false, runs: [], cycles: [], pings: awaitedPings(runs.reads, job), deleted };
 }
 
 /** Called when an attempt has succeeded after the deletion of its job, so that an undo doesn't list it again. */
@@ -87,6 +98,7 @@ export function restoreWorkOfDeleted(ledger: Ledger, name: JobName, nowMs: WallM
   const pieces = takePieces(ledger, name, ledger.idOf(name));
   for (const piece of pieces) restoreWork(ledger, piece, nowMs, out);
   reviewDeliveries(ledger, name);
+  ledger.returnedJobs.push(...pieces.filter(({ deleted }) => deleted !== undefined));
   return pieces.some(({ isFirst }) => isFirst);
 }
 

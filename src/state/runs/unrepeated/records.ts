@@ -15,7 +15,7 @@ import {
 } from '../../../encoding/shapes.ts';
 import { parentRun } from '../chains/records.ts';
 import { reasonShape } from '../reasons/reasons.ts';
-import { runInput, runParent, runPurpose, workRef } from '../records.ts';
+import { lackingParts, runInput, runParent, runPurpose, workRef } from '../records.ts';
 
 /** `blocked`: a child didn't start because of its parents. */
 export const unrepeatedStates = ['failed', 'partially_failed', 'lost', 'missed', 'blocked'] as const;
@@ -63,6 +63,8 @@ export const unrepeatedRun = record({
   onlyNode: later(record({ node: text<NodeName>(), tags: sortedStringMap })),
   /** Only for work that stems from a planned run: what each of `follows` has passed on. */
   passed: later(listOf(resultCopy)),
+  /** Set if the run has succeeded, but is only partly done. */
+  lacks: later(lackingParts),
 });
 export type UnrepeatedRun = Static<typeof unrepeatedRun>;
 

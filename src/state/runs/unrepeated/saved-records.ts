@@ -1,10 +1,10 @@
-import type { JobName } from '../../../common/units.ts';
-import { count, flag, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
+import type { JobName, WallMs } from '../../../common/units.ts';
+import { amount, count, flag, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
 import { progressFields } from '../../jobs/records.ts';
 import { waitingCycle } from '../chains/records.ts';
 import { chainStep } from '../chains/step-records.ts';
 import { nodeRow } from '../node-rows/records.ts';
-import { parentCycle } from '../records.ts';
+import { parentCycle, runPurpose } from '../records.ts';
 import { unrepeatedRun, unrepeatedSummary } from './records.ts';
 
 /** The work of a job that is not done. `isFirst`: these records replace the list that its restored runs have implied. */
@@ -23,5 +23,22 @@ export const backedUpWork = record({
   steps: later(listOf(chainStep)),
   /** Set if an upgrade has stored the job's `after.offsets`, so that its file may lack them. */
   learned: later(parentCycle),
+  /** Like `nodes`, for those that no longer match. */
+  idleNodes: later(listOf(nodeRow)),
+  /** The due times of a heartbeat that wait for their pings. */
+  pings: later(listOf(runPurpose)),
+  /** Only for a deleted job. `recordedMs`: all its due times until then have their records. */
+  deleted: later(
+    record({
+      atMs: amount<WallMs>(),
+      recordedMs: amount<WallMs>(),
+      anchorMs: amount<WallMs>(),
+      status: text(),
+      failure: progressFields.failure,
+      lastDone: progressFields.lastDone,
+      lastDecision: progressFields.lastDecision,
+      formerZones: progressFields.formerZones,
+    }),
+  ),
 });
 export type BackedUpWork = Static<typeof backedUpWork>;

@@ -1,6 +1,7 @@
 import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { Delivery } from '../../inbound/records.ts';
+import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -10,11 +11,11 @@ import { markBlocked } from '../chains/blocked-runs.ts';
 import { readCycles } from '../chains/cycle-reads.ts';
 import { OpenCycles } from '../chains/open-cycles.ts';
 import { putStep, readSteps } from '../chains/step-inputs.ts';
-import { isPart, planKeyOf, purposeOf } from '../launch/purposes.ts';
+import { forDueTime, isPart, planKeyOf, purposeOf } from '../launch/purposes.ts';
 import { rowsOf } from '../node-rows/row-reads.ts';
 import { findPlan } from '../planned/find-plan.ts';
 import { isCancelled, isOpenRun } from '../planned/planned-record.ts';
-import { type ExecutionRecord, type Run, startedRuns, type UnplacedWork } from '../records.ts';
+import { type ExecutionRecord, type Run, type RunPurpose, startedRuns, type UnplacedWork } from '../records.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/attempt-reads.ts';
 import { unrepeatedOf } from './record-of-run.ts';
@@ -73,6 +74,14 @@ export function* saveRows(reads: Reads, job: JobName): Generator<BackedUpWork> {
   const rows = reads.get('nodeTotals', job) === undefined ? [] : rowsOf(reads, job);
   for (let at = 0; at < rows.length; at += ROWS_PER_PIECE)
     yield { job, isFirst: false, runs: [], cycles: [], nodes: rows.slice(at, at + ROWS_PER_PIECE) };
+  const idle = isInstanceName(job) ? [] : rowsOf(reads, job, 'idleRows');
+  for (let at = 0; at < idle.length; at += ROWS_PER_PIECE)
+    yield { job, isFirst: false, runs: [], cycles: [], idleNodes: idle.slice(at, at + ROWS_PER_PIECE) };
+}
+
+export function awaitedPings(reads: Reads, { name, heartbeat }: JobRecord): readonly RunPurpose[] {
+  const waiting = heartbeat === null ? [] : (reads.get('pings', name)?.waiting ?? []);
+  return waiting.map(({ dueMs, gapMs }) => forDueTime(dueMs, dueMs + gapMs));
 }
 
 /** A step can have 8 KiB from each of its parents. */
@@ -142,14 +151,19 @@ function workOfHeld(
 /** Lists saved work again. None of it starts by itself. */
 export function restoreWork(
   ledger: Ledger,
-  { job: name, isFirst, runs, cycles, summary, nodes = [], steps = [], learned }: BackedUpWork,
+  { job: name, isFirst, runs, cycles, summary, nodes = [], idleNodes = [], steps = [], learned }: BackedUpWork,
   nowMs: WallMs,
   out: Change[],
 ): void {
   const job = ledger.job(name);
   if (job === undefined) return;
   // Alarms are raised again if they still apply.
-  for (const row of nodes) ledger.nodeRows.put(name, { ...row, alarms: [] });
+  for (const row of nodes) {
+    ledger.nodeRows.takeIdle(name, row.node);
+    ledger.nodeRows.put(name, { ...row, alarms: [] });
+  }
+  for (const row of idleNodes)
+    if (ledger.nodeRows.row(name, row.node) === undefined) ledger.nodeRows.keepIdle(name, row);
   for (const step of steps) putStep(ledger, name, step);
   if (learned !== undefined) ledger.overlay.table('parentCycles').put(name, learned);
   // A restore has already listed the planned runs that have become due since the backup.

@@ -2,17 +2,20 @@ import { type JobName, type NodeName, type WallMs, wallMs } from '../../../commo
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
+import { partsEnded } from '../chains/partly-done-steps.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../launch/purposes.ts';
 import { planSettled } from '../planned/plan-events.ts';
 import { forgetNodeInSteps, unlistPlansInSteps } from '../planned/plan-holds.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { EndedRun, RunInput, RunPurpose, WorkRef } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
+import { recordOmission } from '../verdict/decisions.ts';
 import { needsEachNode, owingNodes } from './each-node.ts';
-import { isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
+import { eachCounts, isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
+import { paramsTestOf } from './overridden-params.ts';
 import type { UnrepeatedRun } from './records.ts';
 import { allUndoneTotals, beforeTime } from './undone-plans.ts';
-import { addUnrepeated, dropCounted, startExpiry, takeUnrepeated } from './unrepeated-ledger.ts';
+import { addUnrepeated, dropCounted, isOfAbsentNodes, startExpiry, takeUnrepeated } from './unrepeated-ledger.ts';
 import { countLimitedRequests, type Lists, listsWith, unrepeatedRuns } from './unrepeated-reads.ts';
 
 /*
@@ -31,7 +34,11 @@ export function settle(ledger: Ledger, name: JobName, runs: readonly UnrepeatedR
   const times = runs.map(({ atMs }) => atMs).sort((a, b) => a - b);
   const range = { firstMs: times[0] ?? wallMs(0), lastMs: times.at(-1) ?? wallMs(0), count: times.length };
   ledger.runs.history.markSettled(name, range, reason);
+  for (const { purpose, wasDone, nodes } of runs)
+    recordOmission(ledger, name, reason, { forMs: purpose.forMs, nodes: wasDone && nodes });
   const job = ledger.job(name);
+  for (const { purpose, wasDone } of runs)
+    if (job !== undefined && wasDone) partsEnded(ledger, job, purpose, 'settled');
   const isUnblocked = runs.some(({ purpose }) => purpose.forMs === job?.blocked?.forMs);
   if (job !== undefined && isUnblocked) ledger.changeProgress(job, { blocked: null });
 }
@@ -48,7 +55,8 @@ export function settleOtherWork(
   const earlier = (lists: Lists): readonly UnrepeatedRun[] =>
     unrepeatedRuns(ledger.runs.reads, job.name, lists).filter((one) => isEarlierWork(one.purpose, purpose));
   if (needsOnlyLatest(job)) {
-    const isWholeSuccess = run.result === 'succeeded' && !isPart(purpose);
+    const isWholeSuccess =
+      run.result === 'succeeded' && !isPart(purpose) && paramsTestOf(ledger, job, run) === undefined;
     const doneOn = () => (needsEachNode(ledger, job) ? [...succeededNodes(ledger, run)].sort() : null);
     const lists = isWholeSuccess ? unlistPlansInSteps(ledger, job.name, purpose, because('superseded'), doneOn) : 'all';
     settle(ledger, job.name, narrow(ledger, earlier(lists), remainingOf), because('superseded'));
@@ -77,7 +85,9 @@ function remainingAfter(ledger: Ledger, job: JobRecord, run: EndedRun, purpose: 
     return done.has(node);
   };
   const isForEachNode = needsEachNode(ledger, job);
+  const hasSameParams = paramsTestOf(ledger, job, run);
   return (listed) => {
+    if (hasSameParams?.(listed) === false) return undefined;
     const nodes = owingNodes(ledger, job, listed);
     if (isWholeSuccess && (nodes === undefined || !isForEachNode)) return [];
     return (nodes ?? (isPart(purpose) ? undefined : run.failedNodes))?.filter((node) => !isDone(node));
@@ -98,6 +108,24 @@ function narrow(ledger: Ledger, runs: readonly UnrepeatedRun[], remainingOf: Rem
     else if (nodes !== undefined && nodes.length !== listed.nodes?.length) addUnrepeated(ledger, { ...listed, nodes });
   }
   return complete;
+}
+
+/** Of a node that has been away for long, only the latest part stays listed, unless each run counts. Its failures stay too. */
+export function settleEarlierParts(
+  ledger: Ledger,
+  job: JobRecord,
+  work: RunPurpose,
+  deadNodes: readonly NodeName[],
+): void {
+  if (eachCounts(job, work) || sourceOf(work) !== 'due_time') return;
+  const dead = new Set(deadNodes);
+  const listed = unrepeatedRuns(ledger.runs.reads, job.name, 'due_time');
+  if (!listed.some(({ purpose }) => isSameWork(purpose, work))) return;
+  const earlier = listed.filter(
+    (one) => one.wasDone === true && isOfAbsentNodes(one) && isEarlierWork(one.purpose, work),
+  );
+  const complete = narrow(ledger, earlier, ({ nodes }) => nodes?.filter((node) => !dead.has(node)));
+  settle(ledger, job.name, complete, because('later_part'));
 }
 
 /** Settles the parts that only a removed node could have done. Returns their jobs. Other work can still run elsewhere. */

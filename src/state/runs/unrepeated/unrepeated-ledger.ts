@@ -3,6 +3,7 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
@@ -171,13 +172,35 @@ export function addUnrepeated(ledger: Ledger, given: UnrepeatedRun): void {
   const { counter, most } = listOf(run.purpose);
   const summary = ledger.job(run.job)?.unrepeated ?? nothing;
   const limited = counter === 'requestRecords' ? countLimitedRequests(summary) : summary[counter];
-  if (limited > (counter === 'dueRecords' ? dueTimeLimit(ledger, run) : most))
-    ledger.overlay.table('unrepeated').visit(listOfWork(run.job, run.purpose), (_, oldest) => {
-      const { purpose, laterMs = [] } = oldest;
-      countUnlisted(ledger, oldest, 1 + laterMs.length, laterMs.at(-1) ?? purpose.forMs);
-      write(ledger, oldest, -1);
-      return false;
-    });
+  if (limited <= (counter === 'dueRecords' ? dueTimeLimit(ledger, run) : most)) return;
+  const displaced = findDisplaced(ledger, run);
+  const { purpose, laterMs = [] } = displaced;
+  countUnlisted(ledger, displaced, 1 + laterMs.length, laterMs.at(-1) ?? purpose.forMs);
+  write(ledger, displaced, -1);
+}
+
+const absenceCodes: ReadonlySet<string | undefined> = new Set([
+  'nodes_away',
+  'nodes_long_away',
+  'no_targets',
+  'parts_missing',
+]);
+
+/** Whether nothing has failed, and the work is only missing because nodes were away. */
+export const isOfAbsentNodes = ({ state, reason, lacks }: UnrepeatedRun): boolean =>
+  (state === 'missed' || lacks !== undefined) && absenceCodes.has(reason?.code);
+
+/** Returns the oldest record of a full list. A dead host adds one with each run, and these never displace failures. */
+function findDisplaced(ledger: Ledger, added: UnrepeatedRun): UnrepeatedRun {
+  const mayHaveAbsences = isOfAbsentNodes(added) || ledger.nodeRows.totals(added.job) !== undefined;
+  const prefersAbsences = mayHaveAbsences && ledger.hasRules(release013Level);
+  let displaced: UnrepeatedRun | undefined;
+  ledger.overlay.table('unrepeated').visit(listOfWork(added.job, added.purpose), (_, one) => {
+    const isPreferred = isOfAbsentNodes(one) && !isSameWork(one.purpose, added.purpose);
+    if (displaced === undefined || isPreferred) displaced = one;
+    return prefersAbsences && !isPreferred;
+  });
+  return displaced ?? added;
 }
 
 /** Retention keeps the run of a parent for each listed run of its child, also if that has attempts on a thousand nodes. */

@@ -24,7 +24,7 @@ export const listsBySource = { due_time: 'd', request: 'r', plan: 'r', delivery:
 /** The keys of the table `unrepeated` begin with the job, and sort by time within each of its lists. */
 export const listOfWork = (job: JobName, work: Pick<WorkRef, 'id'>): string =>
   `${job}\0${listsBySource[sourceOf(work)]}\0`;
-const listsOfJob = (job: JobName): readonly string[] =>
+export const listsOfJob = (job: JobName): readonly string[] =>
   [...new Set(Object.values(listsBySource))].map((list) => `${job}\0${list}\0`);
 export const unrepeatedKey = (job: JobName, work: WorkRef): string =>
   `${listOfWork(job, work)}${timeKey(work.forMs)}${work.id}`;

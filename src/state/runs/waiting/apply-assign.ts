@@ -50,7 +50,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       missForHost(ledger, work, item.refusingHost, command.nowNs, out);
       continue;
     }
-    const stops = isWorkDisabled(job, work.reason);
+    const stops = isWorkDisabled(ledger, job, work);
     if (!stops && followsParentNodes(job) && work.node === null) {
       bindToParentNodes(ledger, work, job, command.nowNs, out);
       continue;
@@ -112,7 +112,7 @@ function bindToParentNodes(ledger: Ledger, work: UnplacedWork, job: JobRecord, n
     openUnplacedWork(ledger, work, job, out);
     return;
   }
-  const { nodes, absent } = nodesOfChild(ledger, job, run);
+  const { nodes, absent, deadNodes } = nodesOfChild(ledger, job, run);
   if (nodes.length === 0) {
     dropUnplaced(ledger, work, unknownParentNode(job), nowNs, out);
     return;
@@ -122,6 +122,7 @@ function bindToParentNodes(ledger: Ledger, work: UnplacedWork, job: JobRecord, n
     ...run,
     pending: run.pending + nodes.length - 1,
     ...(absent.length > 0 && { absentNodes: absent }),
+    ...(deadNodes && { deadNodes }),
   });
   const waits = isCapacityWait(work.waits?.for) ? work.waits : null;
   for (const [at, node] of nodes.entries()) {

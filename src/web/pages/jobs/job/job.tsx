@@ -102,7 +102,6 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   });
   const state = jobState({
     ...job,
-    missed_runs: missedAmong(unrun),
     runs: runs.slice(0, 1).map((one) => ({ ...one, awaits_retry: one.next_attempt !== undefined })),
   });
   return (

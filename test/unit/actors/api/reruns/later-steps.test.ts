@@ -4,8 +4,8 @@ import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { NightWorld } from '../../../../support/api/night-world.ts';
 
 /** The job b has failed, and then an admin has paused its child c. Requests come from a runner of these jobs. */
-function withPausedStep(prefixes: readonly string[], level?: number) {
-  const world = new NightWorld('2027-03-01T00:00Z', level);
+function withPausedStep(prefixes: readonly string[]) {
+  const world = new NightWorld('2027-03-01T00:00Z');
   const { api } = world;
   world.ask('PUT', '/v1/settings', { timezone: 'UTC' });
   world.save('b', { schedule: '0 0 1 * * *' }).save('b2', { parent_job: 'b' }).save('c', { parent_job: 'b2' });

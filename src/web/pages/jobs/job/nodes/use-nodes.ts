@@ -31,6 +31,11 @@ export const shownNodeStates = {
   paused: 'paused',
   stopped: 'stopped',
   missed: 'missed',
+  unaccounted: 'lost',
+  partly_done: 'unrepeated',
+  disabled: 'disabled',
+  skipped: 'skipped',
+  dismissed: 'skipped',
   new: 'fresh',
   fine: 'succeeded',
 } as const satisfies Readonly<Record<JobNode['state'], StateName>>;

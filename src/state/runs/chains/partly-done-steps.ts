@@ -1,0 +1,101 @@
+import { type JobName, jobName, type WallMs } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import { release013Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import type { TableReader } from '../../machine/overlay.ts';
+import { isPart, isSameWork, purposeOf } from '../launch/purposes.ts';
+import { because } from '../reasons/reasons.ts';
+import type { Run, RunParent, RunPurpose, WorkRef } from '../records.ts';
+import { unrepeatedOf } from '../unrepeated/record-of-run.ts';
+import type { UnrepeatedRun } from '../unrepeated/records.ts';
+import { addUnrepeated, takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
+import { findUnrepeated, unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
+import { childrenOf, parentsOf } from './after.ts';
+import { followsParentNodes } from './parent-nodes.ts';
+
+/*
+ * A step doesn't wait for the absent nodes of its parent, so a report can lack one host's data. It then stays listed as partly
+ * done, until these parts are no longer needed, or until it has run after them.
+ */
+
+type Reads = Pick<TableReader, 'get' | 'scan'> & { job(name: JobName): JobRecord | undefined };
+
+/** Returns the parts that the parents of a new run still owe. A child on the nodes of its parent has its own parts instead. */
+export function findLackingParts(
+  ledger: Ledger,
+  job: JobRecord,
+  work: WorkRef | undefined,
+  follows: readonly RunParent[] | undefined,
+): Run['lacks'] {
+  if (follows === undefined || work === undefined || followsParentNodes(job)) return undefined;
+  const lacks = follows.flatMap((ref) => {
+    const parent = ledger.job(ref.job);
+    if (parent?.unrepeated == null) return [];
+    const run = ledger.runs.get(ref);
+    const { forMs, id } = (run && purposeOf(run)) ?? work;
+    const { nodes, wasDone } = findUnrepeated(ledger.runs.reads, parent, { forMs, id }) ?? {};
+    return wasDone && nodes ? { jobId: ledger.idOf(parent.name), work: { forMs, id }, nodes } : [];
+  });
+  return lacks.length > 0 && ledger.hasRules(release013Level) ? lacks : undefined;
+}
+
+/** Called when a run has succeeded. If it lacks parts of its own, it is already listed for those. */
+export function listPartlyDone(ledger: Ledger, run: Run, purpose: RunPurpose, nowMs: WallMs): void {
+  const { lacks } = run;
+  if (lacks === undefined || run.absentNodes !== undefined || isPart(purpose) || run.startedBy?.how === 'done') return;
+  const nodes = [...new Set(lacks.flatMap((lack) => lack.nodes))];
+  const reason = because('parts_missing', nodes.length, nodes[0] ?? '');
+  addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), state: 'partially_failed', reason, lacks });
+}
+
+/** Returns the listed work of the parents whose parts a partly done step still waits for. */
+export function findOwedParts(
+  reads: Reads,
+  job: JobRecord,
+  { lacks = [] }: Pick<UnrepeatedRun, 'lacks'>,
+): readonly UnrepeatedRun[] {
+  return lacks.flatMap(({ jobId, work }) => {
+    const name = parentsOf(job).find((parent) => reads.get('jobIds', parent) === jobId);
+    const parent = name === undefined ? undefined : reads.job(jobName(name));
+    return (parent && findUnrepeated(reads, parent, work)) ?? [];
+  });
+}
+
+/** Returns the listed steps that have run without some parts of this work. */
+export function findPartlyDoneSteps(reads: Reads, parent: JobRecord, work: WorkRef): readonly UnrepeatedRun[] {
+  const isThis = isLackOf(reads, parent, work);
+  return childrenOf(reads, parent).flatMap((child) => {
+    if (child.unrepeated === null) return [];
+    const same = findUnrepeated(reads, child, work);
+    // A step with several parents can be for another time than each of them.
+    const others = parentsOf(child).length > 1 ? unrepeatedRuns(reads, child.name, 'limited') : [];
+    const candidates = others.filter(({ purpose }) => !isSameWork(purpose, work)).concat(same ?? []);
+    return candidates.filter(({ lacks }) => lacks?.some(isThis));
+  });
+}
+
+function isLackOf(
+  reads: Reads,
+  parent: JobRecord,
+  work: WorkRef,
+): (lack: NonNullable<Run['lacks']>[number]) => boolean {
+  const jobId = reads.get('jobIds', parent.name);
+  return (lack) => lack.jobId === jobId && isSameWork(lack.work, work);
+}
+
+/** Called when the last missing parts of some work are `done`, or `settled` without a success. */
+export function partsEnded(ledger: Ledger, parent: JobRecord, work: WorkRef, how: 'done' | 'settled'): void {
+  if (parent.dependentJobs === null) return;
+  const isThis = isLackOf(ledger.reads, parent, work);
+  for (const child of childrenOf(ledger, parent))
+    for (const { lacks: before = [], ...run } of ledger.runs.openRunsOf(child)) {
+      const lacks = before.filter((lack) => !isThis(lack));
+      if (lacks.length === before.length || (how === 'done' && ledger.runs.executionsOf(run).length > 0)) continue;
+      ledger.runs.put(lacks.length === 0 ? run : { ...run, lacks });
+    }
+  for (const step of how === 'settled' ? findPartlyDoneSteps(ledger.reads, parent, work) : []) {
+    const lacks = step.lacks?.filter((lack) => !isThis(lack)) ?? [];
+    if (lacks.length > 0) addUnrepeated(ledger, { ...step, lacks });
+    else takeUnrepeated(ledger, step.job, step.purpose);
+  }
+}

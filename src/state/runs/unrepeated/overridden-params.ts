@@ -1,0 +1,39 @@
+import { isInstanceName, jobOfInstance } from '../../jobs/instances/names.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import { release013Level } from '../../machine/command-levels.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { defaultInput } from '../launch/launch-rules.ts';
+import { sourceOf } from '../launch/purposes.ts';
+import type { Run, RunInput } from '../records.ts';
+import { isBeforeSuccess } from './latest-only.ts';
+import type { UnrepeatedRun } from './records.ts';
+import { unrepeatedRuns } from './unrepeated-reads.ts';
+
+/* A success with `dry=yes` says nothing about the work that has failed with `dry=no`. */
+
+const textOf = (input: RunInput | undefined): string => JSON.stringify(Object.entries(input?.params ?? {}).sort());
+
+/** Returns a function that says whether a success of the run can stand for listed work. Undefined if it can for any. */
+export function paramsTestOf(
+  ledger: Ledger,
+  job: JobRecord,
+  run: Run,
+): ((listed: UnrepeatedRun) => boolean) | undefined {
+  if (run.cause !== 'manual' || job.params === null || job.unrepeated === null) return undefined;
+  // Instances have `latest_only: true` by default, which nobody has chosen.
+  if (ledger.job(jobOfInstance(job.name))?.latestOnly === true) return undefined;
+  const { input: defaults } = defaultInput(ledger.withVariables(job));
+  const own = textOf(run.input);
+  if (own === textOf(defaults) || !ledger.hasRules(release013Level)) return undefined;
+  return ({ input = defaults }) => textOf(input) === own;
+}
+
+/** Whether the job's latest regular work is not done, and this success must not make it seem so. */
+export function isBesideUndoneWork(ledger: Ledger, run: Run): boolean {
+  if (run.input === undefined || run.purpose === undefined || sourceOf(run.purpose) === 'due_time') return false;
+  const job = ledger.job(run.job);
+  const hasSameParams = job && paramsTestOf(ledger, job, run);
+  if (job === undefined || hasSameParams === undefined) return false;
+  const listed = unrepeatedRuns(ledger.runs.reads, job.name, isInstanceName(job.name) ? 'limited' : 'due_time');
+  return listed.some((one) => !isBeforeSuccess(job, one.purpose) && !hasSameParams(one));
+}
