@@ -21,8 +21,8 @@ import { byUrgency, type Verdict, verdictClasses } from './verdict-states.ts';
 const limits = {
   /** Number of nodes of each kind that are judged for the verdict of their job. */
   judgedNodes: 3,
-  /** Number of rows among which one with a success is searched. */
-  searchedRows: 50,
+  /** Number of rows in which these are searched. The leader's watch judges the others, and lists what it finds. */
+  searchedRows: 100,
 } as const;
 
 export interface VerdictSources extends Pick<VerdictReads, 'state' | 'rules'> {
@@ -38,12 +38,20 @@ export function judgeJob(sources: VerdictSources, job: JobRecord): Verdict {
   if (totals === undefined || whole.state !== 'fine') return whole;
   // A run can succeed while a node that took no part in it still fails.
   if (totals.failing > 0) return { ...whole, state: 'partly_done', detail: 'failures' };
-  if (job.unrepeated === null) return whole;
-  // The same goes for a node that lacks its part of an earlier run.
-  const [key = ''] = state.lastKeys('unrepeated', listOfWork(job.name, { id: '' }), 1);
-  const nodes = state.get('unrepeated', key)?.nodes?.slice(0, limits.judgedNodes) ?? [];
-  const isPartlyDone = judgeSome(sources, job, nodes).some((one) => verdictClasses[one.state] === 'undone');
-  return isPartlyDone ? { ...whole, state: 'partly_done' } : whole;
+  const [worst] = judgeSome(sources, job, nodesBehind(state, job, totals, whole.forMs)).toSorted(byUrgency);
+  if (worst === undefined || ['success', 'neutral'].includes(verdictClasses[worst.state])) return whole;
+  return worst.state === 'unaccounted' ? { ...worst, detail: undefined } : { ...whole, state: 'partly_done' };
+}
+
+/** Returns some nodes that may lack their part of the job's latest work, although its run has succeeded. */
+function nodesBehind(state: StateReads, job: JobRecord, totals: NodeTotals, doneMs: WallMs): readonly NodeName[] {
+  const [key] = job.unrepeated === null ? [] : state.lastKeys('unrepeated', listOfWork(job.name, { id: '' }), 1);
+  const listed = key === undefined ? [] : (state.get('unrepeated', key)?.nodes ?? []);
+  const isComplete = (state.get('runs', keyOfRun(job.name, job.latestRun))?.succeeded ?? 0) >= totals.nodes;
+  const lacking = isComplete
+    ? []
+    : findNodes(state, job.name, ({ lastSuccess }) => (lastSuccess?.forMs ?? 0) < doneMs, limits.judgedNodes);
+  return [...listed.slice(0, limits.judgedNodes), ...lacking];
 }
 
 function judgeInstances(
@@ -57,7 +65,8 @@ function judgeInstances(
   if (totals === undefined) return own ?? { state: 'new', detail: 'no_node', forMs: wallMs(0) };
   const line = job.parentJob === '' ? [job] : lineOf(state, job.name);
   const unproved = line.flatMap(({ name }) => unprovedNodes(state, name, limits.judgedNodes));
-  const verdicts = judgeSome(sources, job, [...new Set([...unproved, ...nodeWithSuccess(state, job.name)])]);
+  const proved = findNodes(state, job.name, ({ lastSuccess }) => lastSuccess !== null || job.lastDone === null, 1);
+  const verdicts = judgeSome(sources, job, [...new Set([...unproved, ...proved])]);
   const [worst = { state: 'new', forMs: wallMs(0) } satisfies Verdict] = verdicts.toSorted(byUrgency);
   const isOnSome = worst.state === 'failed' && totals.failing < totals.nodes;
   if (isOnSome) return { ...worst, state: 'partly_done', detail: 'failures', earlier: undefined };
@@ -71,14 +80,20 @@ function judgeSome(sources: VerdictSources, job: JobRecord, nodes: readonly Node
   return rows.length === 0 ? [] : rows.map(judgeNodesOf(sources, job));
 }
 
-/** If no node near the beginning has a success, returns another one. */
-function nodeWithSuccess(state: StateReads, job: JobName): readonly NodeName[] {
+function findNodes(
+  state: StateReads,
+  job: JobName,
+  isWanted: (row: NodeRow) => boolean,
+  most: number,
+): readonly NodeName[] {
   const nodes: NodeName[] = [];
-  state.scan('nodeRows', rowKey(job), (_, { node, lastSuccess }) => {
-    nodes.push(node);
-    return lastSuccess === null && nodes.length < limits.searchedRows;
+  let left: number = limits.searchedRows;
+  state.scan('nodeRows', rowKey(job), (_, row) => {
+    if (isWanted(row)) nodes.push(row.node);
+    left -= 1;
+    return nodes.length < most && left > 0;
   });
-  return nodes.slice(-1);
+  return nodes;
 }
 
 /** Returns a function that judges a job on one of its nodes. It is only valid until the state changes. */

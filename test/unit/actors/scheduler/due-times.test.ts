@@ -310,6 +310,14 @@ describe('due times during the 100 s for which a server has waited for its jobs 
 
   test('are all launched if it returns within the default window', () => expect(launchesAt(155_000)).toBe(15));
 
+  test('only launch the latest one of a crontab line', () => {
+    const bounds = { floorMs: later(0), startsAt: null, expiresAt: null, shutdownWait, isFromCrontab: true } as const;
+    expect(planDue(anchored('@every 10s'), bounds, null, later(155_000))).toMatchObject({
+      launches: [later(150_000)],
+      missed: { count: 14 },
+    });
+  });
+
   test('are missed if it is down for longer afterwards', () => expect(launchesAt(165_000)).toBe(6));
 
   test('count against a window that the job has set', () =>
