@@ -236,6 +236,7 @@ export function expireCycles(ledger: Ledger, name: JobName, atMs: WallMs, out: C
   const completed = cycles
     .addUnheardLeads(cycles.expiredAt(atMs), atMs)
     .flatMap(([cycle, last]) => decide(cycles, cycle, { type: 'result', last }, out));
+  cycles.groupWithoutLeader();
   const expired = cycles.expiredAt(atMs).flatMap((cycle) => decide(cycles, cycle, { type: 'deadline', atMs }, out));
   cycles.save(atMs);
   for (const effect of [...completed, ...expired]) {

@@ -36,7 +36,7 @@ export function whyMissing(join: Join, cycle: Cycle, parent: number): Lack {
   if (join.stateOf(cycle) === 'spare' && !lacksDisabledLeader(join, cycle)) return 'excused';
   if (join.isDisabled(parent)) return 'lacking';
   const line = join.lines[parent] ?? [];
-  if (line.some((job) => isAtWork(join, cycle, job))) return 'coming';
+  if (line.some((job) => isAtWork(join, cycle, parent, job))) return 'coming';
   if (line.some((job) => isPoll(job) || job.after?.on === 'failure')) return 'excused';
   const idealMs = join.idealDueMs(cycle, parent);
   // Whoever runs one parent manually doesn't ask for the others.
@@ -45,15 +45,26 @@ export function whyMissing(join: Join, cycle: Cycle, parent: number): Lack {
   return root === undefined ? 'lacking' : whyNotOnSchedule(join, cycle, parent, closestDueTime(root, idealMs));
 }
 
-/** Whether the leading parent is disabled, and would otherwise have begun a cycle with these results. */
-function lacksDisabledLeader(join: Join, { results }: Cycle): boolean {
+/** Whether the leading parent would have begun a cycle with these results if it hadn't been disabled. */
+function lacksDisabledLeader(join: Join, { results, lacksLeader }: Cycle): boolean {
+  if (lacksLeader) return true;
   const { ledger, leading, pairs } = join;
-  if (!join.isDisabled(pairs.leader)) return false;
   const dated = results.filter(pairs.isDated);
-  if (leading == null || dated.length === 0 || !ledger.hasRules(release013Level)) return true;
+  if (leading == null || dated.length === 0 || !ledger.hasRules(release013Level)) return join.isDisabled(pairs.leader);
+  return dated.some((result) => wasLeaderDisabledIn(join, pairs.servedPeriod(result)));
+}
+
+/** Whether the leading parent was disabled at one of its due times in a period. */
+export function wasLeaderDisabledIn(join: Join, served: { readonly fromMs: number; readonly untilMs: number }): boolean {
+  const { ledger, leading, pairs } = join;
+  if (leading == null || !ledger.hasRules(release013Level)) return false;
   const { root } = leading;
+  const disabled = join.isDisabled(pairs.leader) ? served : root.lastDisabled;
+  if (disabled === null) return false;
+  const fromMs = Math.max(served.fromMs, disabled.fromMs);
+  const untilMs = Math.min(served.untilMs, disabled.untilMs);
   const calendars = { days: storedCalendarDays(ledger.runs.reads) };
-  return dated.some((result) => isDueIn(root, wallMsOfInstant(root.next), pairs.servedPeriod(result), calendars));
+  return fromMs < untilMs && isDueIn(root, wallMsOfInstant(root.next), { fromMs, untilMs }, calendars);
 }
 
 function whyNotOnSchedule(join: Join, cycle: Cycle, parent: number, due: Period): Lack {
@@ -130,8 +141,8 @@ function mayBeLeftOut({ runs }: Ledger, { name }: JobRecord, forMs: number): boo
   return isFound;
 }
 
-/** Later work doesn't count, because a busy job always has some. */
-function isAtWork(join: Join, cycle: Cycle, job: JobRecord): boolean {
+/** Later work doesn't count, because a busy job always has some. Nor does the due time of another cycle. */
+function isAtWork(join: Join, cycle: Cycle, parent: number, job: JobRecord): boolean {
   const { runs } = join.ledger;
   const timesMs = [
     ...cycle.results.map(({ endedAtMs }) => endedAtMs),
@@ -144,7 +155,12 @@ function isAtWork(join: Join, cycle: Cycle, job: JobRecord): boolean {
     ? readCycles(runs.reads, job.name).filter(({ deadlineMs }) => deadlineMs !== undefined)
     : [];
   const work = [...runs.openRunsOf(job).map(purposeOf), ...waiting.map(({ results }) => results[0]?.purpose)];
-  return work.some((purpose) => purpose != null && purpose.forMs <= latestMs);
+  function isForOtherCycle(purpose: RunPurpose): boolean {
+    if (job.name !== join.rhythms[parent]?.root.name || !join.ledger.hasRules(release013Level)) return false;
+    const result = { parent, purpose: { ...purpose, gapMs: purpose.gapMs || currentGapMs(job) } };
+    return join.pairs.isDated(result) && join.pairs.relationToCycle(result, cycle) === 'apart';
+  }
+  return work.some((purpose) => purpose != null && purpose.forMs <= latestMs && !isForOtherCycle(purpose));
 }
 
 /** The state machine has no time zones. It knows the last and the next due time of a job, and only roughly the earlier ones. */

@@ -3,7 +3,7 @@ import type { Progress } from '../../jobs/records.ts';
 import { isBelated, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { isPoll } from './after.ts';
-import { findUnheardLead } from './missing-parents.ts';
+import { findUnheardLead, wasLeaderDisabledIn } from './missing-parents.ts';
 import type { Cycle, ParentResult } from './records.ts';
 import { isDecided, resultOf } from './records.ts';
 import { endWithoutResult, reopenCycle } from './repeated-results.ts';
@@ -83,6 +83,17 @@ export class OpenCycles extends StoredCycles {
     }
   }
 
+  /** Called at a deadline. The leader may have been disabled after some of the results for its due time had arrived. */
+  groupWithoutLeader(): void {
+    const isAlone = (cycle: Cycle): boolean => this.isSpare(cycle) && cycle.results.length === 1 && !cycle.lacksLeader;
+    for (const { ordinal } of this.filter((cycle) => isAlone(cycle) && this.join.canExpire(cycle))) {
+      const [spare] = this.filter((cycle) => cycle.ordinal === ordinal && isAlone(cycle));
+      const result = spare?.results.find(this.#pairs.isDated);
+      if (spare === undefined || result === undefined) continue;
+      if (wasLeaderDisabledIn(this.join, this.#pairs.servedPeriod(result))) this.#keepWithoutLeader(result, spare);
+    }
+  }
+
   /** Begins the cycles of those spares whose leader has never reported. Returns those that are complete then. */
   addUnheardLeads(spares: readonly Cycle[], atMs: WallMs): readonly (readonly [Cycle, ParentResult])[] {
     const { leader: parent } = this.#pairs;
@@ -118,7 +129,27 @@ export class OpenCycles extends StoredCycles {
     const isEnough = (cycle: Cycle): boolean => this.isSpare(cycle) || !this.#pairs.servesOthers(result, cycle);
     this.#dropUnneededSpares(result.parent);
     const isUsed = entered.length > 0;
-    if (!entered.some(isEnough)) this.enter({ ...this.begin(), ...(isUsed && { isUsed }) }, result);
+    if (entered.some(isEnough)) return;
+    if (!isUsed && wasLeaderDisabledIn(this.join, this.#pairs.servedPeriod(result))) this.#keepWithoutLeader(result);
+    else this.enter({ ...this.begin(), ...(isUsed && { isUsed }) }, result);
+  }
+
+  /** The results of all other parents for one due time of a disabled leader form one cycle. */
+  #keepWithoutLeader(result: ParentResult, own = this.begin()): void {
+    const served = this.#pairs.servedPeriod(result);
+    const isForSameTime = (one: ParentResult): boolean => {
+      const other = this.#pairs.servedPeriod(one);
+      const common = { fromMs: Math.max(served.fromMs, other.fromMs), untilMs: Math.min(served.untilMs, other.untilMs) };
+      return this.#pairs.isDated(one) && wasLeaderDisabledIn(this.join, common);
+    };
+    const [begun] = this.filter(
+      (cycle) =>
+        !cycle.isUsed &&
+        !cycle.results.some((one) => one.parent === result.parent || this.#pairs.beginsCycle(one)) &&
+        cycle.results.some(isForSameTime),
+    );
+    if (begun !== undefined) this.drop((cycle) => cycle === own);
+    this.enter({ ...(begun ?? own), lacksLeader: true }, result);
   }
 
   /** Stores the latest result of a poll, or of a parent without due times. A poll that fails hasn't taken back what it has found. */
@@ -208,7 +239,8 @@ export class OpenCycles extends StoredCycles {
       const { fromMs, untilMs } = this.#pairs.servedPeriod(result);
       return this.#pairs.isDated(result) && !isBelated(result.purpose) && highWaterMs <= fromMs && untilMs < nextMs;
     };
-    this.drop((one) => this.isSpare(one) && resultOf(one, parent) !== undefined && one.results.every(isBetween));
+    const isUnneeded = (one: Cycle): boolean => this.isSpare(one) && !one.lacksLeader && one.results.every(isBetween);
+    this.drop((one) => resultOf(one, parent) !== undefined && isUnneeded(one));
   }
 
   /** The job waits for a parent that has started, instead of using a result that this run makes obsolete. */

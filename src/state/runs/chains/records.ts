@@ -46,6 +46,8 @@ export const waitingCycle = record({
   deadlineMs: later(amount<WallMs>()),
   /** Set if their time is up, and nothing had to be listed. */
   isLapsed: later(constant(true)),
+  /** Set on a spare that stands for a cycle which the leader didn't begin, because it was disabled. */
+  lacksLeader: later(constant(true)),
 });
 export type Cycle = Static<typeof waitingCycle>;
 
