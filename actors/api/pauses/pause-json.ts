@@ -62,6 +62,11 @@ export const pauseSchema = objectOf({
     description:
       'Only for a new pause: the number of attempts of its jobs that nodes already have. They run, or are about to start. Omitted if it is 0.',
   }),
+  waiting_attempts: optional({
+    ...count,
+    description:
+      'Only for a new pause: the number of further attempts of the same runs, such as the remaining nodes of a rollout. They also still run. Omitted if it is 0.',
+  }),
 });
 
 /** Formats a pause for the API. With `rules`, times are in the default time zone, otherwise in UTC. */

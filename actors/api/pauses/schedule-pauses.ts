@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { type JobName, type Stamp, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
@@ -94,15 +94,24 @@ function* readOwedJobs(
   }
 }
 
-/** A pause doesn't stop these attempts, including the calls that wait on their node for a connection. */
-function countHandedOver(state: StateReads, { selector }: SchedulePause): number {
-  let count = 0;
-  state.eachOpenExecution(({ job: name }) => {
+/**
+ * A pause doesn't stop the attempts that nodes have, including the calls that wait there for a connection. Nor does it stop
+ * the rest of their runs, such as the further nodes of a rollout.
+ */
+function countUnstoppable(state: StateReads, { selector }: SchedulePause) {
+  let handedOver = 0;
+  const begunRuns = new Map<JobName, Set<Stamp>>();
+  state.eachOpenExecution(({ job: name, runStamp }) => {
     const job = state.job(name);
-    count += Number(job !== undefined && selectsJob(selector, job));
+    if (job === undefined || !selectsJob(selector, job)) return true;
+    handedOver += 1;
+    begunRuns.set(name, (begunRuns.get(name) ?? new Set<Stamp>()).add(runStamp));
     return true;
   });
-  return count;
+  const waiting = [...begunRuns].flatMap(([name, runs]) =>
+    state.openWork(name).filter(({ runStamp, isHeld }) => runs.has(runStamp) && isHeld !== true),
+  );
+  return { handed_over: handedOver || undefined, waiting_attempts: waiting.length || undefined };
 }
 
 const pauseSchedules = route('POST /v1/schedule-pauses', {
@@ -158,7 +167,7 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
       ...(holdsPlanned && { holdsPlanned }),
     };
     return propose(writes, { type: 'pauseSchedules', pause }, () => ({ answer }) => {
-      const shown = { ...pauseJson(pause, rules), handed_over: countHandedOver(state, pause) || undefined };
+      const shown = { ...pauseJson(pause, rules), ...countUnstoppable(state, pause) };
       const others = state.list('schedulePauses').filter((other) => other.id !== id);
       runInSlices(countPlannedRuns(state, pause, others), after, (planned) =>
         answer({ ...shown, planned_runs: planned || undefined }),

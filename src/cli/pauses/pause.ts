@@ -95,12 +95,17 @@ async function begin(job: string | undefined, options: PauseOptions, host: CliHo
       pause.handed_over === undefined
         ? ''
         : `${quantity(pause.handed_over, 'attempt')} had already been handed to nodes, and will still run.\n`;
+    const waiting =
+      pause.waiting_attempts === undefined
+        ? ''
+        : `So will ${quantity(pause.waiting_attempts, 'further attempt')} of the same runs. To prevent that: carillon stop ${job === undefined ? '<job>' : visible(job)} --all\n`;
     host.output.out(
       json
         ? `${answer.text}\n`
         : `Paused ${describe(pause)} until ${shownTime(textOf(pause, 'until'))}. Jobs that are due in the meantime ${then}.\n` +
             describePlannedRuns(pause) +
             handedOver +
+            waiting +
             `To end the pause earlier: carillon resume ${visible(textOf(pause, 'id'))}\n`,
     );
     if (!json && pause.on_resume !== 'skip') host.output.error(`${EARLIER_RUNS}\n`);
