@@ -13,6 +13,7 @@ import { hookRoutes } from './inbound/hooks.ts';
 import { jobUrlRoutes } from './inbound/job-urls.ts';
 import { pingRoutes } from './inbound/pings.ts';
 import { bulkChangeRoutes } from './jobs/bulk-changes.ts';
+import { deletedJobRoutes } from './jobs/deleted-jobs.ts';
 import { jobActionRoutes } from './jobs/job-actions.ts';
 import { jobChangeRoutes } from './jobs/job-changes.ts';
 import { jobFileSchemaRoutes } from './jobs/job-file-schema.ts';
@@ -125,6 +126,7 @@ export const routes: readonly Route[] = [
   ...runRoutes,
   ...failedNodeRoutes,
   ...jobChangeRoutes,
+  ...deletedJobRoutes,
   ...orphanedPlanRoutes,
   ...jobNameRoutes,
   ...jobFileSchemaRoutes,

@@ -5,6 +5,7 @@ import { groupByProblem } from '../../src/notifications/reported-problems.ts';
 import type { RunSummaryMessage } from '../../src/notifications/run-summary.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { pausedInstances } from '../../src/state/jobs/instances/instance-reads.ts';
+import { jobOfInstance } from '../../src/state/jobs/instances/names.ts';
 import { isPausedByFailures } from '../../src/state/jobs/records.ts';
 import type { StateReader, StateReads } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
@@ -101,7 +102,7 @@ function* readOwners(state: SummarySources['state']): TimeSliced<JobOwners> {
     after = read.at(-1)?.name ?? after;
   }
   return {
-    find: (name) => jobs.get(name),
+    find: (name) => jobs.get(jobOfInstance(name)),
     ownedBy: (owner) => [...jobs.keys()].filter((name) => jobs.get(name)?.owner === owner),
   };
 }

@@ -1,3 +1,4 @@
+import { countUndoneRuns } from '../../../src/state/jobs/instances/undone-counts.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import { compareInstants, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
@@ -9,7 +10,7 @@ import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
 import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
-import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { judgeJob } from '../../../src/state/runs/verdict/judge.ts';
 import { describeVerdict } from '../../../src/state/runs/verdict/verdict-words.ts';
 import type { Caller } from '../access/authentication.ts';
@@ -37,19 +38,21 @@ export function healthJson(
   const undone = findUndoneDueRun(state, name, job);
   const verdict = judgeJob(services, job);
   const blockers = blockingParents(job) ?? undefined;
+  const mayBeBlocked = parentJob !== '' && verdict.state !== 'fine';
+  const instances = job.perNode === true ? instancesJson(state, name, mayBeBlocked) : undefined;
   const isLost = job.status === 'failed' && (verdict.state === 'lost' || verdict.earlier?.state === 'lost');
   return {
     verdict: verdict.state,
     earlier_verdict: verdict.earlier?.state === verdict.state ? undefined : verdict.earlier?.state,
-    verdict_text: describeVerdict(verdict, blockers ?? []),
+    verdict_text: describeVerdict(verdict, { parents: blockers, nodes: instances?.blocked_nodes }),
     stopped_job: verdict.state === 'stopped' ? (verdict.decidedFor ?? name) : undefined,
     is_lost: isLost || undefined,
     blocked_by: blockers,
-    not_repeated: countUnrepeated(job) || undefined,
+    not_repeated: countUndoneRuns(state, job) || undefined,
     only_earlier: isUndecided || undefined,
     undone_due_time: undone && timeOf(undone.atMs),
     ...chainJson(services, caller, job),
-    ...(job.perNode === true && instancesJson(state, name, parentJob !== '' && verdict.state !== 'fine')),
+    ...instances,
     first_due: firstDueOf(rules, job),
     actions: actionsOfKind({ runsElsewhere: job.heartbeat !== null, schedule, parentJob }),
   };

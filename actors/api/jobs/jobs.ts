@@ -65,6 +65,7 @@ import { listWarnings, warningContext } from './job-warnings.ts';
 import { jobListLimits } from './limits.ts';
 import { viewOfInstances } from './nodes/instance-views.ts';
 import { jobsWithUndoneInstances } from './nodes/undone-instances.ts';
+import { checkSecretsWanted, secretsParameter } from './shown-secrets.ts';
 
 const limits = {
   /** Maximum number of latest executions per job in a list of jobs. */
@@ -84,13 +85,6 @@ const sortFields: ReadonlyMap<string, JobSortField> = new Map([
   ['attempt', 'name'],
 ]);
 
-/** Only admins may see secrets. If another caller requests jobs with their secrets, the request is refused. */
-function checkSecretsWanted(caller: Caller | null, wantsSecrets: boolean): void {
-  if (!wantsSecrets || caller?.role === 'admin') return;
-  const who = caller === null ? 'the request has no token' : `${caller.name} has the role ${caller.role}`;
-  refuse('not_allowed', `secrets=shown requires the role admin; ${who}`);
-}
-
 /** The parameters that decide which data of a job is included. */
 const shownData = unchecked({
   runs: {
@@ -98,10 +92,7 @@ const shownData = unchecked({
     description: 'Include this number of latest attempts, newest first, and what `health` includes.',
   },
   health: { ...flag, description: 'Include `actions`, `blocked_by`, `not_repeated` and `first_due`.' },
-  secrets: {
-    ...oneOf(['shown']),
-    description: 'Include secrets such as passwords, which are hidden by default.',
-  },
+  secrets: secretsParameter,
 });
 
 const listJobs = route('GET /v1/jobs', {
@@ -604,7 +595,13 @@ const deleteJob = route('DELETE /v1/jobs/:job', {
   id: 'deleteJob',
   summary: 'Delete a job and its attempts.',
   access: 'operator of the job',
-  query: { stop: { ...flag, description: 'Also stop its running attempts.' } },
+  query: {
+    stop: { ...flag, description: 'Also stop its running attempts.' },
+    pruned: {
+      ...flag,
+      description: 'The job was removed from its file. If it returns there, `apply` undoes the deletion.',
+    },
+  },
   answers: { 200: ['The job.', jobSchema, { ...warning, ...changeId }] },
   emptyErrors: ['job_not_found', 'has_dependents', ...writeCodes],
   handle({ path, query, caller, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {
@@ -613,8 +610,7 @@ const deleteJob = route('DELETE /v1/jobs/:job', {
     const planned = headersOf(warnOfOrphanedPlans(services.state, name));
     return ({ whenDone }) =>
       services.writes.deleteJob(
-        name,
-        stops,
+        { name, running: stops ? 'stopped' : 'kept', ...(query.pruned === true && { isPruned: true }) },
         whenDone((job) => {
           const running = stops ? [] : stillRunning(services.state, name);
           const headers = [...running, ...planned, ...changeHeader(services, caller, name)];

@@ -12,6 +12,8 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import { instant, integer, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { belongsToJob } from '../../../src/state/jobs/instances/names.ts';
 import { textPattern } from '../../../src/state/outputs/output-lines.ts';
 import { type Caller, isListed } from '../access/authentication.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
@@ -93,7 +95,9 @@ const findInOutputs = route('GET /v1/executions/matches', {
       jobIndex((jobs) => {
         const { job } = query;
         const isAll = isListed(caller, '') && asked.owner === '' && job === undefined;
-        const own = ownJobs(jobs, asked.owner, asked.since, caller).filter((name) => name === (job ?? name));
+        const own = ownJobs(jobs, asked.owner, asked.since, caller)
+          .flatMap((name) => (state.get('perNodeJobs', name) === undefined ? [name] : instanceNames(state, name)))
+          .filter((name) => job === undefined || belongsToJob(name, job));
         function* search() {
           try {
             const outputs = yield* searchOutputs(state, { ...asked, jobs: isAll ? null : own, isOver, isCancelled });

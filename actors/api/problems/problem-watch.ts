@@ -1,3 +1,4 @@
+import type { Services } from '../server/services.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import {
   executionId,
@@ -77,6 +78,7 @@ interface Findings {
 
 type Sources = ConditionSources &
   VerdictSources & {
+    readonly warn: Services['warn'];
     readonly problems: Pick<OpenProblems, 'read'>;
     readonly metrics: Pick<MetricsSource, 'readGauges'>;
     readonly node: { readonly name: NodeName };

@@ -1,3 +1,4 @@
+import { timeOf } from '../server/answers.ts';
 import { oncePerKey } from '../../../src/common/caches.ts';
 import { type JobName, type NodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -10,7 +11,7 @@ import type { Services } from '../server/services.ts';
 
 export const limits = {
   /** The leader judges all jobs and their nodes within this time, in seconds. */
-  roundSeconds: 1_800,
+  roundSeconds: 3_000,
   /** A small cluster is done sooner, and then waits for this time, in seconds. */
   restSeconds: 60,
   /** Minimum and maximum number of verdicts in each second. */
@@ -22,7 +23,9 @@ export const limits = {
   suspects: 10_000,
 } as const;
 
-type Sources = VerdictSources & Pick<Services, 'cluster'> & { readonly writes: Pick<Services['writes'], 'propose'> };
+export const unaccountedWarning = 'work was due, but has no record: please report this as a bug';
+
+type Sources = VerdictSources & Pick<Services, 'cluster' | 'warn'> & { readonly writes: Pick<Services['writes'], 'propose'> };
 
 /** A job or an instance, or one of the nodes that share the runs of a job. */
 interface Subject {
@@ -88,7 +91,7 @@ export class VerdictWatch {
   }
 
   #confirm(findUnaccounted: ReturnType<typeof unaccountedWorkIn>): void {
-    const { state, writes } = this.#sources;
+    const { state } = this.#sources;
     const nowMs = wallMs(Math.trunc(this.#sources.nowMs()));
     const confirmed = new Map<JobName, UnaccountedWork>();
     let left: number = limits.maxVerdictsPerSecond;
@@ -103,9 +106,16 @@ export class VerdictWatch {
       if (nowMs > firstMs + patienceMsOf(state, found.job)) confirmed.set(job, { job, forMs: found.forMs, ...nodes });
       else this.#suspect(suspect);
     }
+    this.#record([...confirmed.values()], nowMs);
+  }
+
+  #record(items: readonly UnaccountedWork[], nowMs: WallMs): void {
+    const [first] = items;
+    if (first === undefined) return;
+    const { warn, writes } = this.#sources;
+    warn(unaccountedWarning, { jobs: String(items.length), first: first.job, due: timeOf(first.forMs) });
     // If the command is refused, for example during an upgrade, the next round finds the same again.
-    if (confirmed.size > 0)
-      writes.propose({ type: 'recordUnaccounted', nowMs, items: [...confirmed.values()] }, () => undefined);
+    writes.propose({ type: 'recordUnaccounted', nowMs, items }, () => undefined);
   }
 }
 

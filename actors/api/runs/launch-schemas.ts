@@ -42,11 +42,16 @@ export const explainedJson = (reason: Reason) => ({
 export const listedMarks = {
   stopped: explained.stopped,
   skipped: optional({ ...flag, description: 'True if a pause has skipped the run.' }),
+  partly_done: optional({
+    ...flag,
+    description: 'True if the run has succeeded, but without some parts of its parents.',
+  }),
 };
 
 export const listedMarksJson = (reason: Reason | undefined) => ({
   stopped: isStop(reason) || undefined,
   skipped: isLeftByPause(reason) || undefined,
+  partly_done: reason?.code === 'parts_missing' || undefined,
 });
 
 /** For objects that don't always have a reason. */

@@ -4,6 +4,7 @@ import type { Context } from '../../../src/runtime/types.ts';
 import type { AccessChange } from '../../../src/state/access/access.ts';
 import type { Requester } from '../../../src/state/access/records.ts';
 import type { ImportItem, ImportSource } from '../../../src/state/backups/command-fields.ts';
+import type { DeleteJob } from '../../../src/state/jobs/command-fields.ts';
 import { definitionChecksum, type JobIdentity, restoredFields } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
@@ -206,8 +207,8 @@ export class ActorWrites<Message> implements Writes {
     this.#propose({ type: 'changeAccess', change }, doneOf, done);
   }
 
-  deleteJob(name: JobName, stopsRunning: boolean, done: Done<JobRecord>): void {
-    this.#propose({ type: 'deleteJob', name, running: stopsRunning ? 'stopped' : 'kept' }, jobOf, done);
+  deleteJob(deletion: DeleteJob, done: Done<JobRecord>): void {
+    this.#propose({ type: 'deleteJob', ...deletion }, jobOf, done);
   }
 
   setDisabled(job: JobRecord, disabled: boolean, next: Instant | null, done: Done<JobRecord>): void {

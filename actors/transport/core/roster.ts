@@ -1,3 +1,4 @@
+import { awaySinceMsOf } from '../../../src/state/nodes/away-since.ts';
 import { hasEarlierRelease } from '../../../src/common/old-releases.ts';
 import { epoch, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
@@ -89,7 +90,8 @@ export class Roster {
     now: { readonly monoMs: MonoMs; readonly wallMs: WallMs },
   ): void {
     // The clocks of the servers may differ, so the stored time is only used if this server hasn't seen the end itself.
-    const downSinceMs = session?.end == null ? null : now.monoMs - Math.max(0, now.wallMs - session.end.atMs);
+    const awaySinceMs = awaySinceMsOf(agent, session);
+    const downSinceMs = awaySinceMs === undefined ? null : now.monoMs - Math.max(0, now.wallMs - awaySinceMs);
     const entry = this.#entries.get(agent.name) ?? { agent, session, downSinceMs, listed: '', linked: null };
     if (entry.session?.id !== session?.id) entry.downSinceMs = null;
     this.#entries.set(agent.name, Object.assign(entry, { agent, session }));

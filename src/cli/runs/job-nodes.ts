@@ -70,8 +70,11 @@ export function nodesText(nodes: JobNodes, time: TimeFormat, host: CliHost): str
   const name = wordOf(job);
   const failed = groups.find(({ state }) => state === 'failed')?.example;
   const example = failed ?? groups[0]?.example;
+  // `--failed-nodes` only repeats the latest work of a node. Earlier work has its own advice, below its list.
+  const lacksLatestWork = ({ state, since, last_success: success }: Group): boolean =>
+    state === 'stopped' || (state === 'missed' && (success === null || since === null || success <= since));
   const hints = [
-    totals.missed + totals.stopped > 0 && `To repeat what was missed or stopped: carillon rerun ${name} --failed-nodes`,
+    groups.some(lacksLatestWork) && `To repeat what was missed or stopped: carillon rerun ${name} --failed-nodes`,
     failed !== undefined && `To list the failing nodes: carillon status ${name} --failing`,
     failed?.execution !== undefined && `To print an output: carillon logs ${name} ${wordOf(failed.execution)}`,
     example !== undefined && `To see the history of a node: carillon status ${name} --node ${wordOf(example.node)}`,

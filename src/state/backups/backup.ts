@@ -513,7 +513,8 @@ function* sharedFrames(snapshot: StoredTables, writer: FrameWriter): Generator<U
 function* outboundRecords(snapshot: StoredTables): Generator<OutboundRecord> {
   for (const agent of snapshot.list('outboundAgents')) {
     const session = snapshot.get('agentSessions', agent.name);
-    const restored = session && { tags: session.report.tags, hasLeft: session.end?.how === 'left' };
+    const absence = session?.end && { awaySinceMs: session.end.atMs };
+    const restored = session && { tags: session.report.tags, hasLeft: session.end?.how === 'left', ...absence };
     yield { type: 'agent', agent: { ...agent, ...(restored && { restored }) } };
   }
   for (const token of snapshot.list('registrationTokens')) yield { type: 'token', token };

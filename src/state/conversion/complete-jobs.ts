@@ -1,3 +1,4 @@
+import { recountInstances } from '../jobs/instances/undone-counts.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
 import { wallMsOf } from '../../common/units.ts';
 import type { ZoneSource } from '../../schedule/zone-table.ts';
@@ -25,18 +26,21 @@ import { waitsForOfEnds } from './previous-parent-ends.ts';
 
 const RELEASE_08_FORMAT = 4;
 const RELEASE_010_FORMAT = 6;
+const RELEASE_012_FORMAT = 8;
 
 /** Adds to the next jobs what earlier releases don't store. After them and the planned runs, marks the state as converted. */
 export function completeJobs(store: Store, origin: number, zones?: ZoneSource): ConversionStep {
   const reader = new StateReader(store);
   const ledger = new Ledger(reader, zones);
-  if (reader.single('convertedJob') === undefined && moveUndonePlans(ledger, limits.recordsPerStep)) {
+  const format = reader.meta().format ?? 0;
+  const hasPlanStates = format >= RELEASE_012_FORMAT;
+  const mayHaveListedPlans = !hasPlanStates && reader.single('convertedJob') === undefined;
+  if (mayHaveListedPlans && moveUndonePlans(ledger, limits.recordsPerStep)) {
     const moved = stateWrites(ledger.drain(), reader.appliedIndex());
     return { writes: [{ key: singleKey('check'), value: null }, ...moved], jobs: 0 };
   }
   const nowMs = wallMsOf(ledger.lastStampNs);
   ledger.nowMs = nowMs;
-  const format = reader.meta().format ?? 0;
   const hasPurposes = format >= RELEASE_08_FORMAT;
   const hasDays = format >= RELEASE_010_FORMAT;
   const names = reader.allNamesAfter(reader.single('convertedJob') ?? '', limits.jobsPerStep);
@@ -53,15 +57,16 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
         nowMs,
         reader.list('history', `${name}\0`).flatMap(({ ranges }) => ranges),
       );
-    records += convertBegunPlans(ledger, name);
+    if (!hasPlanStates) records += convertBegunPlans(ledger, name);
     if (isInstanceName(name)) indexInstance(ledger.overlay, name, undefined, ledger.job(name));
+    if (job?.perNode === true) records += recountInstances(ledger.overlay, reader, name);
     deriveDecision(ledger, name, nowMs);
     records += job?.notesKept ?? 0;
     ledger.overlay.setSingle('convertedJob', name);
     jobs += 1;
   }
   const lastPlan =
-    jobs === 0 ? convertOwnPlans(ledger, reader.single('convertedPlan') ?? '', limits.recordsPerStep) : null;
+    jobs === 0 && !hasPlanStates ? convertOwnPlans(ledger, reader.single('convertedPlan') ?? '', limits.recordsPerStep) : null;
   if (lastPlan !== null) ledger.overlay.setSingle('convertedPlan', lastPlan);
   const isComplete = jobs === 0 && lastPlan === null;
   const { tables, singles } = ledger.drain();

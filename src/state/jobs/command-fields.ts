@@ -1,5 +1,5 @@
 import type { PlainCursor } from '../../encoding/msgpack.ts';
-import { amount, flag, later, listOf, nullable, record, type Static, text } from '../../encoding/shapes.ts';
+import { amount, flag, later, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
@@ -28,6 +28,15 @@ export function findEncodedDefinition(cursor: PlainCursor): Uint8Array {
   cursor.tuple();
   return cursor.encoded();
 }
+
+export const deleteJobFields = record({
+  name: job,
+  /** Whether running executions are stopped, or continue and remain listed. If undefined, they are no longer tracked. */
+  running: later(oneOf('kept', 'stopped')),
+  /** Set by `apply --prune`. */
+  isPruned: later(flag),
+});
+export type DeleteJob = Static<typeof deleteJobFields>;
 
 export const setDisabledFields = record({ nowMs: wallMs, name: job, disabled: flag, next, replaces });
 export type SetDisabled = Static<typeof setDisabledFields>;

@@ -1,4 +1,4 @@
-import { later, oneOf, record } from '../../encoding/shapes.ts';
+import { record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
 import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
@@ -11,6 +11,7 @@ import { bulkActions, bulkChange, describeBulkChange } from './bulk-changes.ts';
 import {
   bulkChangeItemLevel,
   continueBulkChangeFields,
+  deleteJobFields,
   jobLevel,
   setDisabledFields,
   setJobFields,
@@ -32,11 +33,7 @@ export const jobCommands = {
   }),
   deleteJob: command({
     code: 2,
-    /**
-     * `running`: whether running executions are stopped, or continue and remain listed. If undefined, they continue but
-     * are no longer tracked.
-     */
-    fields: record({ name: job, running: later(oneOf('kept', 'stopped')) }),
+    fields: deleteJobFields,
     purpose: 'deletion',
     jobs: ({ name }) => [name],
     audit: ({ name }) => ({ action: 'job_deleted', about: name }),

@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
-import { amount, count, later, record, type Static, text } from '../../encoding/shapes.ts';
+import { amount, count, flag, later, record, type Static, text } from '../../encoding/shapes.ts';
 import { requester } from '../access/records.ts';
 
 /** One change of a job: who made it, and the job's previous version. */
@@ -25,6 +25,8 @@ export const deletedJobRecord = record({
   id: later(text(), ''),
   /** The secret in its URL. Undefined if it had none. */
   url: later(text()),
+  /** Set if `apply --prune` has deleted the job. */
+  isPruned: later(flag),
 });
 export type DeletedJobRecord = Static<typeof deletedJobRecord>;
 

@@ -35,6 +35,7 @@ export const restoredFields = ({ id, url }: JobIdentity): { readonly jobId?: str
 /** A job before a change. Its identity is only needed if the change deletes the job. */
 interface FormerJob extends JobIdentity {
   readonly job: JobRecord | undefined;
+  readonly isPruned?: boolean;
 }
 type DeletedJobsSize = Static<typeof deletedJobsSize>;
 
@@ -126,9 +127,9 @@ export class JobChangeLedger {
    * newest.
    */
   readonly #changes: OverlayTable<JobChangeRecord>;
-  /** The last versions of deleted jobs. Keys are change numbers. */
   /** The names of jobs, by their IDs, whose deletion may have become final in this command. */
   readonly #possiblyFinal = new Map<string, JobName>();
+  /** The last versions of deleted jobs. Keys are change numbers. */
   readonly #deleted: OverlayTable<DeletedJobRecord>;
 
   constructor(overlay: Overlay) {
@@ -141,7 +142,7 @@ export class JobChangeLedger {
   changed(
     index: LogIndex,
     by: Requester,
-    { job: before, id, url }: FormerJob,
+    { job: before, id, url, isPruned }: FormerJob,
     after: JobRecord | undefined,
     bulkChange = '',
   ): void {
@@ -154,6 +155,7 @@ export class JobChangeLedger {
         bulkChange,
         id,
         ...(url === undefined ? {} : { url }),
+        ...(isPruned === true && { isPruned }),
       });
       return;
     }

@@ -1,3 +1,4 @@
+import { hasFixedDueTimes } from '../../schedule/kinds.ts';
 import { catchupOf } from '../inbound/grace.ts';
 import type { JobSchedule } from '../machine/changes.ts';
 import { neededTags } from '../nodes/targets.ts';
@@ -38,3 +39,7 @@ const hasAlarm = ({ notify }: JobRecord): boolean =>
 
 export const isActive = (job: JobDefinition): boolean =>
   !job.disabled && job.parentJob === '' && (job.trigger === null || job.schedule !== '');
+
+/** Whether the scheduler launches the job itself, at times that don't depend on its runs. */
+export const launchesFixedTimes = (job: JobDefinition): boolean =>
+  isActive(job) && job.perNode !== true && hasFixedDueTimes(job.schedule);

@@ -12,6 +12,7 @@ import { dropFormerRetries } from '../runs/retries/former-retries.ts';
 import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
 import { continueReturnedJobs } from '../runs/unrepeated/undone-deletions.ts';
 import type { Change } from './changes.ts';
+import { release013Level } from './command-levels.ts';
 import type { CommandResult, Origin } from './command-results.ts';
 import type { Command } from './commands.ts';
 import type { Ledger } from './ledger.ts';
@@ -44,6 +45,8 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     name,
     job: ledger.job(name),
     ...identityOf(ledger, name),
+    // Servers of the previous release ignore this field, and all servers must store the same record.
+    isPruned: command.type === 'deleteJob' && command.isPruned === true && ledger.hasRules(release013Level),
   }));
   // Without a token, the name of the user is `local`.
   ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;

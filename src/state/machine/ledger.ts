@@ -1,3 +1,4 @@
+import { countInstance } from '../jobs/instances/undone-counts.ts';
 import { assert } from '../../common/assert.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import {
@@ -327,6 +328,11 @@ export class Ledger {
     return currentName({ get: (table, key) => this.overlay.table(table).get(key) }, name);
   }
 
+  /** Returns the job as a user has written it. An instance also has keys that nobody has chosen. */
+  writtenJob(name: JobName): JobRecord | undefined {
+    return this.job(jobOfInstance(name));
+  }
+
   /** Returns the job with the values of the variables that its parameters use. */
   withVariables(job: JobRecord): JobRecord {
     if (job.params === null) return job;
@@ -477,7 +483,7 @@ export class Ledger {
   /** An instance uses what its job uses, so lists of users only name the job. */
   #indexJob(name: JobName, before: JobRecord | undefined, after: JobRecord | undefined): void {
     if (isInstanceName(name)) {
-      indexInstance(this.overlay, name, before, after);
+      this.#indexInstance(name, before, after);
       return;
     }
     this.calendars.jobChanged(before, after);
@@ -486,8 +492,13 @@ export class Ledger {
     else if (before?.perNode === true && after?.perNode !== true) this.overlay.table('perNodeJobs').delete(name);
   }
 
+  #indexInstance(name: JobName, before: JobRecord | undefined, after: JobRecord | undefined): void {
+    indexInstance(this.overlay, name, before, after);
+    countInstance(this.overlay, name, before, after);
+  }
+
   #addToJob(before: JobRecord, after: JobRecord): void {
-    indexInstance(this.overlay, after.name, before, after);
+    this.#indexInstance(after.name, before, after);
     const job = this.job(jobOfInstance(after.name));
     const changes = job && progressOfJob(job, before, after);
     if (job !== undefined && changes != null) this.changeProgress(job, changes);

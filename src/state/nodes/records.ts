@@ -74,7 +74,7 @@ export const outboundAgent = record({
   /** When it last got other tags, or became a member. Runs from before then didn't have to include it. */
   taggedMs: later(amount<WallMs>()),
   /** What a backup says about its last connection. This applies until it connects to the restored cluster. */
-  restored: later(record({ tags: sortedStringMap, hasLeft: flag })),
+  restored: later(record({ tags: sortedStringMap, hasLeft: flag, awaySinceMs: later(amount<WallMs>()) })),
 });
 export type OutboundAgent = Static<typeof outboundAgent>;
 

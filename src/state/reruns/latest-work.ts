@@ -43,9 +43,13 @@ export function findLatestFailures(
   const failures: PastRun[] = [];
   const withLaterWork = new Set<NodeName>();
   const withLaterFailure = new Set<NodeName>();
-  for (const piece of readPieces(sources, job, unstarted)) {
+  const pieces = readPieces(sources, job, unstarted);
+  const hasMissedDueTime = pieces.find(({ work }) => work.id === '')?.listed?.state === 'missed';
+  for (const piece of pieces) {
     const chosen = isDivided ? chosenNodesOf(piece) : undefined;
     const undone = piece.listed ?? findStopped(sources, job, piece);
+    // The nodes are still shown as missed, and `status` recommends this command for them.
+    if (hasMissedDueTime && undone === undefined && isDroppedRequest(piece)) continue;
     // A successful test with other parameters doesn't repair the run for all nodes.
     const excluded = chosen === undefined ? withLaterFailure : withLaterWork;
     const nodes = (undone?.nodes ?? chosen)?.filter((node) => !excluded.has(node));
@@ -58,6 +62,10 @@ export function findLatestFailures(
   }
   return failures;
 }
+
+/** Whether a person has dismissed or cancelled a requested run, so that it stands for no earlier work. */
+const isDroppedRequest = ({ work, runs }: Piece): boolean =>
+  work.id !== '' && runs.every(({ result, succeeded }) => result !== null && succeeded === 0);
 
 /** Returns the latest piece first. */
 function readPieces({ state }: Sources, job: JobRecord, request: UnrepeatedRun | undefined): readonly Piece[] {

@@ -85,6 +85,8 @@ export const runTables = {
   idleRows: table(211, fields(nodeRow), inBackups),
   /** Keys: the job, a group, and the node. */
   unprovedInstances: table(212, field(flag), derivedData),
+  /** Keys: a job with `per_node`. The number of runs of its instances that are not done. */
+  undoneOfInstances: table(213, field(count()), derivedData),
   /** Keys: the job that runs after several parents, and the number of the cycle. */
   cycles: table(116, fields(waitingCycle), inBackups),
   /** Keys: see `stepKey`. */

@@ -142,6 +142,8 @@ export const uncountedCommands: Readonly<Record<string, readonly Command['type']
     'reportResult',
     'draftRerun',
     'matchNodes',
+    'missWithoutNodes',
+    'recordUnaccounted',
     'raiseAlarms',
     'recordPlanFindings',
   ],

@@ -217,6 +217,8 @@ export const changes: readonly Probe[] = [
   'DELETE /v1/reruns/<rerun>',
   'DELETE /v1/jobs/work',
   'GET /v1/orphaned-planned-runs',
+  'GET /v1/deleted-jobs',
+  'GET /v1/deleted-jobs/work',
   'POST /v1/jobs/work/changes/latest/undo',
   'POST /v1/jobs/work/stop {"all":true}',
   'POST /v1/jobs/work/toggle',

@@ -491,8 +491,7 @@ export class ApiHarness {
             : null;
         done(failure ?? (result?.type === 'done' ? { ok: true, value: null } : refusal(result)));
       },
-      deleteJob: (name, stops, done) =>
-        this.#job({ type: 'deleteJob', name, running: stops ? 'stopped' : 'kept' }, done),
+      deleteJob: (deletion, done) => this.#job({ type: 'deleteJob', ...deletion }, done),
       setDisabled: (job, disabled, next, done) => {
         const change = { nowMs: this.state.nowMs, name: job.name, disabled, next, replaces: definitionChecksum(job) };
         this.#job({ type: 'setDisabled', ...change }, done);

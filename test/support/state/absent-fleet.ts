@@ -1,10 +1,11 @@
-import { shortfallsOf } from '../../../actors/api/jobs/nodes/due-work.ts';
 import { jobNodeOf, type NodeState } from '../../../actors/api/jobs/nodes/node-groups.ts';
 import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { instanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { judgeNodesOf } from '../../../src/state/runs/verdict/judge.ts';
+import { testRules } from '../api/api-harness.ts';
 import { endAttempts, matchNodes } from './fleet-jobs.ts';
 import { NotifiedWorld } from './notified-world.ts';
 import { registering } from './outbound.ts';
@@ -18,6 +19,7 @@ export class AbsentFleet {
   readonly hosts = new Set<string>();
   readonly away = new Set<string>();
   readonly #jobs: string[] = [];
+  #lastDueMs = wallMs(0);
 
   /** Creates a job with `per_node`, or with one run for all hosts. */
   addJob(name: string, fields: Partial<SubmittedJob> = { perNode: true }): void {
@@ -72,6 +74,7 @@ export class AbsentFleet {
   /** The job is due now. The hosts that are present succeed, and the work of the others waits. */
   due(job: string): void {
     const { state } = this;
+    this.#lastDueMs = state.nowMs;
     const itemOf = (name: string, hosts: readonly string[]) => ({
       name: jobName(name),
       scheduleRevision: state.job(name).scheduleRevision,
@@ -108,14 +111,11 @@ export class AbsentFleet {
 
   /** Returns the state of each host's latest due work, as the job's table shows it. */
   table(job: string): ReadonlyMap<string, NodeState> {
-    const { reader, nowMs } = this.state;
-    const shortfallOf = shortfallsOf({ state: reader, nowMs: () => nowMs }, this.state.job(job));
-    return new Map(
-      rowsOf(reader, jobName(job)).map((row) => [
-        row.node,
-        jobNodeOf(row, null, shortfallOf(row.node, row.lastSuccess)).work,
-      ]),
-    );
+    const { reader } = this.state;
+    // No scheduler launches the due times since then.
+    const nowMs = this.#lastDueMs;
+    const judge = judgeNodesOf({ state: reader, rules: testRules, nowMs: () => nowMs }, this.state.job(job));
+    return new Map(rowsOf(reader, jobName(job)).map((row) => [row.node, jobNodeOf(row, judge(row), null).work]));
   }
 
   #targetsOn(host: string) {

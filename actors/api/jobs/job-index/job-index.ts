@@ -4,6 +4,7 @@ import { hasFixedDueTimes } from '../../../../src/schedule/kinds.ts';
 import { crontabKey } from '../../../../src/state/crontabs/crontab-key.ts';
 import { lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
 import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.ts';
+import { jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { jobLimits } from '../../../../src/state/jobs/limits.ts';
 import { hasExpiry, type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
@@ -424,9 +425,9 @@ export class JobIndex {
     return found;
   }
 
-  /** Returns undefined if there is no such job. */
+  /** Returns undefined if there is no such job. The index has no instances, so their job stands for them. */
   find(name: string): { readonly owner: string } | undefined {
-    const slot = this.#slots.get(name);
+    const slot = this.#slots.get(jobOfInstance(jobName(name)));
     return slot === undefined ? undefined : { owner: this.#columns.owners.get(slot) };
   }
 

@@ -66,7 +66,7 @@ export class JobListing {
 
   /** Returns the owner of a job, or undefined if it doesn't exist. Only decodes the job if the index may be outdated. */
   ownerOf(name: JobName): string | undefined {
-    const indexed = this.#changed.has(name) ? undefined : this.#index.find(name);
+    const indexed = this.#changed.has(name) || isInstanceName(name) ? undefined : this.#index.find(name);
     return (indexed ?? this.#state.listedJob(name))?.owner;
   }
 

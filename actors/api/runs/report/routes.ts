@@ -3,7 +3,6 @@ import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices
 import { executionId, type JobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
 import { listOf, oneOf, type Schema, text, type ValueOf } from '../../../../src/encoding/json-schema.ts';
 import type { GroupedJob } from '../../../../src/notifications/reported-problems.ts';
-import { instanceName } from '../../../../src/state/jobs/instances/names.ts';
 import { explainSkip } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { findExecution } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';
@@ -49,9 +48,8 @@ function reportQuery(
   if (toMs - fromMs > limits.reportDays * DAY_MS)
     reject('from', `the period must be at most ${limits.reportDays} days long`);
   if (job === undefined) return { fromMs, toMs, owner, prefix: caller?.jobs ?? '' };
-  const { name, perNode } = findJobOrInstance(services, job);
+  const { name } = findJobOrInstance(services, job);
   if (!mayAccessJob(caller, name)) refuse('job_not_found');
-  if (perNode === true) return { fromMs, toMs, owner, prefix: instanceName(name, '') };
   return { fromMs, toMs, owner, prefix: name, isWholeName: true };
 }
 

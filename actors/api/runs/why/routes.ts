@@ -200,7 +200,7 @@ export const whyRoutes = [explainRun];
 function verdictNote(outcome: Explanation['outcome'], verdict: Verdict | undefined): string {
   if (verdict === undefined || ['fine', 'open', 'new'].includes(verdict.state)) return '';
   const isMisleading = outcome === 'succeeded' || verdict.state === 'unaccounted';
-  return isMisleading ? `The verdict on the job's latest work is: ${describeVerdict(verdict, [])}` : '';
+  return isMisleading ? `The verdict on the job's latest work is: ${describeVerdict(verdict)}` : '';
 }
 
 /**

@@ -13,11 +13,11 @@ import { Progress, painter } from '../../show/table.ts';
 import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
 import { refuseFormerNames } from '../rename.ts';
+import { withUndoneDeletions } from './deleted-jobs.ts';
 import { findFirstRuns } from './first-runs.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
 import { nameMistakes, nameMistakesOffline, outsideParents } from './name-mistakes.ts';
-import { orphanNotes } from './orphan-notes.ts';
 import { pauseNotes } from './pause-notes.ts';
 import { switchChain } from './per-node-chains.ts';
 import {
@@ -180,7 +180,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
       prune: files.jobs.length + files.scopes.length > 0 ? pruned : null,
       rules: plainRules(),
     });
-    const plan = { ...ofJobs, settings: settings.steps, unchanged: ofJobs.unchanged + settings.unchanged };
+    const whole = { ...ofJobs, settings: settings.steps, unchanged: ofJobs.unchanged + settings.unchanged };
+    const { plan, notes: deletionNotes } = await withUndoneDeletions(whole, client);
     refuseUncertainDeletions(plan, read);
     const jobs = files.jobs.map(({ job }) => job);
     const replaced = new Set([...plan.prunes.flat(), ...plan.formerNames.values(), ...jobs.map(({ name }) => name)]);
@@ -191,9 +192,9 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const firstRuns = await findFirstRuns(plan, read.settings, client, wallMs(host.clock.nowMs()));
     const rehearsals = new Map([...firstRuns.effects, ...(await rehearsePlan(plan, client))]);
     showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
-    for (const readNotes of [pauseNotes, ownerNotes, orphanNotes])
+    for (const readNotes of [pauseNotes, ownerNotes])
       for (const note of await readNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);
-    host.output.error(firstRuns.notes.map((note) => `Note: ${visible(note)}\n`).join(''));
+    host.output.error([...deletionNotes, ...firstRuns.notes].map((note) => `Note: ${visible(note)}\n`).join(''));
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);
@@ -489,22 +490,23 @@ const renameJob = (former: string, name: string, client: ApiClient, progress: Pr
     return client.send({ method: 'POST', path, body: JSON.stringify({ name }), about: `job ${former}` });
   });
 
-/** Creates or updates a job. Returns the error message if the server rejects it, and otherwise null. */
+/** Creates, updates or restores a job. Returns the error message if the server rejects it, and otherwise null. */
 async function writeJob(
-  { name, body }: Pick<PlannedWrite, 'name' | 'body'>,
+  { name, body, undoes }: Pick<PlannedWrite, 'name' | 'body' | 'undoes'>,
   client: ApiClient,
   progress: Progress,
 ): Promise<string | null> {
-  return await change(
-    progress,
-    async () => await client.send({ method: 'POST', path: 'v1/jobs', body, about: `job ${name}` }),
-  );
+  const about = `job ${name}`;
+  if (undoes === undefined)
+    return await change(progress, () => client.send({ method: 'POST', path: 'v1/jobs', body, about }));
+  const path = `v1/jobs/${encodeURIComponent(name)}/changes/${undoes}/undo`;
+  return await change(progress, () => client.send({ method: 'POST', path, about }));
 }
 
 /** Deletes a job. If the job no longer exists, this counts as a success. */
 async function deleteJob(name: string, client: ApiClient, progress: Progress): Promise<string | null> {
   return await change(progress, async () => {
-    const path = `v1/jobs/${encodeURIComponent(name)}`;
+    const path = `v1/jobs/${encodeURIComponent(name)}?pruned`;
     const answer = await client.send({ method: 'DELETE', path, about: `job ${name}` });
     const isGone = answer.status === 404 && codeOf(answer) === 'job_not_found';
     return isGone ? { ...answer, status: 200 } : answer;

@@ -90,6 +90,8 @@ export interface PlannedWrite {
   readonly changes: readonly Change[] | null;
   /** Body of the request. */
   readonly body: string;
+  /** The ID of the deletion that is undone instead, because it has removed the same job. */
+  readonly undoes?: string | undefined;
 }
 
 /** A setting that will be created, changed or deleted. */
@@ -535,7 +537,7 @@ interface PlanCounts {
   readonly pruned: number;
 }
 
-type Step = Pick<PlannedWrite, 'name' | 'changes'>;
+type Step = Pick<PlannedWrite, 'name' | 'changes' | 'undoes'>;
 
 /** Returns what the plan creates, changes and deletes. A rename counts as a change of the key `name`. */
 function stepsOf({ settings, formerNames, writes, prunes }: Plan): {
@@ -543,15 +545,12 @@ function stepsOf({ settings, formerNames, writes, prunes }: Plan): {
   readonly changed: readonly Step[];
   readonly pruned: readonly string[];
 } {
-  const jobs = new Map(writes.flat().map(({ name, changes }) => [name, changes]));
+  const jobs = new Map(writes.flat().map((write): [string, Step] => [write.name, write]));
   for (const [name, former] of formerNames) {
     const rename = { key: 'name', before: JSON.stringify(former), after: JSON.stringify(name) };
-    jobs.set(name, [rename, ...(jobs.get(name) ?? [])]);
+    jobs.set(name, { name, changes: [rename, ...(jobs.get(name)?.changes ?? [])] });
   }
-  const all = [
-    ...settings.filter(({ isDeletion }) => !isDeletion),
-    ...[...jobs].map(([name, changes]) => ({ name, changes })),
-  ];
+  const all: readonly Step[] = [...settings.filter(({ isDeletion }) => !isDeletion), ...jobs.values()];
   return {
     created: all.filter(({ changes }) => changes === null),
     changed: all.filter(({ changes }) => changes !== null),
@@ -587,8 +586,10 @@ export function planText(plan: Plan, rehearsals: Rehearsals, maxLines: number | 
 const countsText = ({ created, changed, unchanged, pruned }: PlanCounts): string =>
   `${created} to create, ${changed} to change, ${pruned} to delete, ${unchanged} unchanged`;
 
-function changeLines({ name, changes }: Step, paint: Paint): readonly string[] {
-  if (changes === null) return [paint('green', `+ ${visible(name)}`)];
+const undoLine = '    undoes its deletion: it gets back its URL, its planned runs and its work that is not done';
+
+function changeLines({ name, changes, undoes }: Step, paint: Paint): readonly string[] {
+  if (changes === null) return [paint('green', `+ ${visible(name)}`), ...(undoes === undefined ? [] : [undoLine])];
   return [paint('yellow', `~ ${visible(name)}`), ...changes.flatMap((change) => changeText(change).split('\n'))];
 }
 
@@ -630,9 +631,11 @@ export function planJson(
   refused: readonly { readonly name: string; readonly message: string }[],
 ): string {
   const { created, changed, pruned } = stepsOf(plan);
+  const restored = created.filter(({ undoes }) => undoes !== undefined).map(({ name }) => name);
   return JSON.stringify({
     applied,
     created: created.map(({ name }) => name),
+    ...(restored.length > 0 && { restored }),
     changed: changed.map(({ name, changes }) => ({ name, changes, effects: rehearsals.get(name)?.effects ?? [] })),
     pruned,
     unchanged: plan.unchanged,

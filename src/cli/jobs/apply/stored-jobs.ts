@@ -21,7 +21,7 @@ const maxListedJobs = (filedJobs: number): number => 100 + 5 * filedJobs;
  * requests the jobs without them. Then jobs with secrets always count as changed. `isLatest`: whether the response must
  * include all acknowledged changes, which requires a leader.
  */
-async function request(
+export async function requestWithSecrets(
   client: ApiClient,
   path: string,
   filters: readonly string[],
@@ -40,7 +40,7 @@ export async function storedJobs(
   isLatest: boolean,
   filters: readonly string[] = [],
 ): Promise<ApiAnswer> {
-  const answer = await request(client, 'v1/jobs', filters, isLatest);
+  const answer = await requestWithSecrets(client, 'v1/jobs', filters, isLatest);
   if (answer.status >= 300) throw refusalOf(answer, 'list of jobs');
   return answer;
 }
@@ -89,7 +89,7 @@ async function withNamedJobs(
     wanted = [];
     await eachAtOnce(missing, async (name) => {
       requested.add(name);
-      const answer = await request(client, `v1/jobs/${encodeURIComponent(name)}`, [], isLatest);
+      const answer = await requestWithSecrets(client, `v1/jobs/${encodeURIComponent(name)}`, [], isLatest);
       // The list doesn't contain the jobs of other teams either.
       if (answer.status === 404 || answer.status === 403) return;
       if (answer.status >= 300) throw refusalOf(answer, `job ${name}`);

@@ -3,6 +3,7 @@ export interface RunMarks {
   readonly blocked?: unknown;
   readonly stopped?: unknown;
   readonly skipped?: unknown;
+  readonly partly_done?: unknown;
 }
 
 /** Some routes use Dkron's names, or are more exact than lists need to be. */
@@ -14,9 +15,13 @@ const words: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Returns the word that people see for a state of the API, which is the same in each view. */
-export function runWord(state: string, { blocked, stopped, skipped }: RunMarks = {}): string {
+export function runWord(
+  state: string,
+  { blocked, stopped, skipped, partly_done: isPartlyDone }: RunMarks = {},
+): string {
   if (stopped === true) return 'stopped';
   if (skipped === true) return 'skipped';
+  if (isPartlyDone === true && state === 'partially_failed') return 'partly done';
   if (blocked === true && state === 'missed') return 'blocked';
   return words.get(state) ?? state.replaceAll('_', ' ');
 }

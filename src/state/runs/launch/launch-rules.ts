@@ -15,7 +15,6 @@ import { resolveParams } from '../../jobs/params.ts';
 import type { JobDefinition, JobRecord, Priority, RetryPolicy } from '../../jobs/records.ts';
 import type { PlacementWish, RetryPauses } from '../../machine/changes.ts';
 import { release013Level } from '../../machine/command-levels.ts';
-import type { Ledger } from '../../machine/ledger.ts';
 import { namesNode, neededTags, parseTags, UNLIMITED } from '../../nodes/targets.ts';
 import type { PoolRecord } from '../../pools/records.ts';
 import { scheduleLimits } from '../../schedules/limits.ts';
@@ -71,7 +70,7 @@ export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLi
  * manually, and that run keeps its retries.
  */
 export function isWorkDisabled(
-  ledger: Pick<Ledger, 'hasRules'>,
+  ledger: { hasRules(level: number): boolean },
   job: JobRecord,
   { reason, runStamp }: Pick<UnplacedWork, 'reason' | 'runStamp'>,
 ): boolean {

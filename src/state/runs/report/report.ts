@@ -1,6 +1,8 @@
 import type { TimeSliced } from '../../../common/time-slices.ts';
 import { type JobName, jobName, type NodeName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
+import { instanceNames } from '../../jobs/instances/instance-reads.ts';
+import { instanceName, isInstanceName } from '../../jobs/instances/names.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
@@ -30,7 +32,7 @@ export interface ReportQuery extends Period {
   readonly owner: string;
   /** Only jobs whose names start with this text. */
   readonly prefix: string;
-  /** Only the job whose name is `prefix`. */
+  /** Only the job whose name is `prefix`, and its instances. */
   readonly isWholeName?: true;
 }
 
@@ -43,8 +45,9 @@ interface OwnedJob {
 
 /** The owners of all jobs. */
 export interface JobOwners {
-  /** Undefined if the job was deleted. */
+  /** Undefined if the job was deleted. For an instance, returns its job. */
   find(name: JobName): OwnedJob | undefined;
+  /** Without instances. */
   ownedBy(owner: string): readonly JobName[];
 }
 
@@ -157,10 +160,11 @@ interface Sources {
 export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQuery): TimeSliced<RunReport> {
   const { state, rules, outcomes } = sources;
   const builder = new ReportBuilder(state, query);
-  const { owner, prefix, isWholeName } = query;
+  const { owner, prefix } = query;
   let read = 0;
-  for (const name of isWholeName ? [jobName(prefix)] : owner === '' ? namesWith(state, prefix) : index.ownedBy(owner)) {
-    const job = index.find(name);
+  for (const name of candidatesFor(state, index, query)) {
+    const isRemoved = isInstanceName(name) && state.get('jobIds', name) === undefined;
+    const job = isRemoved ? undefined : index.find(name);
     if (!name.startsWith(prefix) || (owner !== '' && job?.owner !== owner)) continue;
     const sinceMs = query.fromMs - WEEK_MS;
     const isCached = outcomes?.has(name, sinceMs) === true;
@@ -179,6 +183,23 @@ export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQue
     yield;
   }
   return builder.finish();
+}
+
+/** Yields the jobs and instances that the query may select. */
+function* candidatesFor(
+  state: State,
+  index: JobOwners,
+  { owner, prefix, isWholeName }: ReportQuery,
+): Generator<JobName> {
+  if (isWholeName) {
+    yield jobName(prefix);
+    if (state.get('perNodeJobs', prefix) !== undefined) yield* namesWith(state, instanceName(prefix, ''));
+  } else if (owner === '') yield* namesWith(state, prefix);
+  else
+    for (const name of index.ownedBy(owner)) {
+      yield name;
+      if (state.get('perNodeJobs', name) !== undefined) yield* instanceNames(state, name);
+    }
 }
 
 /** The work of a job in a period that is not done. Of a long list, `latest` only has the end. */

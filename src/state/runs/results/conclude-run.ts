@@ -124,7 +124,7 @@ export function concludeRun(
   noteDecision(ledger, ended, outcome);
   const current = ledger.job(run.job);
   if (current?.unrepeated != null && run.succeeded > 0) settleOtherWork(ledger, current, run, purpose, nowMs);
-  if (run.deadNodes !== undefined) settleEarlierParts(ledger, job, purpose, run.deadNodes);
+  settleEarlierParts(ledger, job, run, purpose);
   listSkipsBehind(ledger, ended, out);
   copyRepairedParts(ledger, job, run);
   if (listed?.wasDone !== true) return tellChildren(ledger, ended, outcome, out);

@@ -1,11 +1,10 @@
-import { isInstanceName, jobOfInstance } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { defaultInput } from '../launch/launch-rules.ts';
 import { sourceOf } from '../launch/purposes.ts';
 import type { Run, RunInput } from '../records.ts';
-import { isBeforeSuccess } from './latest-only.ts';
+import { isBeforeSuccess, needsOnlyLatest } from './latest-only.ts';
 import type { UnrepeatedRun } from './records.ts';
 import { unrepeatedRuns } from './unrepeated-reads.ts';
 
@@ -20,8 +19,7 @@ export function paramsTestOf(
   run: Run,
 ): ((listed: UnrepeatedRun) => boolean) | undefined {
   if (run.cause !== 'manual' || job.params === null || job.unrepeated === null) return undefined;
-  // Instances have `latest_only: true` by default, which nobody has chosen.
-  if (ledger.job(jobOfInstance(job.name))?.latestOnly === true) return undefined;
+  if (ledger.writtenJob(job.name)?.latestOnly === true) return undefined;
   const { input: defaults } = defaultInput(ledger.withVariables(job));
   const own = textOf(run.input);
   if (own === textOf(defaults) || !ledger.hasRules(release013Level)) return undefined;
@@ -34,6 +32,6 @@ export function isBesideUndoneWork(ledger: Ledger, run: Run): boolean {
   const job = ledger.job(run.job);
   const hasSameParams = job && paramsTestOf(ledger, job, run);
   if (job === undefined || hasSameParams === undefined) return false;
-  const listed = unrepeatedRuns(ledger.runs.reads, job.name, isInstanceName(job.name) ? 'limited' : 'due_time');
+  const listed = unrepeatedRuns(ledger.runs.reads, job.name, needsOnlyLatest(job) ? 'limited' : 'due_time');
   return listed.some((one) => !isBeforeSuccess(job, one.purpose) && !hasSameParams(one));
 }

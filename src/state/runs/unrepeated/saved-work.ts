@@ -1,7 +1,6 @@
 import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
 import { heldDeliveriesOf } from '../../inbound/deliveries.ts';
 import type { Delivery } from '../../inbound/records.ts';
-import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -74,7 +73,7 @@ export function* saveRows(reads: Reads, job: JobName): Generator<BackedUpWork> {
   const rows = reads.get('nodeTotals', job) === undefined ? [] : rowsOf(reads, job);
   for (let at = 0; at < rows.length; at += ROWS_PER_PIECE)
     yield { job, isFirst: false, runs: [], cycles: [], nodes: rows.slice(at, at + ROWS_PER_PIECE) };
-  const idle = isInstanceName(job) ? [] : rowsOf(reads, job, 'idleRows');
+  const idle = rowsOf(reads, job, 'idleRows');
   for (let at = 0; at < idle.length; at += ROWS_PER_PIECE)
     yield { job, isFirst: false, runs: [], cycles: [], idleNodes: idle.slice(at, at + ROWS_PER_PIECE) };
 }

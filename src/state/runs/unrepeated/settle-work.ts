@@ -1,3 +1,5 @@
+import { release013Level } from '../../machine/command-levels.ts';
+import { awaySinceMsOf } from '../../nodes/away-since.ts';
 import { type JobName, type NodeName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -110,15 +112,24 @@ function narrow(ledger: Ledger, runs: readonly UnrepeatedRun[], remainingOf: Rem
   return complete;
 }
 
+const LONG_AWAY_MS = 86_400_000;
+
+/** A job with `catchup` still waits for such a node, so its run doesn't name it as dead. */
+function longAwayNodes(ledger: Ledger, { absentNodes = [], deadNodes = [] }: EndedRun): ReadonlySet<NodeName> {
+  const { reads, nowMs } = ledger;
+  const isLongAway = (node: NodeName): boolean => {
+    const sinceMs = awaySinceMsOf(reads.get('outboundAgents', node), reads.get('agentSessions', node));
+    return sinceMs !== undefined && nowMs - sinceMs >= LONG_AWAY_MS;
+  };
+  const awaited = absentNodes.length > deadNodes.length && ledger.hasRules(release013Level) ? absentNodes : [];
+  return new Set([...deadNodes, ...awaited.filter(isLongAway)]);
+}
+
 /** Of a node that has been away for long, only the latest part stays listed, unless each run counts. Its failures stay too. */
-export function settleEarlierParts(
-  ledger: Ledger,
-  job: JobRecord,
-  work: RunPurpose,
-  deadNodes: readonly NodeName[],
-): void {
-  if (eachCounts(job, work) || sourceOf(work) !== 'due_time') return;
-  const dead = new Set(deadNodes);
+export function settleEarlierParts(ledger: Ledger, job: JobRecord, run: EndedRun, work: RunPurpose): void {
+  if (run.absentNodes === undefined || eachCounts(job, work) || sourceOf(work) !== 'due_time') return;
+  const dead = longAwayNodes(ledger, run);
+  if (dead.size === 0) return;
   const listed = unrepeatedRuns(ledger.runs.reads, job.name, 'due_time');
   if (!listed.some(({ purpose }) => isSameWork(purpose, work))) return;
   const earlier = listed.filter(

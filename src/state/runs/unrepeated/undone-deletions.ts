@@ -1,9 +1,7 @@
 import { stamp, type WallMs, wallNsOf } from '../../../common/units.ts';
-import { hasFixedDueTimes } from '../../../schedule/kinds.ts';
 import { resumePings } from '../../inbound/due-pings.ts';
 import { putAndNotify } from '../../jobs/apply-job.ts';
-import { isInstanceName } from '../../jobs/instances/names.ts';
-import { isActive } from '../../jobs/job-schedule.ts';
+import { launchesFixedTimes } from '../../jobs/job-schedule.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -28,13 +26,13 @@ export function continueReturnedJobs(ledger: Ledger, isRestore: boolean, out: Ch
     if (stored === undefined || deleted === undefined || isRestore) continue;
     const { atMs, recordedMs, anchorMs, status, failure, lastDone, lastDecision, formerZones } = deleted;
     const { nowMs } = ledger;
-    // Other jobs return with their status, from which their problem was derived.
-    const health = isInstanceName(name) && { status, failure };
+    // Most jobs have returned with their status, from which their problem was derived. Instances are created anew.
+    const health = stored.status === '' && { status, failure };
     const job = ledger.changeProgress(stored, { ...health, lastDone, lastDecision, formerZones, returnedMs: nowMs });
     resumePings(ledger, job, pings, out);
     if (job.parentJob !== '') followParentsSince(ledger, job, atMs, out);
     // The scheduler finds the due times in between, and the entrance turns them away.
-    else if (job.latestOnly === false && isActive(job) && job.perNode !== true && hasFixedDueTimes(job.schedule))
+    else if (job.latestOnly === false && launchesFixedTimes(job))
       putAndNotify(ledger, { ...job, effectiveFromMs: recordedMs, anchorMs }, 'rescheduled', out);
   }
 }
@@ -44,9 +42,11 @@ function followParentsSince(ledger: Ledger, job: JobRecord, sinceMs: WallMs, out
   const counts =
     job.latestOnly === false ||
     (job.latestOnly === null && lineOf(ledger, job.name).some(({ latestOnly }) => latestOnly === false));
-  if (job.disabled || !(counts || awaitsAll(job))) return;
+  if (job.disabled) return;
+  // The parent may have returned first, and its due times in between must block the step in either order.
+  const isNeeded = ({ outcome }: WorkEnd): boolean => counts || awaitsAll(job) || outcome === 'absent';
   const parents = parentsOf(job).flatMap((name) => ledger.job(name) ?? []);
-  const ends = parents.flatMap((parent) => endsSince(ledger, parent, sinceMs).map((end) => ({ parent, end })));
+  const ends = parents.flatMap((parent) => endsSince(ledger, parent, sinceMs).filter(isNeeded).map((end) => ({ parent, end })));
   const reason = counts ? owed(because('job_deleted')) : because('job_deleted');
   for (const { parent, end } of ends.sort((a, b) => a.end.endedAtMs - b.end.endedAtMs))
     for (const start of passOn(ledger, { ...parent, dependentJobs: [job.name] }, end, out))

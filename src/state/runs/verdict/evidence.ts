@@ -1,3 +1,4 @@
+import { awaitsAll } from '../chains/after.ts';
 import { type JobName, type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import { jobOfInstance } from '../../jobs/instances/names.ts';
 import { changedJob } from '../../jobs/job-fields.ts';
@@ -170,19 +171,22 @@ export function findDecision(
   }
   if (job.after?.on === 'failure' || (known?.size ?? 0) > SEARCHED_ANCESTORS) return ownDecision(job);
   const seen = known ?? new Map<JobName, Verdict | undefined>();
+  const doneMs = job.lastDone?.forMs ?? job.effectiveFromMs;
   const ofParents: Verdict[] = [];
   for (const parent of parentRecordsOf(reads, job)) {
     if (!seen.has(parent.name)) seen.set(parent.name, undefined).set(parent.name, findDecision(reads, parent, seen));
     const decision = seen.get(parent.name);
     const isOfWhole = decision?.decidedFor !== undefined || parent.lastDecision?.nodes === undefined || parent.disabled;
-    if (decision === undefined || !isOfWhole) return ownDecision(job);
-    ofParents.push({ decidedFor: jobOfInstance(parent.name), ...decision });
+    if (decision !== undefined && isOfWhole) ofParents.push({ decidedFor: jobOfInstance(parent.name), ...decision });
+    // A join would have been due if its other parents have ended since its last success.
+    else if (!awaitsAll(job) || endedMsOf(parent) <= doneMs) return ownDecision(job);
   }
-  const inherited = ofParents.find(
-    ({ forMs }) => forMs > Math.max(job.lastDone?.forMs ?? 0, job.lastDone ? 0 : job.effectiveFromMs),
-  );
+  const inherited = ofParents.find(({ forMs }) => forMs > doneMs);
   return latestOf(ownDecision(job), inherited);
 }
+
+const endedMsOf = ({ lastDone, failure, unrepeated }: JobRecord): number =>
+  Math.max(lastDone?.forMs ?? 0, failure?.forMs ?? 0, unrepeated?.latestMs ?? 0);
 
 const SEARCHED_ANCESTORS = 100;
 

@@ -9,6 +9,7 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import { lineOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { type NodeRow, type NodeTotals, rowKey } from '../node-rows/records.ts';
+import { keyOfRun } from '../records.ts';
 import { listOfWork } from '../unrepeated/unrepeated-reads.ts';
 import type { VerdictReads } from './due-work.ts';
 import { evidenceOfJob, evidenceOfNodes, findDecision, latestOf } from './evidence.ts';
@@ -71,6 +72,7 @@ function judgeInstances(
   const isOnSome = worst.state === 'failed' && totals.failing < totals.nodes;
   if (isOnSome) return { ...worst, state: 'partly_done', detail: 'failures', earlier: undefined };
   const earlier = verdicts.find((one) => one.earlier !== undefined)?.earlier;
+  if (worst.state === 'skipped' && own !== undefined && own.forMs >= worst.forMs) return { ...own, earlier };
   const isQuiet = worst.state === 'fine' || worst.state === 'new';
   return (isQuiet ? latestOf(worst, own) : undefined) ?? { ...worst, earlier };
 }
@@ -105,13 +107,16 @@ export function judgeNodesOf(sources: VerdictSources, job: JobRecord): (row: Nod
     return definition !== undefined && isInstanceName(name) ? readInstance(state, definition, name) : definition;
   };
   const reads = { state, rules, nowMs: sources.nowMs(), job: jobOf };
-  if (job.perNode === true)
+  if (job.perNode === true) {
+    // An instance has no record of the due times at which no node matched.
+    const forMs = job.lastDecision?.kind === 'unmatched' ? job.lastDecision.forMs : wallMs(0);
     return ({ node }) => {
       const instance = jobOf(instanceName(job.name, node));
-      return instance === undefined
-        ? { state: 'new', forMs: wallMs(0) }
-        : weighEvidence(evidenceOfJob(reads, instance));
+      if (instance === undefined) return { state: 'new', forMs: wallMs(0) };
+      const verdict = weighEvidence(evidenceOfJob(reads, instance));
+      return verdict.state === 'fine' && verdict.forMs < forMs ? { state: 'skipped', forMs, sinceMs: forMs } : verdict;
     };
+  }
   const evidenceOf = evidenceOfNodes(reads, job);
   const failedMs = job.failure?.node === undefined ? job.failure?.forMs : 0;
   const endedMs = followsParentNodes(job) ? 0 : Math.max(job.lastDone?.forMs ?? 0, failedMs ?? 0);

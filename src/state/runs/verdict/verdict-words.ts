@@ -1,14 +1,20 @@
 import { assertNever } from '../../../common/assert.ts';
 import type { Verdict } from './verdict-states.ts';
 
-/** Returns a verdict as headings and lists show it. `blockers`: the parents for which a blocked job waits. */
-export function describeVerdict(verdict: Verdict, blockers: readonly string[]): string {
-  const words = wordsOf(verdict, blockers);
-  const { earlier, state } = verdict;
-  return earlier === undefined || earlier.state === state ? words : `${words} (${wordsOf(earlier, [])} before)`;
+/** What is known about a blocked job: the parents for which it waits or, with `per_node`, on how many nodes it does. */
+interface Blockage {
+  readonly parents?: readonly string[] | undefined;
+  readonly nodes?: number | undefined;
 }
 
-function wordsOf({ state, detail, decidedFor }: Verdict, blockers: readonly string[]): string {
+/** Returns a verdict as headings and lists show it. */
+export function describeVerdict(verdict: Verdict, blockage: Blockage = {}): string {
+  const words = wordsOf(verdict, blockage);
+  const { earlier, state } = verdict;
+  return earlier === undefined || earlier.state === state ? words : `${words} (${wordsOf(earlier, {})} before)`;
+}
+
+function wordsOf({ state, detail, decidedFor }: Verdict, { parents = [], nodes = 0 }: Blockage): string {
   switch (state) {
     case 'fine':
       return 'succeeded';
@@ -19,7 +25,8 @@ function wordsOf({ state, detail, decidedFor }: Verdict, blockers: readonly stri
     case 'partly_done':
       return detail === 'failures' ? 'partly failed' : 'partly done';
     case 'blocked':
-      return blockers.length === 0 ? state : `blocked by ${blockers.join(' and ')}`;
+      if (nodes > 0) return `blocked on ${nodes} ${nodes === 1 ? 'node' : 'nodes'}`;
+      return parents.length === 0 ? state : `blocked by ${parents.join(' and ')}`;
     case 'stopped':
     case 'paused':
     case 'disabled':

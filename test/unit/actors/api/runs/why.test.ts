@@ -34,6 +34,7 @@ describe('why a job ran', () => {
       at: '2027-03-22T03:00:00+01:00',
       timezone: 'Europe/Berlin',
       answer: 'Succeeded on n0 after 1 min',
+      verdict: 'fine',
       outcome: 'succeeded',
       decided_by: 'run',
       detail: '',

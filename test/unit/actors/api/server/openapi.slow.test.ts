@@ -147,6 +147,12 @@ function withFormerName(api: ApiHarness): void {
   api.send('POST', '/v1/jobs/ended/rename', { body: newName });
 }
 
+function withDeletedJob(api: ApiHarness): void {
+  const by = { who: 'ann', from: '', atMs: api.state.nowMs };
+  api.state.setJob('gone');
+  api.state.apply({ type: 'deleteJob', name: jobName('gone'), by, keepsFormer: true });
+}
+
 /** Creates a secret that was encrypted with a key that is not the current one. */
 function withOldKey(api: ApiHarness): void {
   withSecret(api);
@@ -447,6 +453,9 @@ const nodeCases: Case[] = [
     body: newName,
   }),
   { ask: 'GET /v1/orphaned-planned-runs' },
+  { ask: 'GET /v1/deleted-jobs' },
+  { ask: 'GET /v1/deleted-jobs/gone', given: withDeletedJob },
+  { ask: 'GET /v1/deleted-jobs/none', code: 'job_not_found' },
   { ask: 'GET /v1/jobs/ended/planned-counts' },
   { ask: 'GET /v1/jobs/none/planned-counts', code: 'job_not_found' },
   { ask: 'GET /v1/former-names', given: withFormerName },

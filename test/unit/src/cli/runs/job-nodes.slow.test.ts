@@ -327,7 +327,7 @@ it('run-failed includes a failed node, even if a manual run succeeded there whil
   expect(api.runs.at(-1)?.nodes).toEqual(['h-0019']);
 });
 
-it("a node that the latest run for all nodes has left out isn't fine", async () => {
+it('a node that a manual run has left out is judged by its latest due time', async () => {
   const { api, get, run } = fleetWith(false);
   const { state } = api;
   run(() => null);
@@ -346,7 +346,7 @@ it("a node that the latest run for all nodes has left out isn't fine", async () 
   expect(get('/v1/jobs/backup/nodes').totals.fine).toBe(20);
   runByHand(state, hosts.slice(1));
   state.finishAll('backup');
-  expect(get('/v1/jobs/backup/nodes').totals).toMatchObject({ missed: 1, fine: 19 });
+  expect(get('/v1/jobs/backup/nodes').totals).toMatchObject({ missed: 0, fine: 20 });
   await cli('cordon', 'h-0000');
   const [cordon] = state.reader.list('cordons');
   api.members = api.members.map((member) => (member.name === cordon?.node ? { ...member, cordon } : member));

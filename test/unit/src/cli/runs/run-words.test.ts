@@ -108,5 +108,5 @@ it('jobs list says only once that the work of a job is not done', async () => {
   world.end('failed', 'audit');
   world.state.run('audit');
   world.drain('audit');
-  expect((await cli('jobs', 'list')).out).toMatch(/^audit .*\dZ +1 not done /m);
+  expect((await cli('jobs', 'list')).out).toMatch(/^audit .*\dZ +succeeded, 1 not done /m);
 });

@@ -106,12 +106,20 @@ function setUpEverything(): StateHarness {
     Array.from({ length: 10 }, (_, at) => `m${at}`),
   );
   for (const record of state.running(fragile)) state.finish(record, 'failed', 'no'.repeat(200));
+  // The row of a node that no longer matches is kept apart.
+  apply({
+    type: 'matchNodes',
+    nowMs: state.nowMs,
+    jobs: [{ job: fragile, matched: [], unmatched: [nodeName('m9')], removed: [] }],
+  });
   return state;
 }
 
-/** The schedule of a job takes effect at the time of the restore, and a planned run remembers this time. */
+/** The schedule of a job takes effect at the time of the restore. Its progress, a planned run and an agent remember this time. */
 function withoutTimeOfRestore(table: Table, value: unknown): unknown {
   if (table === 'jobs') return { ...(value as object), effectiveFromMs: 0, scheduleRevision: 0, next: null };
+  if (table === 'progress') return { ...(value as object), excusedUntilMs: 0, returnedMs: 0 };
+  if (table === 'outboundAgents') return { ...(value as object), taggedMs: 0, restored: null };
   if (table !== 'runs') return value;
   const run = value as { readonly plan?: object };
   return { ...run, plan: { ...run.plan, restoredMs: 0 } };

@@ -296,6 +296,8 @@ describe('log entries', () => {
     expect(Object.fromEntries(Object.entries(commands).map(([type, { code }]) => [type, code]))).toEqual({
       setJob: 1,
       matchNodes: 210,
+      recordUnaccounted: 218,
+      missWithoutNodes: 219,
       sweepPlans: 214,
       stopJob: 215,
       runInstances: 211,

@@ -4,7 +4,7 @@ import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts'
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 describe('a run for all nodes, of which some are away', () => {
-  it('lists their parts, starts its child, and a rerun does exactly the rest', () => {
+  it('lists their parts, starts its child, and a rerun does the rest and repeats the child', () => {
     const fleet = new Fleet();
     fleet.save('child', { parent_job: 'p' });
     fleet.due(['a'], ['b', 'c']);
@@ -20,7 +20,12 @@ describe('a run for all nodes, of which some are away', () => {
     expect([fleet.finish(), fleet.notDone('p')]).toEqual([['b'], ['missed c']]);
     fleet.rerun('p');
     fleet.assign('a', 'b', 'c');
-    expect([fleet.finish(), fleet.notDone('p'), fleet.drain('child'), fleet.problems]).toEqual([['c'], [], [], []]);
+    expect([fleet.finish(), fleet.notDone('p'), fleet.drain('child'), fleet.problems]).toEqual([
+      ['c'],
+      [],
+      ['rerun'],
+      [],
+    ]);
   });
 
   it('has one problem for hundreds of nodes and many runs', () => {

@@ -396,14 +396,17 @@ describe('the part of an absent node', () => {
     state.end('dump');
   });
   const onB = ['dump 1@b', 'upload 1@b', 'verify 1@b'];
+  /** The report doesn't wait for the part. A rerun repeats it, on all nodes. */
+  const partlyDone = 'report 1 partially_failed';
+  const reports = ['report 1@a', 'report 1@b'];
 
   it('is owed down the chain, and one rerun does it once', () => {
     state.pass(60_000);
     state.giveUp();
     expect(state.workOff().toSorted()).toEqual(['report 1@a', 'upload 1@a', 'verify 1@a']);
-    expect(state.listed).toEqual(onB.map((part) => `${part} missed`));
+    expect(state.listed).toEqual([...onB.map((part) => `${part} missed`), partlyDone].sort());
     state.rerun();
-    expect([state.workOff(both), state.listed]).toEqual([onB, []]);
+    expect([state.workOff(both).toSorted(), state.listed]).toEqual([[...onB, ...reports].sort(), []]);
     expect(openProblems(state.reader)).toEqual([]);
   });
 
@@ -414,7 +417,7 @@ describe('the part of an absent node', () => {
     state.end('upload', 'failed');
     state.workOff();
     state.rerun();
-    expect(state.workOff(both).toSorted()).toEqual([...onB, 'upload 1@a', 'verify 1@a'].sort());
+    expect(state.workOff(both).toSorted()).toEqual([...onB, ...reports, 'upload 1@a', 'verify 1@a'].sort());
     expect(state.listed).toEqual([]);
   });
 
@@ -424,7 +427,7 @@ describe('the part of an absent node', () => {
     for (let count = 0; count < assignments; count += 1) state.assign();
     state.end('dump');
     state.workOff(both);
-    expect([state.done.filter((one) => /^(?!report).*@b/.test(one)), state.listed]).toEqual([onB, []]);
+    expect([state.done.filter((one) => /^(?!report).*@b/.test(one)), state.listed]).toEqual([onB, [partlyDone]]);
   });
 
   function backfill(): void {
@@ -449,7 +452,7 @@ describe('the part of an absent node', () => {
     const { job, stamp } = state.reader.list('work').at(-1)!;
     state.apply({ type: 'assign', nowNs: state.nowNs, items: [{ job, stamp, targets: [], catchesUp: true }] });
     expect(state.workOff().toSorted()).toEqual(['report 1@a', 'upload 1@a', 'verify 1@a']);
-    expect([state.workOff(both), state.listed]).toEqual([onB, []]);
+    expect([state.workOff(both), state.listed]).toEqual([onB, [partlyDone]]);
   });
 
   it('stays listed once if it fails to catch up', () => {
@@ -466,7 +469,7 @@ describe('the part of an absent node', () => {
     expect(state.workOff()).toHaveLength(3);
     expect(state.workOff(both)).toEqual([]);
     state.resume('dump');
-    expect([state.workOff(both), state.listed]).toEqual([onB, []]);
+    expect([state.workOff(both), state.listed]).toEqual([onB, [partlyDone]]);
   });
 
   it('is dropped if the job no longer selects the node', () => {
@@ -630,7 +633,8 @@ describe('the list is data', () => {
     for (let more = 0; more < 3; more += 1) deliver('pay', 'success');
     undo();
     state.rerun();
-    expect([state.workOff(), state.reader.list('keptResults')]).toEqual([['book 4@a'], []]);
+    // Of the cycles in between, the parent only stores the last one.
+    expect([state.workOff(), state.reader.list('keptResults')]).toEqual([['book 4@a', 'book 7@a'], []]);
   });
 
   it('that a second restore leaves as it is', () => {
