@@ -1,3 +1,4 @@
+import { unaccountedWarning } from '../../../actors/api/problems/verdict-watch.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
 import { assert, assertNever } from '../../../src/common/assert.ts';
 import { type MonoMs, monoMs, type WallMs, type WallNs, wallMsOf } from '../../../src/common/units.ts';
@@ -262,11 +263,20 @@ export class SimulatedNode {
       monoNow: () => this.#monoNow(),
       wallNowNs: () => this.#wallNowNs(),
       report: (event) => this.#report(event),
-      log: (line) => this.logLines.push(line),
+      log: (line) => this.#log(line),
     });
     for (const peer of this.#threads.values()) new Connection(this.#simulation, thread, peer);
     this.#threads.set(name, thread);
     return thread;
+  }
+
+  /** Unaccounted work fails each simulation. The error is thrown outside the actor, which would only be restarted. */
+  #log(line: LogLine): void {
+    this.logLines.push(line);
+    if (line.message !== unaccountedWarning || this.#simulation.options.dropsWork) return;
+    this.#simulation.after(0, () => {
+      throw new Error(`${this.name} has found unaccounted work: ${JSON.stringify(line.fields)}`);
+    });
   }
 
   #world(incarnation: Incarnation): SimulatedWorld {

@@ -28,6 +28,8 @@ export interface SimulationOptions {
   readonly isTraced: boolean;
   /** Whether actors check their invariants after each batch, which takes long with hundreds of nodes. */
   readonly checksActors: boolean;
+  /** Whether a test lets work vanish on purpose. */
+  readonly dropsWork: boolean;
   /** The actors whose random numbers are always 0. */
   readonly predictableActors: readonly string[];
   /**
@@ -45,6 +47,7 @@ const DEFAULTS: SimulationOptions = {
   maxEvents: 10_000_000,
   isTraced: true,
   checksActors: true,
+  dropsWork: false,
   predictableActors: [],
   networkCodec: (envelope) => structuredClone(envelope),
 };

@@ -10,6 +10,7 @@ const RESPONSE_MS = 60_000;
 
 /** A run as the lists of the API describe it. */
 interface RunJson {
+  readonly partly_done?: boolean;
   readonly job: string;
   readonly state: string;
   readonly scheduled_at: string;
@@ -124,7 +125,8 @@ export class Client {
         isFailing: job.status.endsWith('failed'),
         problems: problems.filter((one) => one.job === name).map(({ state }) => state),
         isPausedByFailures: job.paused_after_failures !== undefined,
-        notDone: notDone.filter((one) => one.job === name).map(listedOf),
+        // A partly done step has succeeded, and the model doesn't predict its entry. The audit of the twins checks that.
+        notDone: notDone.filter((one) => one.job === name && one.partly_done !== true).map(listedOf),
         underWayMs: [...waiting, ...running].flatMap((one) =>
           one.job_name === name ? msOfTime(one.scheduled_at) : [],
         ),

@@ -19,6 +19,8 @@ export interface FleetShape {
   readonly agents: number;
   /** Number of outbound agents. They can register after `admitOutbound`. */
   readonly outbound?: number;
+  /** The letter with which their names begin. By default, it is `o`. */
+  readonly outboundPrefix?: string;
   /** `--bootstrap-expect` of each server, if it differs from the number of servers. */
   readonly expects?: readonly number[];
   /** Time zone of each server. UTC for servers without an entry. */
@@ -59,6 +61,7 @@ export class Fleet {
   readonly outbound: readonly OneNode[];
   readonly etcd: EtcdTwin | null;
   readonly hasKeepers: boolean;
+  readonly #outboundPrefix: string;
   readonly #adapt: (table: SimulationTable) => SimulationTable;
 
   constructor(
@@ -67,6 +70,7 @@ export class Fleet {
   ) {
     const { keepsFewEntries = false, hasLogOnly = false, onEnded = () => undefined, adapt = (table) => table } = shape;
     this.#adapt = adapt;
+    this.#outboundPrefix = shape.outboundPrefix ?? 'o';
     this.hasKeepers = shape.hasKeepers === true;
     this.simulation = new Simulation(seed, {
       ...shape.simulation,
@@ -97,7 +101,7 @@ export class Fleet {
       });
     this.servers = serverNames.map((name, at) => make(name, true, expects[at], localZones[at]));
     this.agents = agentNames.map((name) => make(name, false));
-    this.outbound = names('o', outbound).map((name) => this.addOutbound(name));
+    this.outbound = names(this.#outboundPrefix, outbound).map((name) => this.addOutbound(name));
   }
 
   /** Starts an outbound agent. `prepare` can fill its data directory. */
@@ -123,7 +127,7 @@ export class Fleet {
     this.simulation.runUntil(() => leader.node.runs('hub'));
     const nowMs = leader.node.wallNow();
     const times = { createdAtMs: nowMs, expiresAtMs: wallMs(nowMs + 3_600_000) };
-    const hosts = { name: 'o', isPrefix: true, maxUses: this.outbound.length, uses: 0 };
+    const hosts = { name: this.#outboundPrefix, isPrefix: true, maxUses: this.outbound.length, uses: 0 };
     const token = { hash: hashOfSecret(registrationSecret), tags, ...hosts, ...times };
     leader.submit(0, { type: 'addRegistrationToken', token });
     leader.submit(0, { type: 'setClusterIdentity', identity: simulatedIdentity });

@@ -2,13 +2,16 @@ import type { Difference } from './compare.ts';
 import type { History, Step } from './history.ts';
 import type { PairName } from './pairs.ts';
 
-/** A difference that the manual describes. Afterwards, the twins have different states, so their comparison ends. */
+/** A difference that the manual describes. The twins are compared again as soon as they agree. */
 export interface Allowance {
   readonly pair: PairName;
   /** A file in `docs`, and a sentence in it. */
   readonly page: string;
   readonly sentence: string;
+  /** Examines the facts that differ, and not only the history. */
   readonly covers: (difference: Difference) => boolean;
+  /** A history that needs this allowance. If Carillon no longer differs there, remove the allowance. */
+  readonly witness: History;
 }
 
 const textOf = (step: Step): string => step.slice(1).join(' ');
@@ -20,8 +23,25 @@ const endsWith = (history: History, pattern: RegExp): boolean =>
 
 const hasAttempt = (facts: readonly string[]): boolean => facts.some((fact) => fact.includes(' attempt '));
 
-const hasAbsentPart = (history: History): boolean =>
-  history.jobs.w?.tags?.kind !== undefined && hasStep(history, /^(crash|shut down) a/);
+/** Returns the hosts that a history has taken away from a job for all nodes. */
+function absentHostsOf({ jobs, steps }: History): readonly string[] {
+  const hosts = steps.flatMap((step) => /^(?:crash|shut down|carillon (?:nodes )?cordon) (a\d)/.exec(textOf(step))?.[1] ?? []);
+  return jobs.w?.tags?.kind === undefined ? [] : hosts;
+}
+
+const namesAbsentHost = ({ history }: Difference, facts: readonly string[]): boolean =>
+  absentHostsOf(history).some((host) => facts.some((fact) => fact.includes(` ${host}`)));
+
+/** Whether only the second twin has waited for an absent host, and has then run or listed its part. */
+function isOnlyAboutAbsentPart(difference: Difference): boolean {
+  const { first, second } = difference;
+  const own = second.filter((fact) => /^w (attempt|not done)/.test(fact));
+  const isAboutPart = own.length > 0 && own.every((fact) => namesAbsentHost(difference, [fact]));
+  return isAboutPart && !first.some((fact) => fact.startsWith('w attempt'));
+}
+
+const onA1 = { tags: { node: 'a1' }, schedule: '1,2 0 * * *' };
+const onAll = { ...onA1, tags: { kind: 'agent' } };
 
 export const allowances: readonly Allowance[] = [
   {
@@ -30,33 +50,36 @@ export const allowances: readonly Allowance[] = [
     sentence: 'or if its job runs before or after another job',
     covers: ({ history, first, second }) =>
       endsWith(history, /stop \$w/) && first.length === 0 && second.every((fact) => fact.startsWith('w not done')),
+    witness: { jobs: { w: onA1 }, steps: [[0, 'behaviour', 'w', 'hangs'], [2, 'carillon', 'stop $w --all']], rounds: 3 },
   },
   {
     pair: 'child',
     page: 'operate/clusters.md',
-    sentence: "The children of a job that is due again within ten minutes don't wait either.",
-    covers: ({ history, first, second }) =>
-      hasAbsentPart(history) && first.length === 0 && second.every((fact) => /not done|paused after/.test(fact)),
+    sentence: "The job's children wait at most ten minutes for the absent node",
+    // The part that still waits in the first twin is already listed in the second.
+    covers: (difference) =>
+      difference.first.length === 0 && !hasAttempt(difference.second) && namesAbsentHost(difference, difference.second),
+    witness: { jobs: { w: { ...onAll, catchup: { window: '10m' } } }, steps: [[0, 'crash', 'a1']], rounds: 3 },
   },
   {
     pair: 'defaults',
     page: 'operate/clusters.md',
     sentence: 'It only waits for other nodes if it sets [`catchup`]',
-    covers: ({ history }) => hasAbsentPart(history) && history.jobs.w?.catchup === undefined,
-  },
-  {
-    pair: 'restore',
-    page: 'api/backup.md',
-    sentence: 'the audit log, earlier versions of jobs, deleted jobs',
-    covers: ({ history }) => endsWith(history, /undo/),
+    covers: (difference) => difference.history.jobs.w?.catchup === undefined && isOnlyAboutAbsentPart(difference),
+    witness: { jobs: { w: onAll }, steps: [[0, 'crash', 'a1'], [2, 'start', 'a1']], rounds: 3 },
   },
   {
     pair: 'restore',
     page: 'api/backup.md',
     sentence: 'the records of what happened each time a job was due',
-    // The restored cluster may repeat less, but never more.
+    // The restored cluster may repeat fewer of the due times from before its backup, but never more.
     covers: ({ history, first, second }) =>
-      endsWith(history, /(backfill|rerun) .*--from/) && hasAttempt(first) && !hasAttempt(second),
+      hasStep(history, /^backup/) && endsWith(history, /(backfill|rerun) .*--from/) && hasAttempt(first) && !hasAttempt(second),
+    witness: {
+      jobs: { w: onA1 },
+      steps: [[1, 'carillon', 'jobs skip $w'], [4, 'backup'], [5, 'carillon', 'jobs backfill $w --from 2026-01-01 --run']],
+      rounds: 6,
+    },
   },
   {
     pair: 'per_node',
@@ -64,6 +87,11 @@ export const allowances: readonly Allowance[] = [
     sentence: 'the jobs after the parent then run on these nodes too. Otherwise, these jobs only start if',
     covers: ({ history, first, second }) =>
       hasStep(history, /run \$w --node/) && [...first, ...second].every((fact) => fact.startsWith('c ')),
+    witness: {
+      jobs: { w: onA1, c: { after: { jobs: ['$w'] }, placement: 'parent' } },
+      steps: [[0, 'carillon', 'run $w --node a1 --detach --yes']],
+      rounds: 1,
+    },
   },
 ];
 

@@ -1,9 +1,10 @@
 import { expect } from 'vitest';
 import { isUnexplained } from './allowed.ts';
-import { type Difference, describeDifference, findDifferences, shorten } from './compare.ts';
-import { drawHistory } from './draw.ts';
+import { type Difference, describeDifference, playTwins, shorten } from './compare.ts';
+import { describeHistory } from './history.ts';
 import { knownDifferences } from './known.ts';
 import { pairsFor } from './pairs.ts';
+import { drawHistory } from './seeds.ts';
 
 /** With `TWINS_SHORTEN=1`, the history is shortened first, and the output of its commands is added. */
 async function report(difference: Difference): Promise<string> {
@@ -16,8 +17,9 @@ async function report(difference: Difference): Promise<string> {
 export async function checkSeed(seed: number, rounds?: number): Promise<void> {
   const drawn = drawHistory(seed);
   const history = { ...drawn, rounds: rounds ?? drawn.rounds };
-  const all = await findDifferences(history, pairsFor(history.jobs));
-  const found = all.filter(isUnexplained);
+  const { differences, faults } = await playTwins(history, pairsFor(history.jobs));
+  expect.soft(faults, `${faults.join('\n')}\n${describeHistory(history)}\n`).toEqual([]);
+  const found = differences.filter(isUnexplained);
   const reports: string[] = [];
   for (const difference of found) reports.push(await report(difference));
   const expected = knownDifferences.filter(({ seeds = [] }) => seeds.includes(seed));

@@ -3,7 +3,7 @@ import { describeHistory, type History } from './history.ts';
 import { type PairName, pairs, type Twin } from './pairs.ts';
 import { Play } from './play.ts';
 
-/** The first round after which two twins differ. */
+/** A round after which two twins differ, although they agreed before. */
 export interface Difference {
   readonly pair: PairName;
   /** It ends with that round. */
@@ -21,27 +21,40 @@ function without(facts: readonly string[], others: readonly string[]): readonly 
   return rest;
 }
 
-function compare(pair: PairName, history: History, plays: readonly Play[]): Difference | null {
+/** Returns each round in which twins begin to differ. If they agree again after a difference, the comparison continues. */
+function* compare(pair: PairName, history: History, plays: readonly Play[]): Generator<Difference> {
   const owners = plays.flatMap((play) => play.owners);
   const [one, other] = pairs[pair].twins.map((twin) => owners.find((owner) => owner.twin === twin));
   assert(one !== undefined && other !== undefined, 'both twins must have played');
+  const transcript = plays.flatMap(({ cluster }) => cluster.transcript);
+  let haveAgreed = true;
   for (const [round, facts] of one.rounds.entries()) {
     const first = without(facts, other.rounds[round] ?? []);
     const second = without(other.rounds[round] ?? [], facts);
-    if (first.length + second.length === 0) continue;
+    const agree = first.length + second.length === 0;
     const steps = history.steps.filter(([at]) => at <= round);
-    const transcript = plays.flatMap(({ cluster }) => cluster.transcript);
-    return { pair, history: { ...history, steps, rounds: round + 1 }, first, second, transcript };
+    if (haveAgreed && !agree) yield { pair, history: { ...history, steps, rounds: round + 1 }, first, second, transcript };
+    haveAgreed = agree;
   }
-  return null;
 }
 
-export async function findDifferences(history: History, names: readonly PairName[]): Promise<readonly Difference[]> {
+export interface Findings {
+  readonly differences: readonly Difference[];
+  /** What the audit has found, and the recommended commands that were refused. */
+  readonly faults: readonly string[];
+  readonly transcript: readonly string[];
+}
+
+export async function playTwins(history: History, names: readonly PairName[]): Promise<Findings> {
   const twins = [...new Set<Twin>(names.flatMap((name) => pairs[name].twins))];
   const clusters = [twins.filter(({ isRestored }) => !isRestored), twins.filter(({ isRestored }) => isRestored)];
   const plays: Play[] = [];
   for (const together of clusters) if (together.length > 0) plays.push(await Play.run(history, together));
-  return names.flatMap((name) => compare(name, history, plays) ?? []);
+  return {
+    differences: names.flatMap((name) => [...compare(name, history, plays)]),
+    faults: plays.flatMap(({ faults }) => faults),
+    transcript: plays.flatMap(({ cluster }) => cluster.transcript),
+  };
 }
 
 /** Removes each step without which the twins still have a difference that `counts`. */
@@ -51,7 +64,7 @@ export async function shorten(found: Difference, counts: (difference: Difference
     const { history, pair } = shortest;
     if (!history.steps.includes(step)) continue;
     const steps = history.steps.filter((other) => other !== step);
-    const differences = await findDifferences({ ...history, steps }, [pair]);
+    const { differences } = await playTwins({ ...history, steps }, [pair]);
     shortest = differences.find(counts) ?? shortest;
   }
   return shortest;

@@ -1,3 +1,5 @@
+import { type Pace, type PaceName, paces } from './pace.ts';
+
 /** `w` does the work. `c` is its child, or the join of `w` and `p`. `r` is the common parent of these two. */
 export type Role = 'r' | 'w' | 'p' | 'c';
 
@@ -15,7 +17,7 @@ export interface Job {
 export type Jobs = Readonly<Record<string, Job>>;
 
 /** Whether all jobs only run on a1. */
-export const hasOneNode = ({ w, p }: Jobs): boolean => p === undefined && w?.tags?.node === 'a1';
+export const hasOneNode = ({ w, p, c }: Jobs): boolean => p === undefined && c?.tags === undefined && w?.tags?.node === 'a1';
 
 export type Behaviour = 'works' | 'fails' | 'fails once' | 'fails on a1' | 'is slow' | 'fails slowly' | 'hangs';
 
@@ -27,22 +29,33 @@ export type Event =
   | readonly ['plan', key: string, at: string]
   | readonly ['cancel', key: string]
   | readonly ['crash' | 'shut down' | 'start', host: string]
-  | readonly ['deliver' | 'delete' | 'undo deletion' | 'backup'];
+  | readonly ['tag', hosts: readonly string[], kind: string]
+  /** `prune` removes the jobs from their file, and `revert` puts them back. */
+  | readonly ['deliver' | 'delete' | 'undo deletion' | 'prune' | 'revert' | 'backup'];
 
 export type Step = readonly [round: number, ...event: Event];
 
 export interface History {
+  readonly pace?: PaceName;
   readonly jobs: Jobs;
   readonly steps: readonly Step[];
   readonly rounds: number;
 }
 
-/*
- * Twins must not differ by chance, so no two things may happen at nearly the same time. Jobs are due at the beginning of
- * a round, and its steps follow ten seconds later. Each duration is a little longer than a number of rounds.
- */
-export const ROUND_MS = 30_000;
-export const STEPS_AT_MS = 10_000;
+export const paceOf = ({ pace = 'minutes' }: History): Pace => paces[pace];
+
+/** Gives each event its own round, so that an action never races with the runs that another one starts. */
+export class Timetable {
+  readonly steps: Step[] = [];
+
+  /** Returns the round, which is the first free one from `earliest` on. */
+  add(earliest: number, event: Event): number {
+    let round = earliest;
+    while (this.steps.some(([taken]) => taken === round)) round += 1;
+    this.steps.push([round, ...event]);
+    return round;
+  }
+}
 
 export const describeHistory = ({ jobs, steps }: History): string =>
   [...Object.entries(jobs), ...steps].map((line) => JSON.stringify(line)).join('\n');

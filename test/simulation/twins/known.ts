@@ -4,7 +4,7 @@ import type { SavedHistory } from './saved.ts';
 interface KnownDifference extends SavedHistory {
   /** A fact that only one of the twins has. */
   readonly fact: string;
-  /** The usual seeds whose histories contain it. */
+  /** The seeds whose histories contain it. */
   readonly seeds?: readonly number[];
 }
 

@@ -1,11 +1,16 @@
 import { assert } from '../../../src/common/assert.ts';
+import { followAdvice } from '../actions/harness/advice.ts';
 import type { Cluster } from '../actions/harness/cluster.ts';
+import { datedEnv } from '../actions/harness/starts.ts';
 import type { Fact } from './facts.ts';
 import { hasOneNode, type Job, type Jobs, type Role } from './history.ts';
 import { BYSTANDER, type Twin } from './pairs.ts';
 
 /** Returns the role in the name of a job or of its instance. */
 export const roleOf = (job: string): string => job.replace(/^\w+-|@.*/g, '');
+
+/** The role of the only job that stays in the file when the others are pruned. */
+const LEFT_IN_FILE = 'y';
 
 /** The person who operates the jobs of one twin. A refused request is no error: only its effects are compared. */
 export class Owner {
@@ -26,7 +31,9 @@ export class Owner {
   }
 
   record(facts: readonly Fact[]): void {
-    const own = facts.filter(({ job }) => job.startsWith(`${this.twin.name}-`) && roleOf(job) !== BYSTANDER);
+    const own = facts.filter(
+      ({ job }) => job.startsWith(`${this.twin.name}-`) && ![BYSTANDER, LEFT_IN_FILE].includes(roleOf(job)),
+    );
     // An instance has its node in its name, so naming the only node of a job adds nothing.
     const nodesOf = ({ nodes = [] }: Fact): readonly string[] =>
       hasOneNode(this.#jobs) && nodes.join() === 'a1' ? [] : nodes;
@@ -34,11 +41,30 @@ export class Owner {
   }
 
   async apply(): Promise<void> {
-    const common = { command: 'work', params: { word: 'usual' } };
-    const jobs = Object.entries(this.#written).map(([role, job]) => ({ name: `$${role}`, ...common, ...job }));
+    await this.#applyFile(this.#written);
+    if (this.twin.appliesTwice) await this.#applyFile(this.#written);
+  }
+
+  async prune(): Promise<void> {
+    await this.#applyFile({ [LEFT_IN_FILE]: { schedule: '@manually' } });
+  }
+
+  async #applyFile(roles: Jobs): Promise<void> {
+    const owner = this.twin.name;
+    const common = { command: 'work', params: { word: 'usual' }, env: datedEnv, owner, metadata: { owner } };
+    const jobs = Object.entries(roles).map(([role, job]) => ({ name: `$${role}`, ...common, ...job }));
     const file: object = JSON.parse(this.#withNames(JSON.stringify({ jobs })));
-    await this.#cluster.apply(file);
-    if (this.twin.appliesTwice) await this.#cluster.apply(file);
+    await this.#cluster.apply(file, '--prune', '--selector', `owner=${owner}`);
+  }
+
+  /** Asks about each job, and does what Carillon recommends. Returns the commands that were refused. */
+  async followAdvice(choice: number): Promise<readonly string[]> {
+    const refusals: string[] = [];
+    for (const role of Object.keys(this.#jobs)) {
+      const question = this.#withNames(`${choice % 3 === 0 ? 'why' : 'status'} $${role}`);
+      refusals.push(...(await followAdvice(this.#cluster, question, choice)));
+    }
+    return refusals;
   }
 
   async edit(role: Role, keys: Job): Promise<void> {

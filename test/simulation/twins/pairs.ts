@@ -49,10 +49,10 @@ const writeDefaults = (job: Job): Job => ({
 const reverseParents = (job: Job): Job =>
   job.after === undefined ? job : { ...job, after: { ...job.after, jobs: job.after.jobs.toReversed() } };
 
-const addChild = (jobs: Jobs): Jobs => ({
-  ...jobs,
-  [BYSTANDER]: { after: { jobs: ['c' in jobs ? '$c' : '$w'] }, tags: { node: 's1' } },
-});
+function addChild(jobs: Jobs): Jobs {
+  const place = jobs.w?.per_node === true ? { per_node: true, placement: 'parent' } : { tags: { node: 's1' } };
+  return { ...jobs, [BYSTANDER]: { after: { jobs: ['c' in jobs ? '$c' : '$w'] }, ...place } };
+}
 
 const plain: Twin = { name: 'plain' };
 const defaultsOfInstances = { latest_only: true, notify: { after_failures: 3 }, retention: { count: 10 } };

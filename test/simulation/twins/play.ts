@@ -1,13 +1,20 @@
 import { assertNever } from '../../../src/common/assert.ts';
+import { Audit } from '../actions/harness/audit/audit.ts';
 import { Cluster } from '../actions/harness/cluster.ts';
 import type { Outcome, Start } from '../actions/harness/starts.ts';
 import { factsOfStarts, readFacts } from './facts.ts';
-import { type Behaviour, type History, ROUND_MS, STEPS_AT_MS, type Step } from './history.ts';
+import { type Behaviour, type History, paceOf, type Step } from './history.ts';
 import { Owner, roleOf } from './owner.ts';
+import { type Pace, paces } from './pace.ts';
 import type { Twin } from './pairs.ts';
 
 /** The facts are read this long before the steps of the next round. */
 const READING_MS = 500;
+
+/** After this time, a server counts a silent outbound agent as failed. */
+const SILENCE_MS = 45_000;
+
+const { roundMs: ROUND_MS } = paces.minutes;
 
 const outcomes: Readonly<Record<Behaviour, (start: Start) => Outcome>> = {
   works: () => ({}),
@@ -19,16 +26,27 @@ const outcomes: Readonly<Record<Behaviour, (start: Start) => Outcome>> = {
   hangs: () => ({ runMs: 9 * ROUND_MS + 1_900 }),
 };
 
+type Removal = 'none' | 'deleted' | 'pruned';
+
 /** Plays a history for several twins in one cluster, because most of the processor time goes to idle nodes. */
 export class Play {
   readonly cluster: Cluster;
   readonly owners: readonly Owner[];
+  readonly #pace: Pace;
+  readonly #audit: Audit;
+  readonly #refusals: string[] = [];
   readonly #behaviours = new Map<string, Behaviour>();
   readonly #absentHosts = new Set<string>();
   #round = 0;
-  #isDeleted = false;
+  /** A backup contains neither earlier versions of jobs nor deleted jobs, so no twin undoes a change from before one. */
+  #hasForgottenEdits = false;
+  /** A server that was started in this round doesn't respond yet. */
+  #wasServerThere = true;
+  #removal: Removal = 'none';
 
-  private constructor(cluster: Cluster, owners: readonly Owner[]) {
+  private constructor(cluster: Cluster, owners: readonly Owner[], pace: Pace) {
+    this.#pace = pace;
+    this.#audit = new Audit(cluster);
     this.cluster = cluster;
     this.owners = owners;
     cluster.script = (start) => {
@@ -38,16 +56,28 @@ export class Play {
     };
   }
 
-  static async run({ jobs, steps, rounds }: History, twins: readonly Twin[]): Promise<Play> {
+  static async run(history: History, twins: readonly Twin[]): Promise<Play> {
+    const { jobs, steps, rounds } = history;
+    const pace = paceOf(history);
     // This seed only changes the delays of messages and disks. A difference that depends on it is a race.
     const seed = Number(process.env.TWINS_TIMING ?? 1);
+    const hosts = pace.isOutbound ? { agents: 0, outbound: 2, outboundPrefix: 'a' } : { agents: 2 };
     // The dispatcher shortens each pause before a retry at random. Over several retries, twins would drift into different rounds.
-    const cluster = await Cluster.start({ agents: 2, seed, predictableActors: ['dispatcher'] });
+    const cluster = await Cluster.start({ ...hosts, seed, predictableActors: ['dispatcher'] });
+    if (pace.isOutbound) cluster.admitOutbound();
     const owners = twins.map((twin) => new Owner(cluster, twin, jobs));
-    const play = new Play(cluster, owners);
+    const play = new Play(cluster, owners, pace);
     await play.#forEach((owner) => owner.apply());
+    await play.#audit.noteAction();
+    await pace.begin(cluster);
     for (let round = 0; round < rounds; round += 1) await play.#playRound(round, steps);
+    await play.#playAdvice(rounds, rounds + steps.length);
     return play;
+  }
+
+  /** What is wrong in this cluster, whatever the other twins have done. */
+  get faults(): readonly string[] {
+    return [...this.#audit.faults, ...this.#refusals];
   }
 
   get #hasServer(): boolean {
@@ -55,13 +85,36 @@ export class Play {
   }
 
   async #playRound(round: number, steps: readonly Step[]): Promise<void> {
-    const stepsAtMs = round * ROUND_MS + STEPS_AT_MS;
-    await this.cluster.runTo(stepsAtMs);
-    this.#round = round;
+    const { cluster } = this;
+    await this.#beginRound(round);
     for (const step of steps) if (step[0] === round) await this.#take(step);
-    await this.cluster.runTo(stepsAtMs + ROUND_MS - READING_MS);
-    const facts = [...factsOfStarts(this.cluster), ...(this.#hasServer ? await readFacts(this.cluster) : [])];
+    await this.#endRound(round);
+    const facts = [
+      ...factsOfStarts(cluster, this.#pace),
+      ...(this.#hasServer ? await readFacts(cluster, this.#pace) : []),
+    ];
     for (const owner of this.owners) owner.record(facts);
+  }
+
+  /** Twins may rightly get different advice, so this is the last round, and they aren't compared afterwards. */
+  async #playAdvice(round: number, choice: number): Promise<void> {
+    await this.#beginRound(round);
+    for (const [at, owner] of this.owners.entries())
+      if (this.#hasServer) this.#refusals.push(...(await owner.followAdvice(choice + at)));
+    await this.#endRound(round);
+  }
+
+  async #beginRound(round: number): Promise<void> {
+    await this.cluster.runTo(round * this.#pace.roundMs + this.#pace.stepsAtMs);
+    this.#round = round;
+  }
+
+  async #endRound(round: number): Promise<void> {
+    const dueMs = (round + 1) * this.#pace.roundMs;
+    if (this.#hasServer && this.#wasServerThere) await this.#audit.noteAction();
+    await this.#pace.pass(this.cluster, dueMs, dueMs + this.#pace.stepsAtMs - READING_MS);
+    this.#wasServerThere = this.#hasServer;
+    if (this.#hasServer) await this.#audit.check();
   }
 
   async #take(step: Step): Promise<void> {
@@ -70,9 +123,11 @@ export class Play {
         this.#behaviours.set(step[2], step[3]);
         return;
       case 'carillon':
+        if (step[2].startsWith('jobs undo') && this.#hasForgottenEdits) return;
         return this.#forEach((owner) => owner.type(step[2]));
       case 'edit':
-        if (this.#hasServer) this.#isDeleted = false;
+        if (this.#hasServer) this.#removal = 'none';
+        this.#hasForgottenEdits = false;
         return this.#forEach((owner) => owner.edit(step[2], step[3]));
       case 'plan':
         return this.#forEach((owner) => owner.plan(step[2], step[3]));
@@ -81,8 +136,16 @@ export class Play {
       case 'deliver':
         return this.#forEach((owner) => owner.deliver(this.#round));
       case 'delete':
+        return this.#changeRemoval('none', 'deleted', (owner) => owner.deleteAll());
       case 'undo deletion':
-        return this.#setDeleted(step[1] === 'delete');
+        return this.#changeRemoval('deleted', 'none', (owner) => owner.undoAll());
+      case 'prune':
+        return this.#changeRemoval('none', 'pruned', (owner) => owner.prune());
+      case 'revert':
+        return this.#changeRemoval('pruned', 'none', (owner) => owner.apply());
+      case 'tag':
+        for (const host of step[2]) await this.cluster.must(`nodes tag ${host} kind=${step[3]}`);
+        return;
       case 'crash':
       case 'shut down':
         return this.#removeHost(step[2], step[1]);
@@ -90,6 +153,7 @@ export class Play {
         if (this.#absentHosts.delete(step[2])) this.cluster.startHost(step[2]);
         return;
       case 'backup':
+        this.#hasForgottenEdits = true;
         return this.#restoreIfIdle();
       default:
         assertNever(step);
@@ -101,24 +165,28 @@ export class Play {
     if (this.#hasServer) for (const owner of this.owners) await act(owner);
   }
 
-  async #setDeleted(isDeleted: boolean): Promise<void> {
-    if (!this.#hasServer || isDeleted === this.#isDeleted) return;
-    this.#isDeleted = isDeleted;
-    await this.#forEach((owner) => (isDeleted ? owner.deleteAll() : owner.undoAll()));
+  async #changeRemoval(from: Removal, to: Removal, act: (owner: Owner) => Promise<void>): Promise<void> {
+    if (!this.#hasServer || this.#removal !== from) return;
+    this.#removal = to;
+    await this.#forEach(act);
   }
 
-  #removeHost(host: string, how: 'crash' | 'shut down'): void {
+  async #removeHost(host: string, how: 'crash' | 'shut down'): Promise<void> {
     if (this.#absentHosts.has(host)) return;
     this.#absentHosts.add(host);
     // An orderly shutdown waits for the attempts, so the host might still be there when it should return.
     const isBusy = this.cluster.starts.some(({ node, end }) => node === host && end === 'running');
     if (how === 'crash' || isBusy) this.cluster.crashHost(host);
     else this.cluster.stopHost(host);
+    // Skipped time doesn't count as silence.
+    if (how === 'crash' && this.#pace.isOutbound) await this.cluster.runFor(SILENCE_MS);
   }
 
   async #restoreIfIdle(): Promise<void> {
     const { cluster, owners } = this;
-    if (!owners.some(({ twin }) => twin.isRestored) || this.#absentHosts.size > 0) return;
+    // A new cluster only knows the outbound agents that are away.
+    const lacksHosts = this.#absentHosts.size > 0 && !this.#pace.isOutbound;
+    if (!owners.some(({ twin }) => twin.isRestored) || lacksHosts || this.#removal !== 'none') return;
     const waiting = await cluster.ask<{ total: number }>('GET', '/v1/queues');
     if (waiting.total > 0 || cluster.starts.some(({ end }) => end === 'running')) return;
     await cluster.restoreIntoNewCluster(await cluster.backup());

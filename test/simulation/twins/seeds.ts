@@ -1,11 +1,33 @@
+import { isSample } from '../../support/sample.ts';
+import { runSeed } from '../../support/seed.ts';
+import { drawDays } from './draw-days.ts';
+import { drawMinutes } from './draw-minutes.ts';
+import type { History } from './history.ts';
+
 const range = (first: number, last: number): readonly number[] =>
   Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
-/** The later ones reach rarer situations: a long absence, a pause after failures, a move past the present, and a crash in a rollout. */
-export const usualSeeds: readonly number[] = [...range(1, 12), 16, 18, 45, 77];
+const FIRST_SEED_OF_DAYS = 1_001;
 
-/** `TWINS_SEEDS=100-199` or `TWINS_SEEDS=42` selects other seeds. */
+export const drawHistory = (seed: number): History => (seed < FIRST_SEED_OF_DAYS ? drawMinutes(seed) : drawDays(seed));
+
+/** All of these are known to agree: 100 histories of minutes, and 100 of days. */
+export const agreeingSeeds = {
+  minutes: [...range(1, 38), 45, 77, ...range(200, 259)],
+  days: range(FIRST_SEED_OF_DAYS, 1_100),
+} as const;
+
+/** The mutants `green-…` name these, so each run plays them. */
+const seedsOfMutants = [1_004, 1_006, 1_011, 1_016];
+
+/** `TWINS_SEEDS=100-199` or `TWINS_SEEDS=42,1001-1010` selects seeds. Otherwise, they follow from the seed of the test run. */
 export function chosenSeeds(): readonly number[] {
-  const [first, last] = process.env.TWINS_SEEDS?.split('-').map(Number) ?? [];
-  return first === undefined ? usualSeeds : range(first, last ?? first);
+  const given = process.env.TWINS_SEEDS?.split(',').map((part) => part.split('-').map(Number));
+  if (given !== undefined) return given.flatMap(([first = 0, last = first]) => range(first, last));
+  const count = isSample ? 4 : 12;
+  const drawn = Object.values(agreeingSeeds).flatMap((seeds) => {
+    const start = runSeed % seeds.length;
+    return [...seeds, ...seeds].slice(start, start + count);
+  });
+  return [...new Set([...seedsOfMutants, ...drawn])];
 }

@@ -2,14 +2,13 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { allowances } from './allowed.ts';
 import { checkSeed } from './check-seed.ts';
-import { drawHistory } from './draw.ts';
 import { pairs, pairsFor } from './pairs.ts';
-import { usualSeeds } from './seeds.ts';
+import { agreeingSeeds, drawHistory } from './seeds.ts';
 
 it('twins do the same work at the beginning of one random history', { timeout: 120_000 }, () => checkSeed(140, 10));
 
-it('the usual seeds play each pair', () => {
-  const played = usualSeeds.flatMap((seed) => pairsFor(drawHistory(seed).jobs));
+it('the agreeing seeds play each pair', () => {
+  const played = agreeingSeeds.minutes.flatMap((seed) => pairsFor(drawHistory(seed).jobs));
   expect(new Set(played)).toEqual(new Set(Object.keys(pairs)));
 });
 

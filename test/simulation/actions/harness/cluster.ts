@@ -2,26 +2,37 @@ import { setImmediate } from 'node:timers/promises';
 import { assert } from '../../../../src/common/assert.ts';
 import type { ExecutionRequest } from '../../../../src/state/jobs/executors.ts';
 import type { CliResult } from '../../../support/cli/cli.ts';
+import type { SimulationTable } from '../../host/table.ts';
 import { Fleet } from '../../support/fleet.ts';
 import type { OneNode } from '../../support/one-node.ts';
 import { Receivers, type Sent } from '../../support/receivers.ts';
 import type { HttpEnd } from '../../support/simulated-http.ts';
 import { SimulatedCommand } from './command-line.ts';
-import { MIDNIGHT_MS, type Outcome, type Start, startOf } from './starts.ts';
+import { DAY_MS, MIDNIGHT_MS, type Outcome, type Start, startOf, timeText } from './starts.ts';
 
 interface ClusterOptions {
   readonly seed?: number;
   /** The agents are a1 to aN, and have the tags `kind: agent` and `node: NAME`. The server is s1. */
   readonly agents: number;
-  /** The outbound agents are o1 to oN. */
+  /** The outbound agents are o1 to oN, unless they have another prefix. */
   readonly outbound?: number;
+  readonly outboundPrefix?: string;
   /** See `SimulationOptions`. */
   readonly predictableActors?: readonly string[];
+  readonly dropsWork?: boolean;
 }
 
 export interface Printed extends CliResult {
   /** Standard output, followed by standard error. */
   readonly text: string;
+}
+
+/** A command or request that has succeeded, or a host that was switched off or on. */
+export interface Act {
+  readonly atMs: number;
+  /** Such as `stop work --all`, `POST /hooks/…`, `switch off a1` or `switch on a1`. */
+  readonly line: string;
+  readonly output?: string;
 }
 
 export interface Response {
@@ -34,6 +45,8 @@ export interface NotDone {
   readonly job: string;
   readonly state: string;
   readonly scheduled_at: string;
+  readonly cycle_at?: string;
+  readonly is_earlier?: boolean;
   readonly params?: Readonly<Record<string, string>>;
   readonly nodes?: readonly string[];
 }
@@ -44,6 +57,8 @@ export const BOOT_MS = 5_000;
 const GREET_MS = 2_000;
 /** The promises of the notifier are settled this often. */
 const TURN_MS = 500;
+/** After this time, a new leader trusts its list of members. */
+export const MEMBERS_SETTLE_MS = 35_000;
 const MAX_WAIT_MS = 600_000;
 
 /** The settings that the flags of `npm start` give a new cluster, and a person who gets its alerts. */
@@ -54,12 +69,21 @@ const settings = {
   default_recipients: ['mail:ops@example.com'],
 };
 
+/** Gives the server the default of `--serf-reconnect-timeout`. */
+function adapt(table: SimulationTable): SimulationTable {
+  const children = table.children.map((row) =>
+    row.id === 'relay' ? { ...row, config: Object.assign({}, row.config, { forgetFailedMs: DAY_MS }) } : row,
+  );
+  return { ...table, children };
+}
+
 /** A simulated cluster as its users see it: the command line, the routes, what the jobs did, and the alerts. */
 export class Cluster {
   /** All attempts so far, including those in clusters that were replaced. */
   readonly starts: Start[] = [];
   /** The commands so far, with their times and outputs. */
   readonly transcript: string[] = [];
+  readonly acts: Act[] = [];
   /** Decides what each attempt does. */
   script: (start: Start) => Outcome = () => ({});
   readonly #options: ClusterOptions;
@@ -95,6 +119,23 @@ export class Cluster {
     return this.#fleet.node('s1');
   }
 
+  get agents(): readonly string[] {
+    return [...this.#fleet.agents, ...this.#fleet.outbound].map(({ node }) => node.name);
+  }
+
+  get hasOutboundAgents(): boolean {
+    return this.#fleet.outbound.length > 0;
+  }
+
+  /** Lets idle time pass at no cost. The timers of this time fire at its end. */
+  skipTo(atMs: number): void {
+    assert(this.#options.agents === 0, 'only outbound agents stay members while time is skipped');
+    const skippedMs = Math.max(0, Math.floor(atMs - this.nowMs));
+    this.#fleet.simulation.skip(skippedMs);
+    // An agent would drop its connection after such a long silence.
+    for (const { node } of this.#fleet.outbound) node.holdMonoClock(skippedMs);
+  }
+
   async runTo(atMs: number): Promise<void> {
     let isReached = false;
     this.#fleet.simulation.after(Math.max(0, atMs - this.nowMs), () => {
@@ -117,17 +158,19 @@ export class Cluster {
       if (!isMet()) await setImmediate();
     }
     for (const { node } of this.#fleet.all)
-      for (const event of node.events)
+      for (const event of node.events.splice(0))
         if (event.type === 'actorFailed') throw new Error(`an actor of ${node.name} has failed: ${event.error}`);
   }
 
   /** Runs `carillon`. A text is split at its spaces. */
   async cli(line: string | readonly string[], input: string | Uint8Array = ''): Promise<Printed> {
     const words = typeof line === 'string' ? line.split(' ') : line;
-    this.transcript.push(`${(this.nowMs / 1_000).toFixed(1)} s $ carillon ${words.join(' ')}`);
+    const atMs = this.nowMs;
+    this.transcript.push(`${timeText(atMs)} $ carillon ${words.join(' ')}`);
     const result = await new SimulatedCommand(this.server).run(words, input, (isMet) => this.runUntil(isMet));
     const text = words[0] === 'backup' ? result.error : result.out + result.error;
     this.transcript.push(text.trimEnd());
+    if (result.exitCode === 0) this.acts.push({ atMs, line: words.join(' '), output: text });
     return { ...result, text };
   }
 
@@ -150,6 +193,7 @@ export class Cluster {
     json?: object,
     headers: Readonly<Record<string, string>> = {},
   ): Promise<Response> {
+    const atMs = this.nowMs;
     const ends: HttpEnd[] = [];
     const body = Buffer.from(json === undefined ? '' : JSON.stringify(json));
     this.server.http.send({ method, target, body, allHeaders: new Map(Object.entries(headers)) }, (end) =>
@@ -158,6 +202,7 @@ export class Cluster {
     await this.runUntil(() => ends.length > 0);
     const [end] = ends;
     assert(end?.type === 'answered', `${method} ${target} must get a response`);
+    if (method !== 'GET' && end.answer.status < 300) this.acts.push({ atMs, line: `${method} ${target} ${body}` });
     return { status: end.answer.status, text: Buffer.from(end.answer.body).toString() };
   }
 
@@ -175,7 +220,12 @@ export class Cluster {
 
   /** Switches a host off, together with its running attempts. */
   crashHost(name: string): void {
+    this.acts.push({ atMs: this.nowMs, line: `switch off ${name}` });
     this.#fleet.node(name).crashMachine();
+  }
+
+  freezeHost(name: string, durationMs: number): void {
+    this.#fleet.node(name).node.freeze(durationMs);
   }
 
   /** Registers the outbound agents, with the tag `kind: agent`. */
@@ -185,10 +235,12 @@ export class Cluster {
 
   /** Begins an orderly shutdown of a node. */
   stopHost(name: string): void {
+    this.acts.push({ atMs: this.nowMs, line: `switch off ${name}` });
     this.#fleet.node(name).stop();
   }
 
   startHost(name: string): void {
+    this.acts.push({ atMs: this.nowMs, line: `switch on ${name}` });
     this.#fleet.node(name).node.start();
   }
 
@@ -199,25 +251,36 @@ export class Cluster {
 
   /**
    * Destroys all hosts. After `downMs`, new ones with the same names form a new cluster, which gets the backup `BOOT_MS`
-   * later. Returns what `carillon restore` has printed.
+   * later. Outbound agents keep their keys, and those that were off stay off. Returns what `carillon restore` has printed.
    */
   async restoreIntoNewCluster(backup: Uint8Array, downMs = 0): Promise<Printed> {
+    const former = this.#fleet.outbound.map(({ node, host }) => ({ name: node.name, wasOn: node.running, host }));
     for (const host of this.#fleet.all) if (host.node.running) host.crashMachine();
     this.#fleet = this.#createFleet(Math.ceil(this.nowMs + downMs));
+    for (const agent of this.#fleet.outbound) agent.crashMachine();
     await this.#boot();
-    return await this.must('restore -', backup);
+    const printed = await this.must('restore -', backup);
+    for (const { name, wasOn, host } of former) {
+      const agent = this.#fleet.node(name);
+      assert(agent.host !== null && host !== null, 'an outbound agent must have a registration');
+      agent.host.registration = host.registration;
+      if (wasOn) agent.node.start();
+    }
+    return printed;
   }
 
   #createFleet(atMs: number): Fleet {
-    const { seed = 1, agents, outbound = 0, predictableActors = [] } = this.#options;
-    const simulation = { startWallMs: MIDNIGHT_MS + atMs, isTraced: false, predictableActors };
+    const { seed = 1, agents, outbound = 0, outboundPrefix = 'o', predictableActors = [], dropsWork = false } = this.#options;
+    const simulation = { startWallMs: MIDNIGHT_MS + atMs, isTraced: false, predictableActors, dropsWork };
     // The ID of a cluster depends on its seed.
     const fleet = new Fleet(seed + atMs, {
       servers: 1,
       agents,
       outbound,
+      outboundPrefix,
       receivers: this.#receivers,
       greetMs: GREET_MS,
+      adapt,
       simulation,
     });
     for (const { node, machine } of fleet.all) machine.behave = (request) => this.#begin(node.name, request);

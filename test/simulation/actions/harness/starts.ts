@@ -18,6 +18,8 @@ export interface Start {
   readonly params: Readonly<Record<string, string>>;
   /** The outputs of its parents, and the body of its webhook. */
   readonly inputs: readonly string[];
+  /** The nodes whose parts its parents lack. */
+  readonly missingNodes: readonly string[];
   readonly scheduledMs: number;
   readonly startMs: number;
   endMs: number;
@@ -30,6 +32,13 @@ export interface Outcome {
   readonly fails?: boolean;
   readonly output?: string;
 }
+
+export const MINUTE_MS = 60_000;
+export const HOUR_MS = 60 * MINUTE_MS;
+export const DAY_MS = 24 * HOUR_MS;
+
+/** With this `env`, a job knows the date of its work. Unlike the due time, it is the same for all steps of a cycle. */
+export const datedEnv = { DATE: `\${run.date:%Y-%m-%dT%H:%M:%S}.000Z` };
 
 /** When each simulation begins. */
 export const MIDNIGHT_MS = Date.UTC(2026, 0, 1);
@@ -52,6 +61,7 @@ export function startOf(request: ExecutionRequest, node: string, startMs: number
     key: run?.key ?? '',
     params: request.params ?? {},
     inputs: [...parents.map(({ output }) => output), ...bodies],
+    missingNodes: parents.flatMap(({ missingNodes = [] }) => missingNodes),
     scheduledMs: request.scheduledAtMs - MIDNIGHT_MS,
     startMs,
     endMs: Number.POSITIVE_INFINITY,

@@ -8,5 +8,5 @@ import { play } from './play.ts';
 export async function checkCell(cell: Cell): Promise<void> {
   const seen = await play(cell);
   const { faults } = new Verdict(cell, seen);
-  expect([...faults], `\n${seen.transcript}\n`).toEqual(knownFaults[titleOf(cell)] ?? []);
+  expect([...faults, ...seen.audited], `\n${seen.transcript}\n`).toEqual(knownFaults[titleOf(cell)] ?? []);
 }

@@ -155,11 +155,11 @@ export const deviations: readonly Deviation[] = [
     quote: 'If it has already run on some of its nodes, the status of this run is `partially_failed`',
   },
   {
-    actions: ['disable'],
-    kinds: ['a step of a chain'],
-    fates: { sleeping: 'done' },
-    page: 'reference/concurrency.md',
-    quote: 'As in Dkron, a disabled job that runs after others still gets its retries',
+    actions: ['delete'],
+    kinds: ['a due time that counts'],
+    fates: { upcoming: 'listed' },
+    page: 'reference/work-that-is-not-done.md',
+    quote: 'After an undo, a job with `latest_only: false` also lists the due times and cycles in between',
   },
   {
     actions: ['disable'],

@@ -15,7 +15,7 @@ function runElsewhere(stage: Stage, dueMs: number, [fromMs, toMs]: readonly [num
   const { cluster } = stage;
   const id = `${URL_SECRET.slice(0, -6)}${String(dueMs).padStart(6, '0')}`;
   const ping = (signal: string | number) => cluster.request('POST', `/ping/${URL_SECRET}/${signal}?rid=${id}`);
-  const request = { executionId: id, jobName: '', scheduledAtMs: 0, attempt: 1, config: {}, outputLimitBytes: 0 };
+  const request = { executionId: id, jobName: 'work', scheduledAtMs: 0, attempt: 1, config: {}, outputLimitBytes: 0 };
   const start: Start = { ...startOf(request, '', fromMs), scheduledMs: dueMs };
   stage.at(fromMs, async () => {
     cluster.starts.push(start);

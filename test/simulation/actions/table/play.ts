@@ -1,5 +1,6 @@
+import { Audit } from '../harness/audit/audit.ts';
 import { Cluster, type NotDone, type Printed } from '../harness/cluster.ts';
-import type { Outcome, Start } from '../harness/starts.ts';
+import { datedEnv, type Outcome, type Start } from '../harness/starts.ts';
 import { type Action, actions } from './actions.ts';
 import type { Cell } from './cells.ts';
 import { kinds } from './kinds.ts';
@@ -23,6 +24,8 @@ export interface Observations {
   readonly afterNextWork: Snapshot;
   readonly printed: readonly Printed[];
   readonly transcript: string;
+  /** What the audit has found after the action, and at the end. */
+  readonly audited: readonly string[];
 }
 
 /** Long enough that a command which reports the remaining work still sees such an attempt. */
@@ -38,6 +41,7 @@ class Play implements Stage {
   readonly nextMs: number;
   job = 'work';
   readonly #action: Action;
+  readonly #audit: Audit;
   readonly #schedule: string;
   readonly #movedMs: number;
   readonly #steps: { readonly atMs: number; readonly step: () => Promise<unknown> }[] = [];
@@ -47,6 +51,7 @@ class Play implements Stage {
     this.kind = kinds[kind];
     this.phase = phase;
     this.#action = actions[action];
+    this.#audit = new Audit(cluster);
     this.#movedMs = isScheduled(this.kind) ? (this.#action.movesByMs ?? 0) : 0;
     const dueMs = phase === 'upcoming' ? times.upcomingMs : times.dueMs;
     this.#schedule = `${dueMs / 1_000},${times.nextMs / 1_000} 0 0 * * *`;
@@ -60,8 +65,7 @@ class Play implements Stage {
     const retryMs = this.phase === 'sleeping' ? times.releaseMs - times.dueMs : SHORT_RUN_MS;
     const retries = { retries: 1, retry: { interval: `${retryMs}ms` } };
     const ofPhase = this.phase === 'not done' ? this.kind.keysIfFailing : {};
-    const env = { DATE: `\${run.date:%Y-%m-%dT%H:%M:%S}.000Z` };
-    return { command: 'work', env, tags: { node: 'a1' }, pool: 'gate', ...retries, ...common, ...ofPhase };
+    return { command: 'work', env: datedEnv, tags: { node: 'a1' }, pool: 'gate', ...retries, ...common, ...ofPhase };
   }
 
   at(atMs: number, step: () => Promise<unknown>): void {
@@ -73,15 +77,32 @@ class Play implements Stage {
     const { cluster, dueMs } = this;
     const { act, undo } = this.#action;
     await this.#prepare();
+    await this.#audit.noteAction();
     const beforeAction = await this.#snapshotAt(times.actionMs);
     const printed = [await act(this)];
-    if (undo !== undefined) this.at(times.undoMs, async () => printed.push(await undo(this)));
+    await this.#audit.noteAction();
+    if (undo !== undefined)
+      this.at(times.undoMs, async () => {
+        printed.push(await undo(this));
+        await this.#audit.noteAction();
+      });
     const afterAction = await this.#snapshotAt(times.verdictMs + this.#movedMs);
+    await this.#audit.check();
     if (afterAction.listed.length > 0) await cluster.cli('jobs rerun --not-done --run');
     const afterRepair = await this.#snapshotAt(this.nextMs - 500);
     const afterNextWork = await this.#snapshotAt(times.endMs + this.#movedMs);
+    await this.#audit.check();
     const transcript = cluster.transcript.join('\n');
-    return { dueMs, beforeAction, afterAction, afterRepair, afterNextWork, printed, transcript };
+    return {
+      dueMs,
+      beforeAction,
+      afterAction,
+      afterRepair,
+      afterNextWork,
+      printed,
+      transcript,
+      audited: this.#audit.faults,
+    };
   }
 
   async #prepare(): Promise<void> {

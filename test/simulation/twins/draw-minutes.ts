@@ -1,15 +1,17 @@
-import { Prng } from '../../../bench/support/prng.ts';
-import { assert } from '../../../src/common/assert.ts';
+import { Dice } from './dice.ts';
 import {
   type Behaviour,
   type Event,
   type History,
   type Job,
   type Jobs,
-  ROUND_MS,
   type Role,
   type Step,
+  Timetable,
 } from './history.ts';
+import { paces } from './pace.ts';
+
+/* Histories of twelve minutes with gossiping agents, in which runs overlap, hang and wait for their retries. */
 
 const ROUNDS = 24;
 const EPISODES = 9;
@@ -34,24 +36,6 @@ const optionalKeys: readonly (readonly Job[])[] = [
   [{ on_lost: 'rerun' }],
   [{ catchup: { policy: 'once', window: '10m' } }, { catchup: { policy: 'skip' } }, { catchup: { window: '10m' } }],
 ];
-
-class Dice {
-  readonly #random: Prng;
-
-  constructor(seed: number) {
-    this.#random = new Prng(seed);
-  }
-
-  between(first: number, last: number): number {
-    return this.#random.between(first, last);
-  }
-
-  pick<Choice>(choices: readonly Choice[]): Choice {
-    const choice = choices[this.#random.below(choices.length)];
-    assert(choice !== undefined, 'there must be a choice');
-    return choice;
-  }
-}
 
 function drawKeys(dice: Dice): Job {
   const drawn = optionalKeys.filter(() => dice.between(1, 3) === 1).map((choices) => dice.pick(choices));
@@ -136,25 +120,12 @@ function drawEpisode(dice: Dice, jobs: Jobs, round: number): readonly Event[] {
   ]);
 }
 
-/** Gives each event its own round, so that an action never races with the runs that another one starts. */
-class Timetable {
-  readonly steps: Step[] = [];
-
-  /** Returns the round, which is the first free one from `earliest` on. */
-  add(earliest: number, event: Event): number {
-    let round = earliest;
-    while (this.steps.some(([taken]) => taken === round)) round += 1;
-    this.steps.push([round, ...event]);
-    return round;
-  }
-}
-
 function dueRoundsOf({ r, w }: Jobs): readonly number[] {
   const [minutes = ''] = String(r?.schedule ?? w?.schedule ?? schedules[0]).split(' ');
-  return minutes.split(',').map((minute) => (Number(minute) * 60_000) / ROUND_MS);
+  return minutes.split(',').map((minute) => (Number(minute) * 60_000) / paces.minutes.roundMs);
 }
 
-export function drawHistory(seed: number): History {
+export function drawMinutes(seed: number): History {
   const dice = new Dice(seed);
   const jobs = drawJobs(dice);
   const anyRound = (): number => dice.between(1, ROUNDS - 4);
