@@ -1,3 +1,4 @@
+import { measureVerdicts, type VerdictCost } from '../fleet/verdicts.ts';
 import { childCost, plainCost, rolloutCost, warmUp } from '../fleet/cost.ts';
 import { Fleet } from '../fleet/fleet.ts';
 import { measurePerNode, type PerNodeOutcome } from '../fleet/per-node.ts';
@@ -10,7 +11,7 @@ import type { Experiment, Suite } from '../frame/suite.ts';
 import { type System, systemsOf } from '../midnight/systems.ts';
 
 export const fleetName = 'fleet';
-export const fleetCases = ['cost', ...troubles.map(({ name }) => name), 'per-node'];
+export const fleetCases = ['cost', ...troubles.map(({ name }) => name), 'per-node', 'verdicts'];
 
 interface Setting {
   readonly scope: Scope;
@@ -49,6 +50,7 @@ export const fleetSuite = (options: ComparisonOptions): Suite => ({
       costExperiment(setting),
       ...troubles.map((trouble) => troubleExperiment({ ...setting, systems: troubled }, trouble)),
       ...(ours.length === 0 ? [] : [perNodeExperiment({ ...setting, systems: ours }, options.jobs)]),
+      verdictExperiment(setting),
     ];
     const isSelected = (name: string): boolean => options.cases.some((one) => name.startsWith(`${one} `));
     return experiments.filter(({ name }) => options.cases.length === 0 || isSelected(name));
@@ -64,15 +66,22 @@ function experiment<Measured>(
   const run: Experiment['run'] = async () => {
     const results: Measured[] = [];
     for (const system of systems) results.push(await measure(system));
-    const readings = figures.map(({ what, unit, value, bound }): Reading => {
-      const [ours = Number.NaN, previous] = results.map(value);
-      const limit = typeof bound !== 'function' ? bound : previous && bound(previous);
-      const baseline = previous === undefined ? null : { contender: systems[1]?.name ?? '', value: previous };
-      return { what, unit, ours, baseline, target: limit === undefined ? null : atMost(limit, '') };
-    });
-    return { readings, curves: [] };
+    return { readings: readingsOf(systems, figures, results), curves: [] };
   };
   return { type: 'experiment', name, run };
+}
+
+function readingsOf<Measured>(
+  systems: readonly System[],
+  figures: readonly Figure<Measured>[],
+  results: readonly Measured[],
+): readonly Reading[] {
+  return figures.map(({ what, unit, value, bound }): Reading => {
+    const [ours = Number.NaN, previous] = results.map(value);
+    const limit = typeof bound !== 'function' ? bound : previous && bound(previous);
+    const baseline = previous === undefined ? null : { contender: systems[1]?.name ?? '', value: previous };
+    return { what, unit, ours, baseline, target: limit === undefined ? null : atMost(limit, '') };
+  });
 }
 
 function costExperiment({ scope, effort, profiles, hosts, systems }: Setting): Experiment {
@@ -164,4 +173,25 @@ function perNodeExperiment({ scope, effort, profiles, systems, ...setting }: Set
       measurePerNode(fleet, load),
     ),
   );
+}
+
+const aFifthMore = (previous: number): number => 1.2 * previous;
+
+const verdictFigures: readonly Figure<VerdictCost>[] = [
+  { what: 'API thread in an idle second', unit: 'ms', value: ({ idleMs }) => idleMs, bound: (previous) => previous + 2 },
+  { what: 'log entries while idle', unit: 'count', value: ({ idleEntries }) => idleEntries, bound: (previous) => previous },
+  { what: 'the page Jobs', unit: 'ms', value: ({ pageMs }) => pageMs.jobs, bound: aFifthMore },
+  { what: 'nodes of a job with per_node', unit: 'ms', value: ({ pageMs }) => pageMs.instances, bound: aFifthMore },
+  { what: 'nodes of a job on all nodes', unit: 'ms', value: ({ pageMs }) => pageMs.sharedRuns, bound: aFifthMore },
+];
+
+function verdictExperiment({ scope, effort, profiles, hosts, systems }: Setting): Experiment {
+  const load = { jobs: effort.amount(50_000, 100), idleMs: effort.amount(60, 1) * SECOND_MS };
+  const measure = (fleets: readonly Fleet[]): Promise<readonly VerdictCost[]> => {
+    const system = systems[fleets.length];
+    if (system === undefined) return measureVerdicts(scope, fleets, load);
+    return Fleet.with(scope, { system, servers: 1, hosts, seed: effort.seed, profiles }, (fleet) => measure([...fleets, fleet]));
+  };
+  const run: Experiment['run'] = async () => ({ readings: readingsOf(systems, verdictFigures, await measure([])), curves: [] });
+  return { type: 'experiment', name: `verdicts (${hosts} hosts, ${load.jobs} idle jobs, CPU time)`, run };
 }
