@@ -61,6 +61,12 @@ type Sources = Pick<Services, 'state' | 'rules'>;
 const endOf = (pauses: readonly SchedulePause[]): WallMs =>
   wallMs(Math.max(0, ...pauses.map(({ untilMs }) => untilMs)));
 
+const pausesOf = (pauses: readonly SchedulePause[], job: JobRecord): readonly SchedulePause[] =>
+  pauses.filter(({ selector }) => selectsJob(selector, job));
+
+/** Returns the time until which these pauses hold back the schedule of the job. 0 if none does. */
+export const endOfPauses = (pauses: readonly SchedulePause[], job: JobRecord): WallMs => endOf(pausesOf(pauses, job));
+
 /** Number of a parent's planned runs for which the starts of its children are predicted. It can have a million. */
 const PLANS_OF_PARENT = 1_000;
 
@@ -100,7 +106,7 @@ export class ExpectedStarts {
   #predict(name: JobName, dueTimes: number | 'all'): ExpectedRuns {
     const job = this.#sources.state.job(name);
     if (job === undefined || job.disabled) return none;
-    const pauses = this.#pauses.filter(({ selector }) => selectsJob(selector, job));
+    const pauses = pausesOf(this.#pauses, job);
     const pauseEndMs = endOf(pauses);
     const regular =
       parentsOf(job).length === 0 ? this.#scheduled(job, pauseEndMs, dueTimes) : this.#triggered(job, pauseEndMs);

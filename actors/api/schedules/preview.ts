@@ -25,6 +25,7 @@ import { firstDueInstance } from '../jobs/nodes/instance-views.ts';
 import { Refusal, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { endOfPauses } from './expected-starts.ts';
 
 export const previewSchema = named(
   'Preview',
@@ -35,6 +36,10 @@ export const previewSchema = named(
         objectOf({ time, why: text, by: oneOf(['calendar', 'clock_change', 'user']), calendar: optional(text) }),
       ),
       maxItems: jobLimits.previewedDueTimes,
+    }),
+    paused_until: optional({
+      ...time,
+      description: 'Only without `spec`: the end of the pause of this job. Its due times before then start no run.',
     }),
   }),
 );
@@ -105,7 +110,12 @@ const previewSchedule = route('GET /v1/schedule/preview', {
       .slice(0, jobLimits.previewedDueTimes)
       .map((time) => ({ time: timeOf(time), ...time.reason }));
     const next = preview.dueTimes.filter((time) => !skipped.includes(time)).slice(0, count);
-    return { next: next.map(timeOf), ...(leftOut.length === 0 ? {} : { left_out: leftOut }) };
+    const pauseEndMs = timing === stored ? endOfPauses(state.list('schedulePauses'), stored) : 0;
+    return {
+      next: next.map(timeOf),
+      ...(leftOut.length > 0 && { left_out: leftOut }),
+      ...(pauseEndMs > nowMs() && { paused_until: formatInstant(instantOfMs(wallMs(pauseEndMs)), 0) }),
+    };
   },
 });
 

@@ -5,7 +5,7 @@ import { afterEndWords } from '../../schedule/after-end.ts';
 import { shortSchedule } from '../../schedule/foreign-schedules.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import type { AnyJob } from '../client/answer-types.ts';
-import { type ApiClient, codeOf, listOf, objectIn, parentsIn, refusalOf, withApi } from '../client/api-client.ts';
+import { type ApiClient, codeOf, objectIn, parentsIn, refusalOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
@@ -33,6 +33,14 @@ export function timingText(job: AnyJob): string {
 }
 
 const skippedMark = ' (skipped)';
+const pausedMark = ' (paused)';
+type Mark = '' | typeof skippedMark | typeof pausedMark;
+
+interface DueTime {
+  readonly at: string;
+  /** Why no run starts at this time. */
+  readonly mark: Mark;
+}
 
 /** Like `shownNext`, but marks a run that a user has skipped. */
 export function markedNext(job: AnyJob, time: TimeFormat): string {
@@ -62,9 +70,11 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
     const job = objectIn(await client.ask({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` }));
     const idle = reasonWithoutTimes(job);
     const due = idle === null ? await dueTimes(client, job, count, host) : [];
-    const [skipped, times] = job.skips_next === true ? [due[0], due.slice(1)] : [undefined, due];
-    if (json) host.output.out(`${JSON.stringify({ next: times, skipped })}\n`);
-    else if (due.length > 0) host.output.out(due.map((at) => `${at}${at === skipped ? skippedMark : ''}\n`).join(''));
+    const timesWith = (mark: Mark) => due.filter((time) => time.mark === mark).map(({ at }) => at);
+    const paused = timesWith(pausedMark);
+    const shown = { next: timesWith(''), skipped: timesWith(skippedMark)[0], ...(paused.length > 0 && { paused }) };
+    if (json) host.output.out(`${JSON.stringify(shown)}\n`);
+    else if (due.length > 0) host.output.out(due.map(({ at, mark }) => `${at}${mark}\n`).join(''));
     else host.output.error(`${visible(name)} ${idle ?? expiryText(job)}\n`);
     if (!json && due.length > 0 && job.next_until !== undefined)
       host.output.error(
@@ -114,15 +124,12 @@ const expiryText = (job: AnyJob, time: TimeFormat = (text) => text): string =>
   `will not be due again: its expires_at is ${time(textOf(job, 'expires_at'))}`;
 
 /**
- * Returns the due times of the job, starting with its `next`. As in Dkron, `next` may also be the start time of the
- * job, or a time after its expiry, at which the job isn't due. The server needs the name of the job, because schedules
- * such as `@every 1h` start at a different time for each job.
+ * Returns the due times of the job, starting with its `next`. The request only names the job, so that the server
+ * applies all its settings, as the scheduler does.
  */
-async function dueTimes(client: ApiClient, job: AnyJob, count: number, host: CliHost): Promise<readonly string[]> {
+async function dueTimes(client: ApiClient, job: AnyJob, count: number, host: CliHost): Promise<readonly DueTime[]> {
   const first = textOf(job, 'next');
   const query = new URLSearchParams({
-    spec: textOf(job, 'schedule'),
-    tz: textOf(job, 'timezone'),
     n: String(count),
     name: textOf(job, 'name'),
     // The preview only contains times after `from`. So `from` is 1 ms before the first due time.
@@ -135,13 +142,17 @@ async function dueTimes(client: ApiClient, job: AnyJob, count: number, host: Cli
       host.output.error(
         'Only the next time can be shown, because the server does not support GET /v1/schedule/preview\n',
       );
-    return [first];
+    return [{ at: first, mark: '' }];
   }
   if (answer.status !== 200) throw refusalOf(answer, request.about);
-  const end = textOf(job, 'expires_at');
-  return listOf(objectIn(answer), 'next').filter(
-    (time) => Date.parse(time) >= Date.parse(first) && isBefore(time, end),
-  );
+  const { next, left_out: leftOut = [], paused_until: pausedUntil } = objectIn(answer);
+  const skipped = leftOut
+    .filter(({ by }) => by === 'user')
+    .map(({ time }): DueTime => ({ at: time, mark: skippedMark }));
+  const isInPause = (at: string): boolean => pausedUntil !== undefined && Date.parse(at) < Date.parse(pausedUntil);
+  const others = next.map((at): DueTime => ({ at, mark: isInPause(at) ? pausedMark : '' }));
+  const all = [...skipped, ...others].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  return all.slice(0, count);
 }
 
 /** Whether the time is not after `end`. If `end` is empty, there is no limit. */

@@ -294,6 +294,41 @@ describe('carillon jobs next', () => {
     expect(JSON.parse((await api.cli(['jobs', 'next', 'a', '-n2', '--json'])).out).next).toHaveLength(2);
   });
 
+  const nextTimes = async (name: string) => (await api.cli(['jobs', 'next', name, '-n', '3'])).out.trim().split('\n');
+
+  it.each([
+    ['except', ['2026-11-21T12:00:00Z', '2026-11-23T12:00:00Z', '2026-11-25T12:00:00Z']],
+    ['only', ['2026-11-22T12:00:00Z', '2026-11-24T12:00:00Z']],
+  ])('jobs next applies calendars.%s', async (key, times) => {
+    const body = JSON.stringify({ days: ['2026-11-22', '2026-11-24'] });
+    expect(api.harness.send('PUT', '/v1/calendars/closed', { body }).status).toBeLessThan(300);
+    api.create({ name: 'a', schedule: '0 0 12 * * *', calendars: { [key]: ['closed'] } });
+    expect(await nextTimes('a')).toEqual(times);
+  });
+
+  it.each([
+    ['once', ['2027-10-31T02:30:00+02:00', '2027-11-01T02:30:00+01:00']],
+    ['wall_clock', ['2027-10-31T02:30:00+02:00', '2027-10-31T02:30:00+01:00']],
+  ])("jobs next applies the job's own clock_change: %s", async (rule, times) => {
+    const timing = { schedule: '0 30 2 * * *', timezone: 'Europe/Berlin', starts_at: '2027-10-30T00:00:00Z' };
+    api.create({ name: 'a', ...timing, clock_change: rule });
+    expect(await nextTimes('a')).toEqual(['2027-10-30T02:30:00+02:00', ...times]);
+  });
+
+  it('jobs next marks the due times in a pause', async () => {
+    api.create({ name: 'a', schedule: '0 0 * * * *' });
+    await api.cli(['pause', 'a', '--until', '09:00']);
+    expect(await nextTimes('a')).toEqual([
+      '2026-11-21T08:00:00Z (paused)',
+      '2026-11-21T09:00:00Z',
+      '2026-11-21T10:00:00Z',
+    ]);
+    expect(JSON.parse((await api.cli(['jobs', 'next', 'a', '-n2', '--json'])).out)).toEqual({
+      next: ['2026-11-21T09:00:00Z'],
+      paused: ['2026-11-21T08:00:00Z'],
+    });
+  });
+
   it('jobs next omits times before the start and after the expiry of the job', async () => {
     api.create({ name: 'a', schedule: '0 30 2 * * *', starts_at: '2030-01-01T00:00:00Z' });
     api.create({ name: 'b', schedule: '0 30 2 * * *', expires_at: '2026-11-21T10:00:00Z' });
