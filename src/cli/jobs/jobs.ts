@@ -28,9 +28,9 @@ import { addDismissCommand } from '../reruns/dismiss.ts';
 import { addDoneCommand } from '../reruns/done.ts';
 import { addRerunCommand } from '../reruns/rerun.ts';
 import { idOf, jobPath } from '../runs/execution-requests.ts';
-import { addPlannedCommand, plannedRunWarnings, readPlanLines } from '../runs/planned-runs.ts';
+import { addPlannedCommand, readPlanLines } from '../runs/planned-runs.ts';
 import { addRunCommand } from '../runs/start-run.ts';
-import { healthText, owedWorkWarnings } from '../runs/unrepeated.ts';
+import { healthText } from '../runs/unrepeated.ts';
 import { addMoveCommand } from '../schedules/move.ts';
 import { addNextCommand, isPaused, isPausedAnywhere, markedNext, pausedText, timingText } from '../schedules/next.ts';
 import { lineDifferences } from '../show/line-differences.ts';
@@ -44,6 +44,7 @@ import { addChangeSettingsCommand } from './change.ts';
 import { addExportCommand } from './export.ts';
 import { addImportCommand } from './import/command.ts';
 import { jobNotes, warningsOf } from './job-notes.ts';
+import { describeDeletedWork, readRemainingWork } from './remaining-work.ts';
 import { addRenameCommand } from './rename.ts';
 import { addSchemaCommand } from './schema.ts';
 
@@ -278,8 +279,8 @@ interface DeleteOptions extends ApiOptions {
 
 async function deleteJobs(names: readonly string[], { api, json, stop }: DeleteOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
-    const warnings = await plannedRunWarnings(client, names);
-    const owed = await owedWorkWarnings(client, names);
+    const remaining = await readRemainingWork(client, names);
+    const warnings = new Map(remaining.map((work) => [work.job, describeDeletedWork(work)]));
     await forEachJob(names, {
       waitsAt: 'has_dependents',
       send: (name) =>
@@ -291,7 +292,6 @@ async function deleteJobs(names: readonly string[], { api, json, stop }: DeleteO
       done: async (name, { text }) => {
         host.output.out(json ? `${text}\n` : `Deleted ${visible(name)}\n`);
         host.output.error(warnings.get(name) ?? '');
-        host.output.error(owed.get(name) ?? '');
         if (stop !== true) host.output.error(await stillRunning(client, name));
       },
     });

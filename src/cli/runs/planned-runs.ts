@@ -2,9 +2,10 @@ import type { Command } from 'commander';
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
+import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
+import { eachAtOnce } from '../client/each-at-once.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
-import { type ApiOptions, addApiOptions } from '../program/shared.ts';
+import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
@@ -47,36 +48,10 @@ export async function readPlanLines(client: ApiClient, name: string): Promise<re
   ];
 }
 
-/** A prune of thousands of jobs shouldn't need a request for each, if the cluster plans nothing. */
-const FEW_JOBS = 20;
-
-async function hasPlannedRuns(client: ApiClient): Promise<boolean> {
-  const answer = await client.send({ method: 'GET', path: 'v1/planned-runs?_end=0', about: 'planned runs' });
-  return answer.status === 200 && answer.total > 0;
-}
-
-/** Returns a warning for each of these jobs that has planned runs, which its deletion prevents. */
-export async function plannedRunWarnings(
-  client: ApiClient,
-  names: readonly string[],
-): Promise<ReadonlyMap<string, string>> {
-  const warnings = new Map<string, string>();
-  if (names.length > FEW_JOBS && !(await hasPlannedRuns(client))) return warnings;
-  for (const name of names) {
-    const { waiting, later } = await countPlannedRuns(client, name);
-    const runs = waiting + later;
-    const undo = `To restore the job with them: carillon jobs undo ${visible(name)}`;
-    if (runs > 0)
-      warnings.set(
-        name,
-        `Warning: without ${visible(name)}, its ${quantity(runs, 'planned run')} won't start. ${undo}\n`,
-      );
-  }
-  return warnings;
-}
-
 interface PlannedOptions extends ApiOptions {
   readonly cancel?: string;
+  readonly cancelAll?: true;
+  readonly yes?: true;
   readonly prefix?: string;
 }
 
@@ -85,13 +60,47 @@ const columns: readonly Column[] = ['ID', 'JOB', 'AT', 'PARAMETERS', 'BY', 'NOT 
 export function addPlannedCommand(jobs: Command, host: CliHost): void {
   const planned = jobs
     .command('planned [name]')
-    .description('List runs that are planned for a later time, or cancel one')
+    .description('List runs that are planned for a later time, or cancel them')
     .usage('[name] [options]')
     .option('--prefix <text>', 'List the runs of the job whose ids begin with this text, whatever their state is')
-    .option('--cancel <id>', 'Cancel this run of the job');
+    .option('--cancel <id>', 'Cancel this run of the job')
+    .option('--cancel-all', 'Cancel all runs of the job that have not started')
+    .option('--yes', 'With --cancel-all: cancel the runs without asking for confirmation');
   addApiOptions(planned).action((name: string | undefined, options: PlannedOptions) =>
-    listOrCancel(name, options, host),
+    options.cancelAll ? cancelAll(name, options, host) : listOrCancel(name, options, host),
   );
+}
+
+const cancellationOf = (name: string, id: string) =>
+  ({
+    method: 'DELETE',
+    path: `${jobPath(name, '/planned-runs')}/${encodeURIComponent(id)}`,
+    about: `planned run ${visible(id)}`,
+  }) as const;
+
+async function cancelAll(name: string | undefined, options: PlannedOptions, host: CliHost): Promise<void> {
+  const { api, json, cancel, prefix, yes } = options;
+  if (name === undefined) throw new CliError('--cancel-all requires the name of the job');
+  if ((cancel ?? prefix) !== undefined) throw new CliError("--cancel-all can't be combined with --cancel or --prefix");
+  if (!yes && host.terminal.ask === null)
+    throw new CliError("can't ask for confirmation without a terminal: use --yes to cancel the runs");
+  await withApi(api, host, async (client) => {
+    const listed = await readAll(client, name, undefined);
+    const runs = listed.filter(({ state }) => state === 'planned');
+    const question = `Cancel ${quantity(runs.length, 'planned run')} of ${visible(name)}?`;
+    if (runs.length > 0 && !yes && !(await answersYes(question, host))) return;
+    let started = 0;
+    await eachAtOnce(runs, async ({ id }) => {
+      const request = cancellationOf(name, id);
+      const answer = await client.send(request);
+      if (codeOf(answer) === 'planned_run_started') started += 1;
+      else if (answer.status !== 200) throw refusalOf(answer, request.about);
+    });
+    const cancelled = runs.length - started;
+    if (json) host.output.out(`${JSON.stringify({ cancelled, started })}\n`);
+    else host.output.out(`Cancelled ${quantity(cancelled, 'planned run')} of ${visible(name)}\n`);
+    if (started > 0) host.output.error(`Not cancelled: ${quantity(started, 'run')} that started in the meantime\n`);
+  });
 }
 
 async function listOrCancel(name: string | undefined, options: PlannedOptions, host: CliHost): Promise<void> {
@@ -106,12 +115,7 @@ async function listOrCancel(name: string | undefined, options: PlannedOptions, h
       else await showFirstPage(client, name, prefix, host);
       return;
     }
-    const about = `planned run ${visible(cancel)}`;
-    const answer = await client.ask({
-      method: 'DELETE',
-      path: `${jobPath(name, '/planned-runs')}/${encodeURIComponent(cancel)}`,
-      about,
-    });
+    const answer = await client.ask(cancellationOf(name, cancel));
     host.output.out(json ? `${answer.text}\n` : `Cancelled the planned run of ${visible(name)}\n`);
   });
 }

@@ -9,7 +9,6 @@ import { painter, renderTable } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
 import { dueTimeOf } from './due-time.ts';
-import { jobPath } from './execution-requests.ts';
 import { shownParams } from './params.ts';
 
 /** Returns the verdict of a job in words. Servers of earlier releases only report its status, which may be empty. */
@@ -129,28 +128,4 @@ export async function readUnrepeatedText(
   // Without --only, the command would also dismiss the work that the manual run hasn't done.
   const dismiss = `carillon jobs dismiss --job ${visible(job)}${total + earlier > 1 ? ' --only DUE' : ''}`;
   return `${listed}A manual run succeeded at ${time(manualAt)}. If it did the same work, dismiss that work instead: ${dismiss}\n`;
-}
-
-/** Returns a warning for each of these jobs whose deletion removes work from the list. */
-export async function owedWorkWarnings(
-  client: ApiClient,
-  names: readonly string[],
-): Promise<ReadonlyMap<string, string>> {
-  const warnings = new Map<string, string>();
-  for (const name of names) {
-    const answer = await client.send({
-      method: 'GET',
-      path: jobPath(name, '?health=true'),
-      about: `job ${visible(name)}`,
-    });
-    if (answer.status !== 200) continue;
-    const { not_repeated: listed = 0, waiting_deliveries: waiting = 0 } = objectIn(answer);
-    const undo = `To restore the job with its work: carillon jobs undo ${visible(name)}`;
-    if (listed + waiting > 0)
-      warnings.set(
-        name,
-        `Warning: ${visible(name)} still has ${quantity(listed + waiting, 'run')} not done. ${undo}\n`,
-      );
-  }
-  return warnings;
 }

@@ -7,11 +7,10 @@ import { eachAtOnce } from '../../client/each-at-once.ts';
 import { withStoredIds } from '../../crontabs/piped-crontabs.ts';
 import { type ApiOptions, addApiOptions, addSelector, answersYes, collect } from '../../program/shared.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
-import { plannedRunWarnings } from '../../runs/planned-runs.ts';
-import { owedWorkWarnings } from '../../runs/unrepeated.ts';
 import { Progress, painter } from '../../show/table.ts';
 import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
+import { describePrunedWork, readRemainingWork } from '../remaining-work.ts';
 import { refuseFormerNames } from '../rename.ts';
 import { withUndoneDeletions } from './deleted-jobs.ts';
 import { findFirstRuns } from './first-runs.ts';
@@ -198,8 +197,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);
-    for (const read of [plannedRunWarnings, owedWorkWarnings])
-      host.output.error([...(await read(client, plan.prunes.flat())).values()].join(''));
+    const prunedWork = await readRemainingWork(client, plan.prunes.flat());
+    const aboutPruned = prunedWork.map(describePrunedWork).join('');
     const unsupported = new UnsupportedJobs();
     for (const job of jobs) unsupported.addJson(job);
     const warnings = await warningsOf(client, jobs, host, {
@@ -208,7 +207,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
       stored,
       withOffsets: relevant,
     });
-    report(read.warnings + settings.notes + unsupported.notes + warnings, options, host);
+    report(aboutPruned + read.warnings + settings.notes + unsupported.notes + warnings, options, host);
     if (!dryRun && options.yes !== true) warnOfRunCounts(rehearsals, host);
     if (dryRun || !(yes || (await isConfirmed(plan, host)))) {
       if (json) host.output.out(`${planJson(plan, rehearsals, false, [])}\n`);
