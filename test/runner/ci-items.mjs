@@ -14,13 +14,6 @@ const skipsCases = (file) => /^import .*\/sample\.ts';$/m.test(readFileSync(join
 export const filesInRotation = () =>
   testFiles().filter((file) => !hasMark(file, 'guarantee') && (!tiers.ci.includes(file) || skipsCases(file)));
 
-/**
- * These tests load all cores on purpose, so nothing runs beside them, and they only run when they are due.
- *
- * @param {string} name
- */
-export const runsAlone = (name) => hasMark(name, 'load');
-
 const npmTest = ['npm', 'test', '--'];
 
 /** The commands that run in the stand-in for macOS: always, or as items of the rotation. */

@@ -7,10 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensure } from '../../src/packaging/build/ensure.mjs';
-import { filesInRotation, guarantees, inStandIn, runsAlone } from './ci-items.mjs';
-import { inParallel } from './in-parallel.mjs';
+import { filesInRotation, guarantees, inStandIn } from './ci-items.mjs';
 import { failure, isGreen, row, summaryLines } from './results.mjs';
-import { lastMinute, rotation } from './rotation.mjs';
+import { lastMinute, Rotation, workers } from './rotation.mjs';
 import { chooseSeed } from './seed.mjs';
 import { mutantNames, root } from './test-files.mjs';
 
@@ -23,9 +22,6 @@ const options = {
 const { values: given, positionals: earlierReports } = parseArgs({ options, allowPositionals: true });
 
 const minutesSpent = () => (Number(given['spent-seconds']) + process.uptime()) / 60;
-
-/** Tests spend more than a third of their time waiting, so three of them keep two cores busy. */
-const concurrentItems = 3;
 
 const readReport = (file, name) =>
   existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [failure(name, 'ended without a result')];
@@ -111,27 +107,27 @@ async function runItem(name) {
   if (hasFailed || result.rows.some(({ firstError }) => firstError !== '')) console.log(result.output);
 }
 
-async function runAll() {
-  const today = new Date();
-  const tests = [...filesInRotation(), ...Object.keys(inStandIn.inRotation)];
-  const { due, others } = rotation({ tests, mutants: mutantNames() }, today);
+async function runAll(seed) {
+  const items = { tests: [...filesInRotation(), ...Object.keys(inStandIn.inRotation)], mutants: mutantNames() };
+  const rotation = new Rotation(items, seed);
   const always = [...guarantees(), ...Object.keys(inStandIn.always)];
   console.log(`guarantees: ${guarantees().join(', ')}`);
-  console.log(`due on ${today.toISOString().slice(0, 10)}: ${due.join(', ')}`);
   await ensure();
-  const notStarted = others.filter(runsAlone);
-  for (const name of due.filter(runsAlone)) await runItem(name);
-  const shared = [...always, ...due, ...others].filter((name) => !runsAlone(name));
-  await inParallel(shared, concurrentItems, async (name) => {
-    const limit = always.includes(name) ? Infinity : lastMinute[due.includes(name) ? 'due' : 'others'];
-    if (minutesSpent() < limit) await runItem(name);
-    else notStarted.push(name);
-  });
-  rows.push(...notStarted.map((name) => row(name, { skipped: 1 })));
-  for (const [title, names] of Object.entries({ 'due on other days': others, 'due today': due })) {
-    const left = notStarted.filter((name) => names.includes(name));
-    if (left.length > 0)
-      console.log(`no time for ${left.length} of ${names.length} items ${title}: ${left.join(', ')}`);
+  for (const name of rotation.alone) await runItem(name);
+  const hasTime = () => minutesSpent() < lastMinute.starting;
+  const work = async (kind) => {
+    while (always.length > 0) await runItem(always.shift());
+    while (hasTime()) {
+      const name = rotation.take(kind);
+      if (name === undefined) return;
+      await runItem(name);
+    }
+  };
+  await Promise.all(workers.map(work));
+  for (const [kind, names] of Object.entries(rotation.remaining)) {
+    rows.push(...names.map((name) => row(name, { skipped: 1 })));
+    if (names.length > 0)
+      console.log(`no time for ${names.length} of ${items[kind].length} ${kind}: ${names.join(', ')}`);
   }
 }
 
@@ -140,5 +136,5 @@ process.env.TEST_SEED = seed;
 console.log(`seed ${seed}, Node.js ${process.versions.node}`);
 if (given.node !== undefined && !process.versions.node.startsWith(`${given.node}.`))
   rows.push(failure(`Node.js ${given.node}`, 'is missing. Install it, or micromamba, with which .ci/install gets it'));
-await runAll().catch((error) => rows.push(failure('the test run', error.message)));
+await runAll(seed).catch((error) => rows.push(failure('the test run', error.message)));
 process.stdout.write(`${summaryLines(rows, seed).join('\n')}\n`, () => process.exit(isGreen(rows) ? 0 : 1));

@@ -1,44 +1,60 @@
 import { createHash } from 'node:crypto';
-
-/** Each item of the rotation is due on one of this many consecutive days. */
-export const cycleDays = 4;
+import { hasMark } from './tiers.mjs';
 
 /** The minutes of `.ci/run` after which no more items of the rotation start, and after which everything is stopped. */
-export const lastMinute = { others: 30, due: 35, running: 80 };
+export const lastMinute = { starting: 35, running: 80 };
 
-const dayMs = 86_400_000;
-const hashOf = (name) => createHash('sha256').update(name).digest().readUInt32BE();
+/** A test that loads all cores delays everything else, so it only runs for one in this many seeds. */
+export const seedsPerLoadTest = 4;
 
-/** The multiples of this number spread evenly between 0 and 1, however many of them are taken. */
-const goldenRatio = (Math.sqrt(5) - 1) / 2;
-
-/**
- * Returns the names that are due on a day. All days get the same number. Their order begins elsewhere in each cycle, so
- * each name gets its turn, however few of them fit.
- *
- * @param {readonly string[]} names
- * @param {number} day
- */
-function dueOn(names, day) {
-  const hashes = new Map(names.map((name) => [name, hashOf(name)]));
-  const ordered = names.toSorted((a, b) => hashes.get(a) - hashes.get(b));
-  const due = ordered.filter((_, at) => Math.floor((at * cycleDays) / ordered.length) === day % cycleDays);
-  const cycle = Math.floor(day / cycleDays);
-  const start = Math.floor(((cycle * goldenRatio) % 1) * due.length);
-  return [...due.slice(start), ...due.slice(0, start)];
-}
+/** @typedef {'tests' | 'mutants'} Kind */
 
 /**
- * Splits the items into those that are `due` on this date (in UTC), and the `others`, which run if there is time left.
- * Tests come first, because they find bugs in the product, while mutants only find gaps in the tests.
+ * The kind of item that each concurrent worker prefers. Tests spend more than a third of their time waiting, so three
+ * workers keep two cores busy. With their own worker, mutants get a third of the time, however slow the tests are.
  *
- * @param {{ tests: readonly string[], mutants: readonly string[] }} items
- * @param {Date} date
+ * @type {readonly Kind[]}
  */
-export function rotation({ tests, mutants }, date) {
-  const today = Math.floor(date.getTime() / dayMs);
-  /** @param {readonly number[]} days */
-  const itemsOf = (days) => [tests, mutants].flatMap((names) => days.flatMap((day) => dueOn(names, day)));
-  const otherDays = Array.from({ length: cycleDays - 1 }, (_, at) => today + 1 + at);
-  return { due: itemsOf([today]), others: itemsOf(otherDays) };
+export const workers = ['mutants', 'tests', 'tests'];
+
+/**
+ * @param {string} name
+ * @param {string} seed
+ */
+const rankOf = (name, seed) => createHash('sha256').update(`${seed} ${name}`).digest().readUInt32BE();
+
+/** The items of the rotation, in an order that only depends on the seed, which `.ci/run` derives from the commit. */
+export class Rotation {
+  /** The tests that load all cores and are due for this seed. Nothing may run beside them. */
+  alone;
+  #leftOut;
+  #waiting;
+
+  /**
+   * @param {Readonly<Record<Kind, readonly string[]>>} items
+   * @param {string} seed
+   */
+  constructor({ tests, mutants }, seed) {
+    /** @param {readonly string[]} names */
+    const shuffle = (names) => names.toSorted((a, b) => rankOf(a, seed) - rankOf(b, seed));
+    const loadTests = shuffle(tests.filter((name) => hasMark(name, 'load')));
+    this.alone = loadTests.filter((name) => rankOf(name, seed) % seedsPerLoadTest === 0);
+    this.#leftOut = loadTests.filter((name) => !this.alone.includes(name));
+    this.#waiting = { tests: shuffle(tests.filter((name) => !loadTests.includes(name))), mutants: shuffle(mutants) };
+  }
+
+  /**
+   * Returns the next item of this kind or, if none is left, of the other one.
+   *
+   * @param {Kind} preferred
+   */
+  take(preferred) {
+    const { tests, mutants } = this.#waiting;
+    return this.#waiting[preferred].shift() ?? tests.shift() ?? mutants.shift();
+  }
+
+  /** The items that haven't been started. */
+  get remaining() {
+    return { tests: [...this.#waiting.tests, ...this.#leftOut], mutants: [...this.#waiting.mutants] };
+  }
 }

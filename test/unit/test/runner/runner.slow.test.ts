@@ -219,14 +219,14 @@ describe('the last part of .ci/run', { timeout: 240_000 }, () => {
   ])('reports that the stand-in for macOS %s, even if it is late', (_, code, total, line) => {
     appendFileSync(path.join(project.path, 'test/runner/ci-items.mjs'), 'inStandIn.always = { macOS: [] };');
     project.write('test/macos/run', `echo the reason >&2; exit ${code}`);
-    const result = run('ci', '--spent-seconds', String(lastMinute.due * 60), 'earlier');
+    const result = run('ci', '--spent-seconds', String(lastMinute.starting * 60), 'earlier');
     expect(result).toMatchObject({ total, stdout: expect.stringContaining(line) });
   });
 
   it('only runs the guarantees if it is late, and names what it leaves out', () => {
-    const { status, stdout, total } = run('ci', '--spent-seconds', String(lastMinute.due * 60), 'earlier');
+    const { status, stdout, total } = run('ci', '--spent-seconds', String(lastMinute.starting * 60), 'earlier');
     expect([status, total]).toEqual([0, '11 passed, 0 failed, 1 skipped']);
-    expect(stdout).toMatch(/^no time for 1 of 1 items .*: undetected$/m);
+    expect(stdout).toMatch(/^no time for 1 of 1 mutants: undetected$/m);
   });
 
   it('counts a stopped guarantee, a missing report and a wrong version of Node.js as failures', () => {
