@@ -88,10 +88,12 @@ function copySources(filter) {
   return tree;
 }
 
+/** Simulations use no recordings, which take long to copy. */
+const copyForSimulation = () => copySources((path) => path !== join(root, 'test', 'fixtures'));
+
 /** Creates a copy of the sources with the patch. The original sources are never changed. */
 function mutatedTree(patch) {
-  // Simulations use no recordings, which take long to copy.
-  const tree = copySources((path) => path !== join(root, 'test', 'fixtures'));
+  const tree = copyForSimulation();
   const applied = gitApply(tree, patch);
   if (applied.status === 0) return tree;
   fs.rmSync(tree, { recursive: true });
@@ -135,18 +137,33 @@ function spawnTests(tree, args, settings) {
 /** A patch for the model names a saved scenario that detects it, because seeds change with the generator. */
 const scenarioFor = (patch) => /^Scenario: (.+)$/m.exec(fs.readFileSync(patch, 'utf8'))?.[1];
 
-/** Null if the simulation never runs the changed code. */
-async function hunt(patch) {
-  const tree = mutatedTree(patch);
+/** Searches for a seed that detects the patch. Null if the simulation never runs the changed code. */
+const hunt = (patch) =>
+  simulate(mutatedTree(patch), patch, {
+    HUNT_KNOWN_SEED: knownSeeds[basename(patch, '.patch')],
+    HUNT_SCENARIO: scenarioFor(patch),
+    HUNT_CPU_SECONDS: cpuSecondsFor(patch),
+  });
+
+/** Whether the unchanged sources pass the seed that has failed with the patch. Seed 0 is the scenario of the patch. */
+async function passesWithout(patch, seed) {
+  const outcome = await simulate(copyForSimulation(), patch, {
+    HUNT_KNOWN_SEED: String(seed),
+    HUNT_SCENARIO: seed === 0 ? scenarioFor(patch) : undefined,
+    HUNT_CPU_SECONDS: '0',
+  });
+  return outcome.failure === null && outcome.ownFailure === null && outcome.unended === null;
+}
+
+/** Runs the simulation for this patch in a copy of the sources, and deletes the copy. */
+async function simulate(tree, patch, variables) {
   const report = join(tree, 'hunt.json');
   const env = {
     ...process.env,
     HUNT_REPORT: report,
-    HUNT_KNOWN_SEED: knownSeeds[basename(patch, '.patch')],
-    HUNT_SCENARIO: scenarioFor(patch),
     HUNT_SEED: options.seed,
     HUNT_STORM: stormFor(patch),
-    HUNT_CPU_SECONDS: cpuSecondsFor(patch),
+    ...variables,
   };
   const run = async (folder, modules) => {
     if (!changedFiles(patch).some((path) => modules.includes(path))) return null;
@@ -164,32 +181,66 @@ async function hunt(patch) {
   }
 }
 
+/** Runs Vitest in a copy of the sources, and returns its exit code, its results for each file, and those of all tests. */
+async function runTestsIn(tree, args) {
+  const report = join(tree, 'report.json');
+  fs.rmSync(report, { force: true });
+  const all = ['--root', tree, '--reporter=json', `--outputFile=${report}`, ...args];
+  const env = { ...process.env, TEST_SEED: options.seed };
+  const status = isInterrupted ? 1 : await endOfGroup(spawnTests(tree, all, { env, stdio: 'ignore' }));
+  const files = fs.existsSync(report) ? JSON.parse(fs.readFileSync(report, 'utf8')).testResults : [];
+  const tests = files.flatMap(({ name, assertionResults }) =>
+    assertionResults.map((test) => ({ ...test, file: name })),
+  );
+  return { status, files, tests };
+}
+
+const asPattern = (text) => text.replaceAll(/[^\w ]/g, '\\$&');
+
+/**
+ * Whether the unchanged sources pass the tests that have failed with a patch. These are first tried alone, which is much
+ * faster. But a test may depend on earlier ones of its file, and a run that didn't end names no test.
+ */
+async function passWithoutPatch(tree, paths, failed) {
+  if (failed.length > 0) {
+    const pattern = failed.map(({ fullName }) => asPattern(fullName)).join('|');
+    const { status, tests } = await runTestsIn(tree, [
+      ...new Set(failed.map(({ file }) => file)),
+      `--testNamePattern=${pattern}`,
+    ]);
+    const passed = new Set(tests.filter((test) => test.status === 'passed').map(({ fullName }) => fullName));
+    if (status === 0 && failed.every(({ fullName }) => passed.has(fullName))) return true;
+  }
+  const { status } = await runTestsIn(tree, ['--bail=1', ...paths]);
+  return status === 0;
+}
+
+/** Prints the result for a patch, and returns whether the tests have detected the change. */
+async function isFoundByTests(tree, patch, paths) {
+  if (gitApply(tree, patch).status !== 0) throw new Error(`${patch} does not apply to the sources`);
+  // Only `--tests` lists all tests that detect a change. Otherwise, the first one is enough.
+  const bail = options.tests === undefined ? ['--bail=1'] : [];
+  const { status, files, tests } = await runTestsIn(tree, [...bail, ...paths]);
+  gitApply(tree, patch, '--reverse');
+  const broken = files.find((file) => file.status === 'failed' && file.assertionResults.length === 0);
+  if (broken !== undefined) throw new Error(`${patch}: ${broken.name} can't be loaded: ${broken.message}`);
+  const failed = tests.filter((test) => test.status === 'failed');
+  const isFound = status !== 0 && (await passWithoutPatch(tree, paths, failed));
+  if (isInterrupted) return false;
+  const name = basename(patch, '.patch').padEnd(34);
+  if (status === 0) console.log(`${name} NOT FOUND`);
+  else console.log(`${name} ${isFound ? 'found' : "NOT PROVED: the tests don't pass without the patch either"}`);
+  for (const { title } of failed) console.log(`    ${title}`);
+  if (status !== 0 && failed.length === 0) console.log('    (the tests were not completed)');
+  return isFound;
+}
+
 /** Runs the tests with each patch in the same copy of the sources, because Vitest then reuses the unchanged modules. */
 async function missedByTests(patches, paths) {
   const tree = copySources();
-  const report = join(tree, 'report.json');
-  // Only `--tests` lists all tests that detect a change. Otherwise, the first one is enough.
-  const bail = options.tests === undefined ? ['--bail=1'] : [];
-  const args = ['--root', tree, '--reporter=json', `--outputFile=${report}`, ...bail, ...paths];
-  const env = { ...process.env, TEST_SEED: options.seed };
   let missed = 0;
   try {
-    for (const patch of patches) {
-      if (gitApply(tree, patch).status !== 0) throw new Error(`${patch} does not apply to the sources`);
-      fs.rmSync(report, { force: true });
-      const status = isInterrupted ? 1 : await endOfGroup(spawnTests(tree, args, { env, stdio: 'ignore' }));
-      if (isInterrupted) return patches.length;
-      gitApply(tree, patch, '--reverse');
-      const files = fs.existsSync(report) ? JSON.parse(fs.readFileSync(report, 'utf8')).testResults : [];
-      const broken = files.find((file) => file.status === 'failed' && file.assertionResults.length === 0);
-      if (broken !== undefined) throw new Error(`${patch}: ${broken.name} can't be loaded: ${broken.message}`);
-      const tests = files.flatMap((file) => file.assertionResults);
-      const failed = tests.filter((test) => test.status === 'failed').map(({ title }) => title);
-      if (status !== 0 && failed.length === 0) failed.push('(the tests were not completed)');
-      console.log(`${basename(patch, '.patch').padEnd(34)} ${failed.length === 0 ? 'NOT FOUND' : 'found'}`);
-      for (const title of failed) console.log(`    ${title}`);
-      if (failed.length === 0) missed += 1;
-    }
+    for (const patch of patches) if (!(await isFoundByTests(tree, patch, paths))) missed += 1;
   } finally {
     fs.rmSync(tree, { recursive: true });
   }
@@ -250,7 +301,13 @@ async function missedBySimulation(patches) {
       return;
     }
     const outcome = await hunt(patch);
-    if (!printResult(patch, outcome)) missed += 1;
+    const seed = outcome?.failure?.seed;
+    if (seed !== undefined && !(await passesWithout(patch, seed))) {
+      console.log(
+        `${basename(patch, '.patch').padEnd(34)} NOT PROVED: seed ${seed} doesn't pass without the patch either`,
+      );
+      missed += 1;
+    } else if (!printResult(patch, outcome)) missed += 1;
     else if (options.record && options.patch === undefined) recordSeed(patch, outcome.failure.seed);
   });
   return missed;
