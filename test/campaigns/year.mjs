@@ -3,17 +3,20 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { anyWord, readOptions, refuse, runTests } from './campaign.mjs';
+import { buildRelease, previousRelease } from './earlier-releases.mjs';
 
 const { short, clone, upgrade } = readOptions('npm run campaign year -- [options]', {
   short: { about: 'only play January' },
-  upgrade: { about: 'let trouble accumulate for a month with --clone, upgrade, and count the messages of a day' },
+  upgrade: {
+    about:
+      'let trouble accumulate for a month with the previous release or --clone, upgrade, and count the messages of a day',
+  },
   clone: { placeholder: 'FOLDER', pattern: anyWord, about: 'test the release that is built in this clone' },
 });
 const folder = clone === undefined ? '' : resolve(clone);
 if (folder !== '' && !existsSync(resolve(folder, 'dist/bundle')))
   refuse(`${folder} has no build: run npm run build there`);
-if (upgrade && folder === '') refuse('--upgrade needs --clone with the previous release');
 await runTests(`test/cluster/${upgrade ? 'year-upgrade' : 'year.guarantee'}.test.ts`, {
   YEAR_DAYS: short ? '31' : '365',
-  YEAR_CLONE: folder,
+  YEAR_CLONE: upgrade && folder === '' ? buildRelease(previousRelease) : folder,
 });

@@ -1,0 +1,92 @@
+// `npm run campaign release`: runs all test files and mutants, the upgrade, the packages and Docker. It continues where
+// it has stopped, and fails while an item hasn't passed.
+import { spawn, spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join, resolve } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
+import { root } from '../runner/test-files.mjs';
+import { anyWord, endOfGroup, endSignals, readOptions, refuse } from './campaign.mjs';
+import { findObjection, releaseItems } from './release-items.mjs';
+
+const options = readOptions('npm run campaign release -- [options]', {
+  status: { about: 'only show on which commit each item has passed' },
+  only: {
+    placeholder: 'PATTERN',
+    pattern: anyWord,
+    about: 'only run the items whose names match this regular expression, even if they have passed',
+  },
+});
+
+const git = (...args) => spawnSync('git', args, { cwd: root, encoding: 'utf8' }).stdout.trim();
+const readJson = (file) => (fs.existsSync(file) ? JSON.parse(fs.readFileSync(file, 'utf8')) : null);
+
+const { version } = readJson(join(root, 'package.json'));
+const folder = resolve(root, git('rev-parse', '--git-path', `carillon-release-${version}`));
+const passesFile = join(folder, 'passes.json');
+const history = new Set(git('rev-list', 'HEAD').split('\n'));
+/** The commit on which each item has passed. A commit of another branch proves nothing about this one. */
+const passes = new Map(Object.entries(readJson(passesFile) ?? {}).filter(([, commit]) => history.has(commit)));
+
+function savePasses() {
+  fs.writeFileSync(`${passesFile}.new`, JSON.stringify(Object.fromEntries(passes), null, 2));
+  fs.renameSync(`${passesFile}.new`, passesFile);
+}
+
+let isInterrupted = false;
+for (const signal of endSignals) process.on(signal, () => (isInterrupted = true));
+
+/** Returns why the item hasn't passed, and the file with its output. */
+async function runItem({ name, command }) {
+  const report = join(folder, 'report.json');
+  const log = join(folder, `${name.replaceAll(/[^\w.]+/g, '-')}.log`);
+  fs.rmSync(report, { force: true });
+  const descriptor = fs.openSync(log, 'w');
+  const env = { ...process.env, REPORT: report };
+  const child = spawn('/bin/sh', ['-c', command], {
+    cwd: root,
+    env,
+    detached: true,
+    stdio: ['ignore', descriptor, descriptor],
+  });
+  const status = await endOfGroup(child);
+  fs.closeSync(descriptor);
+  const output = stripVTControlCharacters(fs.readFileSync(log, 'utf8'));
+  return { objection: findObjection(status, output, readJson(report)), log };
+}
+
+async function runItems(items) {
+  fs.mkdirSync(folder, { recursive: true });
+  for (const item of items) {
+    if (isInterrupted) return;
+    if (git('status', '--porcelain') !== '')
+      refuse('the clone has uncommitted changes, so no commit would have passed');
+    const commit = git('rev-parse', 'HEAD');
+    // An earlier pass must not survive a repetition that fails or is interrupted.
+    passes.delete(item.name);
+    savePasses();
+    const { objection, log } = await runItem(item);
+    if (objection === null && !isInterrupted) passes.set(item.name, commit);
+    savePasses();
+    console.log(
+      passes.has(item.name)
+        ? `passed: ${item.name}`
+        : `FAILED: ${item.name}: ${objection ?? 'interrupted'}; see ${log}`,
+    );
+  }
+}
+
+function chooseItems(items) {
+  if (options.only === undefined) return items.filter(({ name }) => !passes.has(name));
+  const pattern = new RegExp(options.only);
+  const chosen = items.filter(({ name }) => pattern.test(name));
+  return chosen.length > 0 ? chosen : refuse(`no item matches '${options.only}'`);
+}
+
+const items = releaseItems();
+if (!options.status) await runItems(chooseItems(items));
+const passed = items.filter(({ name }) => passes.has(name));
+const missing = items.filter(({ name }) => !passes.has(name));
+for (const { name } of passed) console.log(`${passes.get(name).slice(0, 9)}   ${name}`);
+for (const { name } of missing) console.log(`NOT PASSED  ${name}`);
+console.log(`${passed.length} of ${items.length} items have passed`);
+process.exitCode = missing.length === 0 ? 0 : 1;

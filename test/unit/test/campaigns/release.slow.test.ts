@@ -1,0 +1,109 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { filesOfCampaigns, findObjection, releaseItems } from '../../../campaigns/release-items.mjs';
+import { mutantNames, testFiles } from '../../../runner/test-files.mjs';
+import { stemOf } from '../../../runner/tiers.mjs';
+import { readText, repository } from '../../../support/repository/source-tree.ts';
+import { TemporaryFolder } from '../../../support/temporary-folder.ts';
+
+describe('the items of a release', () => {
+  const names = releaseItems().map(({ name }) => name);
+
+  it('contain each mutant, the packages, the upgrade and Docker', () => {
+    const mutants = mutantNames().map((name) => `mutant ${name}`);
+    expect(names).toEqual(expect.arrayContaining([...mutants, 'packages', 'campaign upgrade', 'campaign docker']));
+  });
+
+  it('contain each test file, or a campaign that runs it', () => {
+    const others = testFiles().filter((file) => !names.includes(file));
+    expect(others.map(stemOf).sort()).toEqual(Object.values(filesOfCampaigns).flat().sort());
+    for (const [campaign, stems] of Object.entries(filesOfCampaigns)) {
+      const script = readText(`test/campaigns/${campaign.split(' ')[0]}.mjs`);
+      for (const stem of stems) expect(script).toContain(path.basename(stem));
+    }
+  });
+
+  it.each([
+    [0, '', null, null],
+    [0, ' Tests  3 passed | 1 skipped (4)', [{ passed: 3, needed: [] }], null],
+    [1, '', [{ passed: 3, needed: [] }], 'exit code 1'],
+    [0, '', [{ passed: 3, needed: ['java'] }], 'tests were skipped, because they need java'],
+    [1, '', [{ passed: 0, needed: [] }], 'no test has passed'],
+    [0, 'a\ncarillon: skipped the RPM package\n', null, 'skipped the RPM package'],
+    [0, 'a\n      Tests  4 skipped (4)\n', null, 'Tests  4 skipped (4)'],
+  ])('only pass if they have run: exit code %i, output %j, report %j', (status, output, rows, objection) => {
+    expect(findObjection(status, output, rows)).toBe(objection);
+  });
+});
+
+describe('npm run campaign release', () => {
+  /** A clone with two items. The second passes while the file `works` exists. */
+  let project: TemporaryFolder;
+  const git = (...args: readonly string[]): string =>
+    execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@localhost', ...args], {
+      cwd: project.path,
+      encoding: 'utf8',
+    });
+
+  function commit(): string {
+    git('add', '--all');
+    git('commit', '--quiet', '--message=Change');
+    return git('rev-parse', 'HEAD').slice(0, 9);
+  }
+
+  const release = (...args: readonly string[]) =>
+    spawnSync(process.execPath, ['test/campaigns/main.mjs', 'release', ...args], {
+      cwd: project.path,
+      encoding: 'utf8',
+    });
+
+  beforeEach(() => {
+    project = new TemporaryFolder();
+    for (const folder of ['test/runner', 'test/campaigns'])
+      cpSync(path.join(repository, folder), path.join(project.path, folder), { recursive: true });
+    project.write('package.json', { version: '1.0.0' });
+    project.write('src/packaging/build/ensure.mjs', 'export async function ensure() {}');
+    project.write(
+      'test/campaigns/release-items.mjs',
+      `export const releaseItems = () => [{ name: 'a', command: 'true' }, { name: 'b', command: 'test -e works' }];
+      export const findObjection = (status) => (status === 0 ? null : 'it fails');`,
+    );
+    git('init', '--quiet');
+  });
+  afterEach(() => project.remove());
+
+  it('fails until each item has passed, continues with the rest, and names the commits', () => {
+    const first = commit();
+    expect(release()).toMatchObject({ status: 1, stdout: expect.stringContaining(`${first}   a\nNOT PASSED  b\n`) });
+    project.write('works', '');
+    const second = commit();
+    expect(release('--status').status).toBe(1);
+    const stdout = `passed: b\n${first}   a\n${second}   b\n2 of 2 items have passed\n`;
+    expect(release()).toMatchObject({ status: 0, stdout });
+  });
+
+  it('forgets a pass if its repetition fails', () => {
+    project.write('works', '');
+    commit();
+    release();
+    project.delete('works');
+    commit();
+    expect(release('--only', '^b').stdout).toMatch(/^FAILED: b: it fails/);
+    expect(release('--status').status).toBe(1);
+  });
+
+  it('counts no passes of other branches or releases, and refuses uncommitted changes', () => {
+    commit();
+    project.write('works', '');
+    expect(release()).toMatchObject({ status: 2, stderr: expect.stringContaining('uncommitted changes') });
+    commit();
+    expect(release().status).toBe(0);
+    project.write('package.json', { version: '1.1.0' });
+    commit();
+    expect(release('--status').stdout).toContain('0 of 2 items');
+    git('checkout', '--quiet', 'HEAD~2');
+    expect(release('--status').stdout).toContain('0 of 2 items');
+  });
+});
