@@ -19,12 +19,12 @@ beforeEach(() => {
   project.write('src/packaging/build/ensure.mjs', 'export async function ensure() {}');
   project.write('vitest.config.ts', "export default { cacheDir: 'cache', test: { globals: true } };");
   // The bundler would inline a plain number, and leave out its file.
-  project.write('src/number.ts', 'export const number = Math.abs(1);\n');
+  project.write('src/number.ts', 'export const number = JSON.parse("1");\n');
 });
 afterEach(() => project.remove());
 
 function testMutant(header: string) {
-  const change = '@@ -1 +1 @@\n-export const number = Math.abs(1);\n+export const number = Math.abs(2);\n';
+  const change = '@@ -1 +1 @@\n-export const number = JSON.parse("1");\n+export const number = JSON.parse("2");\n';
   project.write(`${mutantFolder}/two.patch`, `Is two.\n${header}\n--- a/src/number.ts\n+++ b/src/number.ts\n${change}`);
   const settings = { cwd: project.path, env: { PATH: process.env.PATH }, encoding: 'utf8' } as const;
   const { status, stdout, stderr } = spawnSync(process.execPath, ['test/campaigns/sim-mutants.mjs'], settings);
