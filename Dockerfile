@@ -1,6 +1,6 @@
-# Compiles Carillon, and removes everything that isn't needed to run it. The lists of development and optional packages
-# in package.json are removed too, because `npm install` wouldn't install packages from these lists. Images that are
-# based on this one can then add such packages.
+# Compiles Carillon, and removes everything that isn't needed to run it. The list of development packages in
+# package.json is removed too, because `npm install` wouldn't install packages from this list. Images that are based on
+# this one can then add such packages.
 FROM node:24-trixie-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
@@ -14,7 +14,7 @@ COPY actors actors
 ARG CARILLON_BUILD
 RUN node src/packaging/build/ensure.mjs \
  && npm prune --omit=dev --no-audit --no-fund \
- && npm pkg delete devDependencies peerDependencies peerDependenciesMeta \
+ && npm pkg delete devDependencies \
  && mkdir data
 
 FROM node:24-trixie-slim

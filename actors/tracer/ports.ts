@@ -3,6 +3,7 @@ import { version } from '../../src/common/version.ts';
 import type { TraceServer } from '../../src/config/telemetry.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
 import { SendLater, SendRefused } from '../../src/notifications/outbox.ts';
+import { systemRoots } from '../../src/platform/system-roots.ts';
 import type { TracerConfig, TracerPorts } from './actor.ts';
 import {
   type Rejection,
@@ -84,7 +85,7 @@ export class GrpcCalls {
 
   #connected(fail: (error: Error) => void): ClientHttp2Session {
     if (this.#session !== null && !this.#session.closed && !this.#session.destroyed) return this.#session;
-    const session = connect(this.#origin);
+    const session = connect(this.#origin, { ca: systemRoots() });
     // Without this listener, the error would end the thread. The affected call reports the error as well.
     session.on('error', fail);
     session.on('close', () => {

@@ -82,6 +82,13 @@ job() {
   debian carillon jobs run "$1" --wait >&2
   debian carillon logs "$1"
 }
+# Whether the node can load the client of each broker, which then misses its settings.
+loads_clients() {
+  for executor in gcppubsub grpc kafka nats rabbitmq; do
+    printf 'name: %s\nschedule: "@manually"\nexecutor: %s\n' "$executor" "$executor" | debian carillon jobs apply --yes -f - >&2
+    debian carillon jobs run "$executor" --wait 2>&1 | grep -qE 'is empty|missing project' || return 1
+  done
+}
 warnings() { grep -c 'A JOB THAT CLEANS UP' "$root/log" || true; }
 # Checks that a job that empties its working directory and its home harms no data. The node must be running.
 cleans_up() {
@@ -137,6 +144,7 @@ holds 'an upgrade keeps settings' grep -q 'log-level: debug' "$root/etc/carillon
 start
 holds 'an upgrade keeps jobs and history' [ "$(debian carillon logs hello)" = carillon ]
 holds 'an upgrade keeps the files of jobs' [ "$(job files 'echo $(cat report ~/.netrc)')" = 'a b' ]
+holds 'the executors for brokers work after an upgrade' loads_clients
 holds 'the node warns that jobs start in the data directory' [ "$(warnings)" = 1 ]
 stop
 # The steps of the warning.

@@ -3,6 +3,7 @@ import { cpSync, existsSync, readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
+import { errorsWithoutSettings } from '../support/api/client-calls.ts';
 import { withNode } from '../support/processes/node-process.ts';
 import { onlyInFull } from '../support/sample.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
@@ -38,6 +39,14 @@ async function expectToWork(carillon: string): Promise<void> {
     const command = ['jobs', 'run', 'hello', '--wait'];
     await run(carillon, command, { env: { ...process.env, CARILLON_API: node.url } });
     expect(await dkron.executions('hello')).toMatchObject([{ success: true, output: 'installed\n' }]);
+    for (const [executor, error] of Object.entries(errorsWithoutSettings)) {
+      await dkron.create({ name: executor, executor, executor_config: {} });
+      const ended = run(carillon, ['jobs', 'run', executor, '--wait'], {
+        env: { ...process.env, CARILLON_API: node.url },
+      });
+      await expect(ended).rejects.toThrow();
+      expect(await dkron.executions(executor)).toMatchObject([{ output: expect.stringContaining(error) }]);
+    }
     expect((await node.request({ method: 'GET', path: '/ui/' })).text).toContain('<div id="root">');
   });
 }

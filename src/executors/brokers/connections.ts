@@ -10,6 +10,8 @@ export interface ConnectionKind<Settings, Connection> {
   /** Opens a connection. `lost` must be called if the connection ends without a call of `close`. */
   open(settings: Settings, lost: () => void): Promise<Connection>;
   close(connection: Connection): Promise<void>;
+  /** Whether the connection holds something that others need, so that it is closed when its last execution ends. */
+  closesAfterUse?(settings: Settings): boolean;
 }
 
 interface PooledConnection<Connection> {
@@ -28,6 +30,8 @@ export class Connections<Settings, Connection> {
   /** The open connections. The least recently used one comes first. */
   readonly #pool = new Map<string, PooledConnection<Connection>>();
   readonly #waiting: (() => void)[] = [];
+  /** The connections with `closesAfterUse` that are being closed. */
+  readonly #closing = new Map<string, Promise<void>>();
 
   constructor(kind: ConnectionKind<Settings, Connection>) {
     this.#kind = kind;
@@ -49,15 +53,24 @@ export class Connections<Settings, Connection> {
       });
       return await Promise.race([worked, rejectionBy(signal)]);
     } catch (error) {
-      this.#retire(key, kept);
+      void this.#retire(key, kept);
       throw error;
     } finally {
       this.#release(key, kept);
+      if (!kept.isLost && kept.users === 0 && this.#kind.closesAfterUse?.(settings)) await this.#closeNow(key, kept);
     }
+  }
+
+  async #closeNow(key: string, kept: PooledConnection<Connection>): Promise<void> {
+    const closed = this.#retire(key, kept);
+    this.#closing.set(key, closed);
+    await closed;
+    this.#closing.delete(key);
   }
 
   async #take(key: string, settings: Settings): Promise<PooledConnection<Connection>> {
     for (;;) {
+      if (this.#closing.has(key)) await this.#closing.get(key);
       const found = this.#pool.get(key);
       if (found !== undefined) {
         this.#pool.delete(key);
@@ -77,7 +90,7 @@ export class Connections<Settings, Connection> {
   }
 
   #open(key: string, settings: Settings): PooledConnection<Connection> {
-    const connection = this.#kind.open(settings, () => this.#retire(key, kept));
+    const connection = this.#kind.open(settings, () => void this.#retire(key, kept));
     const kept: PooledConnection<Connection> = { connection, users: 0, isLost: false, idle: null };
     return kept;
   }
@@ -86,30 +99,30 @@ export class Connections<Settings, Connection> {
     if (this.#pool.size < limits.maxConnectionsPerClientKind) return true;
     const idle = [...this.#pool].find(([, { users }]) => users === 0);
     if (idle === undefined) return false;
-    this.#retire(...idle);
+    void this.#retire(...idle);
     return true;
   }
 
   #release(key: string, kept: PooledConnection<Connection>): void {
     kept.users -= 1;
-    if (kept.users === 0 && kept.isLost) this.#close(kept);
+    if (kept.users === 0 && kept.isLost) void this.#close(kept);
     else if (kept.users === 0)
-      kept.idle = setTimeout(() => this.#retire(key, kept), limits.clientConnectionIdleTimeoutMs).unref();
+      kept.idle = setTimeout(() => void this.#retire(key, kept), limits.clientConnectionIdleTimeoutMs).unref();
     this.#waiting.shift()?.();
   }
 
   /** No longer uses the connection for new executions, and closes it when the current executions have ended. */
-  #retire(key: string, kept: PooledConnection<Connection>): void {
+  async #retire(key: string, kept: PooledConnection<Connection>): Promise<void> {
     if (kept.isLost) return;
     kept.isLost = true;
     if (kept.idle !== null) clearTimeout(kept.idle);
     if (this.#pool.get(key) === kept) this.#pool.delete(key);
-    if (kept.users === 0) this.#close(kept);
+    if (kept.users === 0) await this.#close(kept);
   }
 
-  #close({ connection }: PooledConnection<Connection>): void {
+  async #close({ connection }: PooledConnection<Connection>): Promise<void> {
     // The error is ignored: the connection could not be opened, or is already closed.
-    connection.then((open) => this.#kind.close(open)).catch(() => undefined);
+    await connection.then((open) => this.#kind.close(open)).catch(() => undefined);
   }
 }
 

@@ -5,17 +5,19 @@ import { removeAgentVariables } from '../shell/environment.ts';
 import type { ClientMessage } from './runner.ts';
 
 /**
- * Creates the executors that need optional packages. All of them run in a single separate process, which executes the
+ * Creates the executors for brokers and services. All of them run in a single separate process, which executes the
  * script `program`.
  */
 export function createClientExecutors(
   program: URL,
   environment: NodeJS.ProcessEnv = process.env,
 ): Readonly<Record<ClientKind, Executor>> {
+  const { SSL_CERT_FILE: caFile } = environment;
   const host = new HostProcess({
     program,
     settings: null,
-    environment: removeAgentVariables(environment),
+    // Google's library has no setting for CA certificates, and Node.js itself ignores `SSL_CERT_FILE`.
+    environment: { ...(caFile && { NODE_EXTRA_CA_CERTS: caFile }), ...removeAgentVariables(environment) },
     idleMs: pluginLimits.clientHostIdleTimeoutMs,
     printed: 'remarks',
   });

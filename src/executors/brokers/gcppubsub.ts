@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { GoogleAuth } from 'google-auth-library';
 import { decodeBase64 } from '../../encoding/bytes.ts';
 import { type Fetch, fetchThroughProxy } from '../../http/proxied-fetch.ts';
-import { type Client, type ClientCall, type Config, messageOf } from '../plugins/optional-packages.ts';
+import { type Client, type ClientCall, type Config, messageOf } from './client.ts';
 
 /** Returns the headers that authorize a request to Google. */
 export interface Authorizer {

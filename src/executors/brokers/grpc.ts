@@ -18,7 +18,7 @@ import {
 } from '@bufbuild/protobuf/wkt';
 import { credentials, Client as GrpcConnection, Metadata, status } from '@grpc/grpc-js';
 import { exchange, GrpcFailure, messagesOfAnySize } from '../plugins/grpc-exchange.ts';
-import { type Client, type Config, messageOf } from '../plugins/optional-packages.ts';
+import { type Client, type Config, messageOf } from './client.ts';
 import { Connections } from './connections.ts';
 
 interface Request {

@@ -2,13 +2,15 @@ import { isIP } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { connect, type NatsConnection, PermissionViolationError } from '@nats-io/transport-node';
-import { type Client, type Config, messageOf } from '../plugins/optional-packages.ts';
+import { systemRoots } from '../../platform/system-roots.ts';
+import { type Client, type Config, messageOf } from './client.ts';
 import { Connections } from './connections.ts';
 
 interface Settings {
   readonly servers: string[];
   readonly user?: string;
   readonly pass?: string;
+  readonly token?: string;
   readonly isTls: boolean;
 }
 
@@ -20,8 +22,7 @@ export function createNatsClient(): Client {
       const options = { ...settings, name: 'carillon', reconnect: false, timeout: connectMs };
       const overTls = () => connect({ ...options, tls: tlsFor(settings.servers) });
       // The server may require TLS even if the URL doesn't mention it.
-      const orOverTls = (error: unknown) =>
-        messageOf(error).includes('Host: localhost.') ? overTls() : Promise.reject(error);
+      const orOverTls = (error: unknown) => (isAboutCertificate(error) ? overTls() : Promise.reject(error));
       const server = await (isTls ? overTls() : connect(options).catch(orOverTls));
       void server.closed().then(lost);
       const connection: Connection = { server, listeners: new Set() };
@@ -50,6 +51,8 @@ export function createNatsClient(): Client {
     },
   };
 }
+
+const isAboutCertificate = (error: unknown): boolean => /certificate|Host: localhost\./.test(messageOf(error));
 
 /**
  * Called if the server rejects a message. The NATS client reports this as an error of the connection, not as a failed
@@ -97,6 +100,7 @@ function tlsFor(servers: readonly string[]): object {
     .map((server) => server.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''))
     .filter((host) => isIP(host));
   return {
+    ca: systemRoots()?.toString(),
     checkServerIdentity: (name: string, certificate: PeerCertificate): Error | undefined => {
       const names = name === 'localhost' && addresses.length > 0 ? addresses : [name];
       const problems = names.map((each) => checkServerIdentity(each, certificate));
@@ -105,20 +109,29 @@ function tlsFor(servers: readonly string[]): object {
   };
 }
 
-/**
- * Parses the settings like Dkron's client. `url` may contain several URLs. A user name in a URL takes precedence over
- * the `userName` setting.
- */
-function settingsOf({ url = '', userName = '', password = '' }: Config): Settings {
-  const urls = url.split(',').map((text) => parse(text.trim()));
-  const named = urls.find(({ username }) => username !== '');
-  const user = named === undefined ? userName : decodeURIComponent(named.username);
-  const pass = named === undefined ? password : decodeURIComponent(named.password);
+/** Parses the settings like Dkron's client. `url` may contain several URLs. */
+function settingsOf(config: Config): Settings {
+  const texts = (config.url ?? '').split(',').map((text) => text.trim());
+  const urls = texts.map(parse);
   return {
     servers: urls.map(({ hostname, port }) => `${hostname}:${port === '' ? '4222' : port}`),
     isTls: urls.some(({ protocol }) => protocol === 'tls:'),
-    ...(user === '' ? {} : { user, pass }),
+    ...loginOf(texts, config),
   };
+}
+
+/** A login in a URL takes precedence over the `userName` setting. If it has no colon, it is a token. */
+function loginOf(
+  urls: readonly string[],
+  { userName = '', password = '' }: Config,
+): Pick<Settings, 'user' | 'pass' | 'token'> {
+  const named = urls.find((text) => parse(text).username !== '');
+  if (named === undefined) return userName === '' ? {} : { user: userName, pass: password };
+  const url = parse(named);
+  const user = decodeURIComponent(url.username);
+  // `URL` doesn't tell an empty password from none.
+  const isToken = url.password === '' && !named.includes(':@');
+  return isToken ? { token: user } : { user, pass: decodeURIComponent(url.password) };
 }
 
 function parse(text: string): URL {

@@ -1,17 +1,23 @@
 import { type ChannelModel, connect, type Message } from 'amqplib';
 import { decodeBase64 } from '../../encoding/bytes.ts';
 import { parseGoBool, quoteAsGo } from '../../encoding/go-text.ts';
-import type { Client, Config } from '../plugins/optional-packages.ts';
+import { systemRoots } from '../../platform/system-roots.ts';
+import type { Client, Config } from './client.ts';
 import { Connections } from './connections.ts';
 
+/** Only executions with the same settings share a connection. */
 interface Settings {
   readonly url: string;
-  /**
-   * A different number for each execution with an exclusive queue, and 0 for all executions without one. Only
-   * executions with the same settings share a connection, so an execution with an exclusive queue gets its own. This is
-   * necessary because only the connection that has created such a queue can use it.
-   */
-  readonly exclusiveUse: number;
+  /** The name of an exclusive queue, which only the connection that has created it can use. Otherwise empty. */
+  readonly exclusiveQueue: string;
+  /** RabbitMQ 4.3 refuses to create such a queue by closing the whole connection, which must not fail other jobs. */
+  readonly createsTransientQueue: boolean;
+}
+
+interface Connection {
+  readonly model: ChannelModel;
+  /** Why the connection has ended. Pending calls only report that their channel has ended. */
+  failure: Error | null;
 }
 
 interface Publishing {
@@ -32,25 +38,35 @@ interface ReturnedFields {
 const connectMs = 10_000;
 
 export function createRabbitClient(): Client {
-  let exclusiveUses = 0;
-  const connections = new Connections<Settings, ChannelModel>({
+  const connections = new Connections<Settings, Connection>({
     open: async ({ url }, lost) => {
-      const connection = await connect(url, { timeout: connectMs, clientProperties: { connection_name: 'carillon' } });
-      connection.on('error', lost);
-      connection.on('close', lost);
+      const ca = /^amqps:/i.test(url) ? systemRoots() : undefined;
+      const model = await connect(url, { timeout: connectMs, ca, clientProperties: { connection_name: 'carillon' } });
+      const connection: Connection = { model, failure: null };
+      const end = (error?: Error): void => {
+        connection.failure ??= error ?? null;
+        lost();
+      };
+      model.on('error', end);
+      model.on('close', end);
       return connection;
     },
-    close: (connection) => connection.close(),
+    close: ({ model }) => model.close(),
+    closesAfterUse: ({ exclusiveQueue }) => exclusiveQueue !== '',
   });
   return {
     run: async (config, { signal }) => {
       const publishing = readConfig(config);
-      const isExclusive = isCreated(config) && isTrue(config['queue.exclusive']);
-      if (isExclusive) exclusiveUses += 1;
-      const settings = { url: config.url ?? '', exclusiveUse: isExclusive ? exclusiveUses : 0 };
-      await connections.use(settings, signal, (connection) => publish(connection, config, publishing));
+      await connections.use(settingsOf(config), signal, (connection) => publish(connection, config, publishing));
     },
   };
+}
+
+function settingsOf(config: Config): Settings {
+  const { url = '', 'queue.name': queue = '' } = config;
+  const isExclusive = isCreated(config) && isTrue(config['queue.exclusive']);
+  const createsTransientQueue = isCreated(config) && !isExclusive && !isTrue(config['queue.durable']);
+  return { url, exclusiveQueue: isExclusive ? queue : '', createsTransientQueue };
 }
 
 function readConfig(config: Config): Publishing {
@@ -69,10 +85,10 @@ function readConfig(config: Config): Publishing {
   };
 }
 
-async function publish(connection: ChannelModel, config: Config, publishing: Publishing): Promise<void> {
+async function publish(connection: Connection, config: Config, publishing: Publishing): Promise<void> {
   const { 'queue.name': queue = '', exchange = '' } = config;
   const { body, contentType, messageId, deliveryMode } = publishing;
-  const channel = await connection.createConfirmChannel();
+  const channel = await connection.model.createConfirmChannel();
   // If the server refuses an operation, it closes the channel. Pending calls then only report that the channel is
   // closed. The reason is only in the `error` event.
   let refusal: Error | null = null;
@@ -103,7 +119,7 @@ async function publish(connection: ChannelModel, config: Config, publishing: Pub
     await channel.waitForConfirms();
     await channel.close();
   } catch (error) {
-    throw refusal ?? error;
+    throw refusal ?? connection.failure ?? error;
   }
   if (returned !== null) throw new Error(returned);
 }

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { parseGoInteger } from '../../encoding/go-text.ts';
-import { type ClientKind, clientPackages, type ExecutionHandle } from '../../state/jobs/executors.ts';
+import type { ClientKind, ExecutionHandle } from '../../state/jobs/executors.ts';
 import { hidden } from '../../state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../state/secrets/masked-command.ts';
 import { PluginResponse } from '../plugins/answer.ts';
 import { serveHost } from '../plugins/host-main.ts';
 import { pluginLimits } from '../plugins/limits.ts';
-import { type Client, type Config, installCommand, isInstalled, messageOf } from '../plugins/optional-packages.ts';
 import type { PluginCall, PluginEvents, PluginRunner } from '../plugins/types.ts';
+import { type Client, type Config, messageOf } from './client.ts';
 
 const limits = {
   /**
@@ -49,7 +49,7 @@ const withoutSecrets = (config: Config): Config =>
     ]),
   );
 
-/** Each client loads its optional package only when it is needed. */
+/** Each client and its library are only loaded when a job needs them. */
 const loaders: Readonly<Record<ClientKind, () => Promise<Client>>> = {
   gcppubsub: async () => (await import('./gcppubsub.ts')).createPubSubClient(),
   grpc: async () => (await import('./grpc.ts')).createGrpcClient(),
@@ -110,7 +110,6 @@ export class ClientsRunner implements PluginRunner {
   #load(kind: ClientKind): Promise<Client> {
     const known = this.#clients.get(kind);
     if (known !== undefined) return known;
-    if (!clientPackages[kind].every(isInstalled)) return Promise.reject(new Error(missingText(kind)));
     const loading = loaders[kind]();
     this.#clients.set(kind, loading);
     loading.catch(() => this.#clients.delete(kind));
@@ -128,9 +127,4 @@ function timeoutOf({ timeout = '' }: Config, kind: ClientKind): number {
   const longest = BigInt(Math.floor(pluginLimits.maxPluginTimeoutMs / 1_000));
   if (!seconds.ok || seconds.value < 1n || seconds.value > longest) throw new Error('Invalid timeout');
   return Number(seconds.value) * 1_000;
-}
-
-function missingText(kind: ClientKind): string {
-  const command = installCommand(clientPackages[kind]);
-  return `the executor ${kind} requires additional packages: run \`${command}\` in the folder of Carillon on this node`;
 }

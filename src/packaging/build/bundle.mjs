@@ -23,12 +23,10 @@ const beginnings = [
   'src/importers/calendars/reader-thread',
 ];
 const codeCache = 'src/platform/code-cache';
-/**
- * Entry points of processes that load users' code or optional packages. They remain modules, and the bundle contains a
- * script in their place that imports them.
- */
-const leftAsModules = [
-  { name: 'src/executors/plugins/module-host', process: 'runModuleHost' },
+/** The process that loads users' code. It remains a module, and the bundle contains a script that imports it. */
+const moduleHost = { name: 'src/executors/plugins/module-host', process: 'runModuleHost' };
+/** The processes that contain the clients of brokers and services. */
+const clientHosts = [
   { name: 'src/executors/plugins/dkron/runner', process: 'runDkronHost' },
   { name: 'src/executors/brokers/runner', process: 'runClientsHost' },
 ];
@@ -83,9 +81,7 @@ export async function bundle(dist, target) {
     ],
     // On a busy host, Rolldown warns that the plugins are slow, which must not fail the build.
     checks: { bundlerTimings: false },
-    onwarn: (warning) => {
-      throw new Error(`bundling: ${warning.message}`);
-    },
+    onwarn: failAtWarning,
   });
   const { output } = await bundled.write({
     ...writing,
@@ -98,8 +94,42 @@ export async function bundle(dist, target) {
   checkAddresses(output, target);
   writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
   for (const name of beginnings) writeFileSync(join(target, `${name}.js`), beginningOf(name));
-  for (const entry of leftAsModules) writeImportingScript(dist, target, entry);
+  writeImportingScript(target, moduleHost, join(dist, `${moduleHost.name}.js`));
+  await bundleClients(rolldown, dist, target);
   return true;
+}
+
+/**
+ * Copies the client libraries into the bundle, so that each package contains the versions of the lock file, and npm has
+ * nothing to install for them. Each client gets its own file, which is only loaded when a job needs it.
+ */
+async function bundleClients(rolldown, dist, target) {
+  const folder = join(target, 'clients');
+  const bundled = await rolldown({
+    ...reading,
+    input: Object.fromEntries(clientHosts.map(({ name, process }) => [process, join(dist, `${name}.js`)])),
+    // The main module of this package reads a file next to itself.
+    resolve: {
+      alias: { '@platformatic/wasm-utils': join(dist, '../node_modules/@platformatic/wasm-utils/dist/bundled.js') },
+    },
+    checks: { bundlerTimings: false },
+    onwarn: failAtWarning,
+  });
+  await bundled.write({
+    format: 'esm',
+    dir: folder,
+    entryFileNames: '[name].mjs',
+    chunkFileNames: '[name]-[hash].mjs',
+    comments: writing.comments,
+    // Libraries use the names of their classes in errors.
+    keepNames: true,
+  });
+  await bundled.close();
+  for (const host of clientHosts) writeImportingScript(target, host, join(folder, `${host.process}.mjs`));
+}
+
+function failAtWarning(warning) {
+  throw new Error(`bundling: ${warning.message}`);
 }
 
 /** Returns null if this version of Node.js is too old. */
@@ -128,11 +158,11 @@ function beginningOf(name) {
   return `${name.endsWith('/main') ? noDebugger : ''}require('${toCodeCache}.js');\n${code}`;
 }
 
-function writeImportingScript(dist, target, { name, process }) {
+function writeImportingScript(target, { name, process }, module) {
   const script = join(target, `${name}.js`);
-  const path = relative(dirname(script), join(dist, `${name}.js`)).replaceAll('\\', '/');
+  const path = relative(dirname(script), module).replaceAll('\\', '/');
   mkdirSync(dirname(script), { recursive: true });
-  writeFileSync(script, `import('${path}').then((code) => code.${process}());\n`);
+  writeFileSync(script, `import('./${path}').then((code) => code.${process}());\n`);
 }
 
 /**

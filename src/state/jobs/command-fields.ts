@@ -1,8 +1,9 @@
 import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release013Level } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
+import { hasPartitioner } from './definition/kafka-config.ts';
 import { submittedJob } from './job-codec.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
 
@@ -72,7 +73,8 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
  * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
  * for them here.
  */
-export const jobLevel = (_: SubmittedJob): number => oldestLevel;
+export const jobLevel = (submitted: SubmittedJob): number =>
+  hasPartitioner(submitted) ? release013Level : oldestLevel;
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>
   definition === undefined ? oldestLevel : jobLevel(definition);

@@ -129,6 +129,7 @@ const declared: Readonly<Record<ExecutorName, Readonly<Record<string, ConfigKey>
     topic: required,
     key: text,
     message: text,
+    partitioner: { example: 'java' },
     tlsEnable: { type: 'exactFlag' },
     tlsInsecureSkipVerify: { type: 'exactFlag' },
     saslUsername: text,

@@ -142,21 +142,10 @@ export interface Executor {
   close(done: () => void): void;
 }
 
-/**
- * npm packages that some executors need to connect to a broker or service. They are optional (`peerDependencies` in
- * package.json).
- */
-export const clientPackages = {
-  gcppubsub: ['google-auth-library'],
-  grpc: ['@grpc/grpc-js', '@bufbuild/protobuf'],
-  kafka: ['@platformatic/kafka'],
-  nats: ['@nats-io/transport-node'],
-  rabbitmq: ['amqplib'],
-} as const;
+/** The executors that send one message to a broker, or make one call to a service. */
+export const clientKinds = ['gcppubsub', 'grpc', 'kafka', 'nats', 'rabbitmq'] as const;
 
-export type ClientKind = keyof typeof clientPackages;
-
-export const clientKinds = ['gcppubsub', 'grpc', 'kafka', 'nats', 'rabbitmq'] as const satisfies readonly ClientKind[];
+export type ClientKind = (typeof clientKinds)[number];
 
 /** Names of all built-in executors. */
 export const executorNames = ['http', 'shell', 'container', 'kubernetes', ...clientKinds] as const;

@@ -10,3 +10,12 @@ export async function record(kind: ClientKind, config: Readonly<Record<string, s
   const { success, error, text } = await callPlugin(runner, { ...message }).ended;
   return success ? text : `failed: ${error}\n${text}`;
 }
+
+/** Each client checks its settings itself, so these errors show that its library has been loaded. */
+export const errorsWithoutSettings: Readonly<Record<ClientKind, string>> = {
+  gcppubsub: 'missing project',
+  grpc: 'url is empty',
+  kafka: 'brokerAddress is empty',
+  nats: 'url is empty',
+  rabbitmq: 'RabbitMQ url is empty',
+};

@@ -8,6 +8,8 @@ import { TemporaryFolder } from '../temporary-folder.ts';
 /** A third-party server that a test has started on loopback. Its data is in a temporary folder. */
 export interface Broker {
   readonly ports: readonly number[];
+  /** Sends a signal to its processes. */
+  signal(name: NodeJS.Signals): void;
   stop(): Promise<void>;
 }
 
@@ -67,13 +69,16 @@ export async function end(child: ChildProcess): Promise<void> {
 
 const broker = (ports: readonly number[], folder: TemporaryFolder, ...children: readonly ChildProcess[]): Broker => ({
   ports,
+  signal: (name) => {
+    for (const child of children) child.kill(name);
+  },
   stop: async () => {
     for (const child of children) await end(child);
     folder.remove();
   },
 });
 
-/** Paths of a self-signed certificate for 127.0.0.1 and of its private key. */
+/** Paths of a self-signed certificate for 127.0.0.1 and localhost, and of its private key. */
 export interface Certificate {
   readonly certificate: string;
   readonly key: string;
@@ -81,7 +86,7 @@ export interface Certificate {
 
 export function makeCertificate(folder: TemporaryFolder): Certificate {
   const [certificate, key] = ['certificate.pem', 'key.pem'].map((name) => path.join(folder.path, name));
-  const subject = ['-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1'];
+  const subject = ['-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1,DNS:localhost'];
   const kind = ['-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '2'];
   const files = ['-out', certificate ?? '', '-keyout', key ?? ''];
   const { status, stderr } = spawnSync('openssl', ['req', ...kind, ...subject, ...files], { encoding: 'utf8' });
@@ -105,6 +110,13 @@ export async function startNats(user: string, password: string, tls?: Certificat
     ready: /Server is ready/,
   });
   return broker(ports, folder, child);
+}
+
+export async function startNatsWithToken(token: string): Promise<Broker> {
+  const folder = new TemporaryFolder();
+  const ports = await freePorts(1);
+  const args = ['-a', '127.0.0.1', '-p', String(ports[0]), '--auth', token];
+  return broker(ports, folder, await start(folder, { command: 'nats-server', args, ready: /Server is ready/ }));
 }
 
 /**

@@ -1,10 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { formatGoDuration } from '../../../encoding/go-text.ts';
-import { clientPackages, type ExecutionHandle } from '../../../state/jobs/executors.ts';
+import type { ExecutionHandle } from '../../../state/jobs/executors.ts';
 import { PluginResponse } from '../answer.ts';
 import { serveHost } from '../host-main.ts';
 import { pluginLimits } from '../limits.ts';
-import { installCommand, isInstalled } from '../optional-packages.ts';
 import type { PluginCall, PluginEvents, PluginRunner } from '../types.ts';
 import { ConnectionLost, type DkronCall, type DkronClient, type EndedExecution, PluginBinary } from './calls.ts';
 
@@ -122,11 +121,7 @@ const isLost = (error: unknown): boolean =>
 async function connectTo(binary: PluginBinary): Promise<DkronClient> {
   const served = await binary.served;
   if (served.protocol === 'netrpc') return (await import('./processor.ts')).openProcessor(served);
-  if (clientPackages.grpc.every(isInstalled)) return (await import('./executor.ts')).openExecutor(served);
-  const command = installCommand(clientPackages.grpc);
-  throw new Error(
-    `plugins made for Dkron require additional packages: run \`${command}\` in the folder of Carillon on this node`,
-  );
+  return (await import('./executor.ts')).openExecutor(served);
 }
 
 /** The input of a plugin call. Only processors get the result of an execution (`success` and its output). */

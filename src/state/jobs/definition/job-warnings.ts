@@ -36,6 +36,7 @@ import { paramsOf } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
 import { redirectModeError, redirectModeOf } from './http-config.ts';
 import type { JobRules } from './job-rules.ts';
+import { partitionerWarnings } from './kafka-config.ts';
 import { placeholderWarnings } from './placeholder-warnings.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
 import { interpreterOf } from './script-config.ts';
@@ -161,6 +162,7 @@ export function locateWarnings(
   const secrets = findReferencedSecrets(job).filter((name) => hasSecret?.(name) === false);
   return [
     ...warningsAbout('executor_config', [...placeholderWarnings(job, hasVariable), ...executorWarnings(job)]),
+    ...partitionerWarnings(job),
     ...warningsAbout('schedule', schedule),
     ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
     ...findUnusedKeys(job).map(({ key, text, isHarmless }) => ({ text, field: key, isNote: isHarmless })),

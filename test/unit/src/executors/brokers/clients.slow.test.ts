@@ -1,13 +1,17 @@
-import { cpSync, symlinkSync, unlinkSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { Connections, limits } from '../../../../../src/executors/brokers/connections.ts';
 import { createClientExecutors } from '../../../../../src/executors/brokers/executor.ts';
 import { withFiles } from '../../../../../src/executors/brokers/runner.ts';
-import { installCommand } from '../../../../../src/executors/plugins/optional-packages.ts';
-import type { ClientKind, ExecutionResult, Executor } from '../../../../../src/state/jobs/executors.ts';
-import { record } from '../../../../support/api/client-calls.ts';
+import {
+  type ClientKind,
+  clientKinds,
+  type ExecutionResult,
+  type Executor,
+} from '../../../../../src/state/jobs/executors.ts';
+import { errorsWithoutSettings, record } from '../../../../support/api/client-calls.ts';
 import { GrpcTower } from '../../../../support/services/grpc-tower.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
@@ -30,7 +34,7 @@ function run(executors: Readonly<Record<ClientKind, Executor>>, kind: ClientKind
 const closeAll = (executors: Readonly<Record<ClientKind, Executor>>): Promise<unknown> =>
   Promise.all(Object.values(executors).map((executor) => new Promise<void>((closed) => executor.close(closed))));
 
-describe('executors that need optional packages', () => {
+describe('the executors for brokers and services', () => {
   it('run in a separate process, and can be stopped', async () => {
     const tower = await GrpcTower.start({ reflects: true });
     const program = pathToFileURL(path.join(dist, 'bundle/src/executors/brokers/runner.js'));
@@ -46,30 +50,16 @@ describe('executors that need optional packages', () => {
     tower.stop();
   });
 
-  it('executors report which package is missing, and how to install it', async () => {
+  it('load their clients from the bundle, without installed packages', async () => {
     const folder = new TemporaryFolder();
-    for (const code of ['actors', 'src']) {
-      cpSync(path.join(dist, code), path.join(folder.path, code), { recursive: true });
-    }
-    folder.write('package.json', { type: 'module' });
-    const code = './src/executors/brokers/runner.js';
-    folder.write('host.js', `import('${code}').then((code) => code.runClientsHost());`);
-    const executors = createClientExecutors(pathToFileURL(path.join(folder.path, 'host.js')));
-    const error = async (kind: ClientKind): Promise<string> => (await run(executors, kind, {}).ended).error;
-    expect(await error('kafka')).toBe(
-      `the executor kafka requires additional packages: run \`${installCommand(['@platformatic/kafka'])}\` in the folder of Carillon on this node`,
-    );
-    expect(installCommand(['@platformatic/kafka', 'amqplib'], '20.19.1')).toBe(
-      'npm install @platformatic/kafka@1 amqplib',
-    );
-    expect(installCommand(['@platformatic/kafka'], '22.4.0')).toBe('npm install @platformatic/kafka');
-    // The package is found as soon as it is installed, without a restart.
-    symlinkSync(path.resolve(dist, '../node_modules'), path.join(folder.path, 'node_modules'));
-    expect(await error('kafka')).toBe('brokerAddress is empty');
-    unlinkSync(path.join(folder.path, 'node_modules'));
-    expect(await error('grpc')).toContain('`npm install @grpc/grpc-js @bufbuild/protobuf`');
+    for (const part of ['clients', 'src/executors', 'package.json'])
+      cpSync(path.join(dist, 'bundle', part), path.join(folder.path, part), { recursive: true });
+    const executors = createClientExecutors(pathToFileURL(path.join(folder.path, 'src/executors/brokers/runner.js')));
+    const errors: Record<string, string> = {};
+    for (const kind of clientKinds) errors[kind] = (await run(executors, kind, {}).ended).error;
     await closeAll(executors);
     folder.remove();
+    expect(errors).toEqual(errorsWithoutSettings);
   });
 
   it('executors can read secrets from files, and never reveal them', async () => {
