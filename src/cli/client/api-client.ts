@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -338,6 +339,9 @@ export const apiVariable = 'CARILLON_API';
 export const connections = 64;
 /** Maximum time for a normal response, in ms. After that, the server is considered stuck. */
 const answerTimeoutMs = 60_000;
+/** How long a request is repeated after 503 with `Retry-After`. That is enough for an election or a short overload. */
+const retryingMs = 30_000;
+const minRetryPauseMs = 1_000;
 
 /**
  * Servers close connections after some seconds without a request. During a long computation, for example about thousands
@@ -384,6 +388,8 @@ export interface ApiAnswer<Body = unknown> {
    * missing.
    */
   readonly total: number;
+  /** Value of `Retry-After`, which means that the request has changed nothing. Null if it is missing. */
+  readonly retryAfterMs: number | null;
 }
 
 /** Error codes of OpenSSL for a certificate that wasn't signed by a trusted CA. */
@@ -428,6 +434,17 @@ function refuseChangedPath({ path, about }: ApiRequest): void {
     throw new CliError(`${visible(about)}: a name can't be empty, "." or "..", or contain a slash`, exitCodes.notFound);
 }
 
+type ClientHost = Pick<CliHost, 'config' | 'caFile' | 'clock'> & { readonly output: Pick<CliHost['output'], 'error'> };
+
+/**
+ * Whether the same request may succeed in a moment. Reads don't wait for a leader or for a healthy server, because people
+ * use them to look at an outage.
+ */
+function isTemporaryRefusal({ method, path }: ApiRequest, answer: ApiAnswer): boolean {
+  if (answer.status !== 503 || answer.retryAfterMs === null) return false;
+  return method !== 'GET' || (path.startsWith('v1/') && codeOf(answer) !== 'no_leader');
+}
+
 /** A client for the REST API of a server. Errors are `CliError`s that tell the user what to do. */
 export class ApiClient {
   /** The API's URL without user and password, so that it can be displayed. */
@@ -440,14 +457,20 @@ export class ApiClient {
   /** Headers of each request: the token, and the URL's user and password for a proxy that requires them. */
   readonly headers: Readonly<Record<string, string>>;
   readonly hasToken: boolean;
+  readonly #host: ClientHost;
   readonly #pool: Promise<Pool>;
+  readonly #closing = new AbortController();
+  #hasAnnouncedRetries = false;
   #answeredAtMs = Number.POSITIVE_INFINITY;
   readonly trust: Trust;
   /** When the cluster lost its leader, according to the latest response. Empty if there is a leader. */
   leaderlessSince = '';
   isTokenIgnored = false;
 
-  constructor(api: URL, host: Pick<CliHost, 'config' | 'caFile'>, servers: readonly URL[] = [api]) {
+  constructor(api: URL, host: ClientHost, servers: readonly URL[] = [api]) {
+    this.#host = host;
+    // Each concurrent request may wait for its retry.
+    setMaxListeners(0, this.#closing.signal);
     this.url = withoutPassword(api);
     this.servers = servers.map(withoutPassword);
     const token = tokenFor(this.url, host.config);
@@ -484,12 +507,37 @@ export class ApiClient {
 
   /**
    * Returns the server's response, even if it is an error. Throws a `ConnectionFailedError` if the server can't be
-   * reached.
+   * reached. While the server asks for it, the request is repeated for a limited time.
    */
   async send<Used extends Method, Path extends string>(
     request: ApiRequest<Used, Path>,
   ): Promise<ApiAnswer<AnswerTo<Used, Path>>> {
     refuseChangedPath(request);
+    const { clock } = this.#host;
+    const begunMs = clock.nowMs();
+    let pausedMs = 0;
+    for (;;) {
+      const answer = await this.#sendOnce(request);
+      const pauseMs = Math.max(answer.retryAfterMs ?? 0, minRetryPauseMs);
+      // The pauses are added up, because the clock may be set back.
+      const spentMs = Math.max(pausedMs, clock.nowMs() - begunMs);
+      if (!isTemporaryRefusal(request, answer) || spentMs + pauseMs > retryingMs) return answer;
+      this.#announceRetries(answer);
+      await clock.pause(pauseMs, this.#closing.signal);
+      pausedMs += pauseMs;
+    }
+  }
+
+  #announceRetries(refusal: ApiAnswer): void {
+    if (this.#hasAnnouncedRetries) return;
+    this.#hasAnnouncedRetries = true;
+    const reason = visible(sentenceOf(refusal)).replace(/\.$/, '');
+    this.#host.output.error(`Trying again for up to ${retryingMs / 1_000} s. ${reason}\n`);
+  }
+
+  async #sendOnce<Used extends Method, Path extends string>(
+    request: ApiRequest<Used, Path>,
+  ): Promise<ApiAnswer<AnswerTo<Used, Path>>> {
     try {
       const answer = await readWhole<AnswerTo<Used, Path>>(await this.#request(request));
       this.leaderlessSince = answer.leaderlessSince;
@@ -536,6 +584,7 @@ export class ApiClient {
   }
 
   async close(): Promise<void> {
+    this.#closing.abort();
     await (await this.#pool).destroy();
   }
 }
@@ -556,6 +605,7 @@ async function readWhole<Body>({ statusCode, headers, body }: Dispatcher.Respons
     leaderlessSince: header('carillon-no-leader-since'),
     isTokenIgnored: header('carillon-token-ignored') === 'true',
     total: Number(header('x-total-count')) || 0,
+    retryAfterMs: /^\d+$/.test(header('retry-after')) ? Number(header('retry-after')) * 1_000 : null,
   };
 }
 

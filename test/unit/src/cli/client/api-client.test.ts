@@ -5,7 +5,7 @@ import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';
 import { ApiClient } from '../../../../../src/cli/client/api-client.ts';
 import { system } from '../../../../../src/platform/system.ts';
-import { cli } from '../../../../support/cli/cli.ts';
+import { cli, noPauses } from '../../../../support/cli/cli.ts';
 import { fakeConfigHost } from '../../../../support/fakes/config-host.ts';
 
 /** A server that closes each connection 100 ms after its response. It has its own thread, so the test can't delay it. */
@@ -22,7 +22,12 @@ const serverCode = `
 it('the client can send requests after a computation during which the server has closed its connections', async () => {
   const server = new Worker(serverCode, { eval: true });
   const [port] = await once(server, 'message');
-  const client = new ApiClient(new URL(`http://127.0.0.1:${port}/`), { config: fakeConfigHost(), caFile: () => null });
+  const client = new ApiClient(new URL(`http://127.0.0.1:${port}/`), {
+    config: fakeConfigHost(),
+    caFile: () => null,
+    clock: noPauses,
+    output: { error: () => undefined },
+  });
   const sendMany = () =>
     Promise.all(
       Array.from({ length: 20 }, () => client.ask({ method: 'POST', path: 'v1/jobs', body: '{}', about: 'a job' })),

@@ -38,7 +38,7 @@ it('--switch warns if a test email to a local user fails, for lines without MAIL
     return false;
   };
   expect((await switchOver()).error).toMatch(
-    /^Warning: cron sends the output of 1 line by email .* because a test email to root failed \(The server is overloaded: .*\)\. /,
+    /^Trying again .*\nWarning: cron sends the output of 1 line by email .* because a test email to root failed \(The server is overloaded: .*\)\. /,
   );
 });
 

@@ -278,9 +278,53 @@ describe('carillon jobs run and backfill', () => {
     ]);
     expect((await api.cli(['jobs', 'run', 'nowhere'])).exitCode).toBe(3);
     expect((await api.cli(['jobs', 'run', 'nobody'])).exitCode).toBe(2);
+  });
+
+  /** Lets the cluster refuse this number of changes, and returns a function that counts the attempts. */
+  function refuseChanges(code: string, times: number): () => number {
+    let attempts = 0;
+    api.intercept = ({ request }) => {
+      if (request.method !== 'POST') return false;
+      attempts += 1;
+      if (attempts <= times) api.harness.failNext = code;
+      return false;
+    };
+    return () => attempts;
+  }
+
+  it.each(['no_leader', 'overloaded'])(
+    'jobs run tries again after %s, says so once, and starts one run',
+    async (code) => {
+      api.create({ name: 'a' });
+      refuseChanges(code, 3);
+      const { exitCode, error } = await api.cli(['jobs', 'run', 'a']);
+      expect([exitCode, error.match(/^Trying again for up to 30 s\. \w/gm)?.length]).toEqual([0, 1]);
+      expect(api.harness.state.running('a')).toHaveLength(1);
+    },
+  );
+
+  it('jobs run gives up if the cluster has no leader for 30 s', async () => {
     api.create({ name: 'a' });
-    api.harness.failNext = 'no_leader';
-    expect((await api.cli(['jobs', 'run', 'a'])).exitCode).toBe(3);
+    const attempts = refuseChanges('no_leader', Number.POSITIVE_INFINITY);
+    expect([(await api.cli(['jobs', 'run', 'a'])).exitCode, attempts()]).toEqual([3, 31]);
+  });
+
+  it('jobs run never repeats a request whose outcome is unknown', async () => {
+    api.create({ name: 'a' });
+    const attempts = refuseChanges('outcome_unknown', 1);
+    await api.cli(['jobs', 'run', 'a']);
+    expect(attempts()).toBe(1);
+  });
+
+  it('apply tries again if the server is overloaded', async () => {
+    refuseChanges('overloaded', 2);
+    const { exitCode, error } = await api.cli(
+      ['apply', '-'],
+      undefined,
+      undefined,
+      'name: a\nschedule: "@daily"\ncommand: date\n',
+    );
+    expect([exitCode, error]).toEqual([0, expect.stringContaining('Trying again')]);
   });
 });
 
