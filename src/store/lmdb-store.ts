@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statfsSync, stat
 import { join } from 'node:path';
 import { open, type RootDatabase, type RootDatabaseOptionsWithPath, type Transaction } from 'lmdb';
 import { assert } from '../common/assert.ts';
+import { addressSpaceLimit } from '../platform/address-space.ts';
 import { readBootId } from '../platform/boot-id.ts';
 import { storeLimits } from './limits.ts';
 import { Checkpoint, type Pin } from './lmdb-checkpoint.ts';
@@ -80,7 +81,9 @@ interface LmdbOptions {
   readonly space?: (directory: string) => StoreSpace;
 }
 
-const DEFAULT_MAP_SIZE_BYTES = 16 * 2 ** 30;
+/** Under `ulimit -v`, the maps begin small, because Node.js needs the address space too. LMDB enlarges a full map. */
+const defaultMapSizeBytes = (): number => (addressSpaceLimit() === null ? 16 * 2 ** 30 : 256 * 2 ** 20);
+
 /**
  * When the disk is full, LMDB reports EIO instead of ENOSPC. If a commit fails with less free space than this, the disk
  * is considered full.
@@ -108,7 +111,7 @@ function spaceOf(directory: string): StoreSpace {
 
 /** Opens the stores of a node. Each is a separate LMDB environment in `directory`. */
 export function lmdbStores(directory: string, options: LmdbOptions = {}): StoreDirectory {
-  const { mapSizeBytes = DEFAULT_MAP_SIZE_BYTES, space = spaceOf } = options;
+  const { mapSizeBytes = defaultMapSizeBytes(), space = spaceOf } = options;
   return {
     has: (name) => existsSync(join(directory, name, 'data.mdb')),
     remove: (name) => rmSync(join(directory, name), { recursive: true, force: true }),

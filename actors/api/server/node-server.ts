@@ -3,6 +3,7 @@ import { createServer as createTlsServer, type Server as TlsServer } from 'node:
 import { createRequire } from 'node:module';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import { defaultProxyHeaders, type ProxyHeaders } from '../../../src/config/login.ts';
 import { httpLimits } from '../../../src/http/limits.ts';
 import { outboundLimits } from '../../../src/outbound/limits.ts';
@@ -403,8 +404,16 @@ function begin(response: ServerResponse, head: AnswerHead): BodySink {
     },
     onDrained: (drained) => void response.once('drain', drained),
     end: () => void response.end(),
-    cut: () => void response.destroy(),
+    cut: () => cut(response),
   };
+}
+
+/** HTTP/1.0 has no chunks, so a client takes a normal close for the end of the body. A reset is an error. */
+function cut(response: ServerResponse): void {
+  const { socket } = response;
+  const canReset = socket !== null && !(socket instanceof TLSSocket);
+  if (canReset && !response.chunkedEncoding) socket.resetAndDestroy();
+  response.destroy();
 }
 
 function setHead(response: ServerResponse, { status, headers }: AnswerHead): void {
