@@ -2,6 +2,8 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { needs } from '../support/processes/programs.ts';
+import { firesAlert } from '../support/services/promtool.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DiskImage } from './support/disk-image.ts';
 import { DkronClient, isRunning } from './support/dkron-client.ts';
@@ -81,6 +83,20 @@ describe('a node on a small disk', { timeout: 120_000 }, () => {
     skip,
   }) => {
     const whyNot = await onSmallDisk(fillAndFree);
+    if (whyNot !== null) skip(whyNot);
+  });
+
+  it("the alert rules fire with a full disk's metrics", needs('promtool'), async ({ skip }) => {
+    const whyNot = await onSmallDisk(async (node, disk) => {
+      const readMetrics = async (): Promise<string> => (await node.request({ method: 'GET', path: '/metrics' })).text;
+      expect(firesAlert('CarillonDiskFull', await readMetrics())).toBe(false);
+      disk.fill(DISK_BYTES / 8);
+      const hasProblem = async (): Promise<boolean> => (await readMetrics()).includes('{kind="disk"} 1');
+      await waitUntil(hasProblem, { what: 'the problem about the disk', deadlineMs: 90_000 });
+      expect(firesAlert('CarillonDiskFilling', await readMetrics())).toBe(true);
+      disk.fill(0);
+      expect(firesAlert('CarillonDiskFull', await readMetrics())).toBe(true);
+    });
     if (whyNot !== null) skip(whyNot);
   });
 

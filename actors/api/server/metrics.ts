@@ -13,6 +13,8 @@ import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import { readWaiting } from '../../../src/state/runs/storage/active-runs.ts';
+import { reserveBytesOf } from '../../../src/store/disk-reserve.ts';
+import type { StoreSpace } from '../../../src/store/port.ts';
 import type { EndCounts, EndedJob } from '../jobs/job-index/job-index.ts';
 import type { NodeCount } from '../jobs/nodes/node-counts.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
@@ -109,6 +111,7 @@ function metricsPage(
     isIncomplete,
   }: JobFacts,
   facts: ProcessFacts,
+  disk: StoreSpace | null,
 ): string {
   const byJob = (count: (job: EndCounts) => number): Family['samples'] =>
     // Names of jobs contain no characters that must be escaped.
@@ -140,6 +143,16 @@ function metricsPage(
       'carillon_job_last_success_timestamp_seconds',
       'Unix time of the last success of a job, or 0.',
       timesOf(succeeded),
+    ),
+    gauge(
+      'carillon_disk_free_bytes',
+      'Disk space that this server can still use.',
+      disk === null ? [] : [['', disk.freeBytes]],
+    ),
+    gauge(
+      'carillon_disk_reserve_bytes',
+      'Free disk space below which this server refuses changes.',
+      disk === null ? [] : [['', reserveBytesOf(disk.totalBytes)]],
     ),
     gauge(
       'carillon_problems_open',
@@ -358,7 +371,7 @@ const getMetrics = route('GET /metrics', {
         if (isAnswered) return;
         isAnswered = true;
         cancel();
-        call.answer(plainAnswer(200, METRICS_TYPE, metricsPage(metrics, jobs, readProcess())));
+        call.answer(plainAnswer(200, METRICS_TYPE, metricsPage(metrics, jobs, readProcess(), state.space())));
       };
       // If the node has not finished reading its jobs after this time, the response only contains the other metrics.
       const cancel = after(JOBS_WAIT_MS, () => answer({ ...noJobFacts, isIncomplete: true }));

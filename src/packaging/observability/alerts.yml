@@ -46,6 +46,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
+      - alert: CarillonNodeProblem
+        # Prometheus doesn't scrape agents, so only the leader knows that one is down.
+        expr: carillon_problems_open{kind="node"} > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} nodes are down, or their jobs haven't recovered"
+          description: "carillon problems list names them."
       - alert: CarillonNoLeader
         expr: sum(carillon_raft_is_leader) < 1
         for: 1m
@@ -68,11 +76,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A part of {{ $labels.instance }} died and was started again"
+      - alert: CarillonDiskFilling
+        expr: carillon_problems_open{kind="disk"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }}, or etcd, is filling up"
+          description: "carillon problems list shows the free space, and the jobs that use most."
       - alert: CarillonDiskFull
-        expr: increase(carillon_journal_full_total[10m]) > 0
+        # A full disk can't store a problem, and only the leader looks for one.
+        expr: carillon_disk_free_bytes < 1.25 * carillon_disk_reserve_bytes or increase(carillon_journal_full_total[10m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has no space for the records of its starts"
+          summary: "The disk of {{ $labels.instance }} is full or nearly full: changes are refused first, and then no jobs start"
       - alert: CarillonSecretsUnreadable
         expr: carillon_secrets_unreadable > 0
         for: 1m

@@ -1,7 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { nodeName } from '../../../../src/common/units.ts';
+import { ApiHarness, testMember, textOf } from '../../../support/api/api-harness.ts';
 import { needs } from '../../../support/processes/programs.ts';
+import { firesAlert } from '../../../support/services/promtool.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
 const rules = path.resolve(import.meta.dirname, '../../../../src/packaging/observability/alerts.yml');
@@ -13,6 +16,17 @@ describe('alert rules', needs('promtool'), () => {
     folder = new TemporaryFolder();
   });
   afterAll(() => folder.remove());
+
+  it('fire while an agent is down', () => {
+    const api = new ApiHarness();
+    const agent = { ...testMember, name: nodeName('web-1'), tags: {} };
+    const fires = (status: 'alive' | 'failed'): boolean => {
+      api.members = [testMember, { ...agent, status }];
+      api.watchProblems();
+      return firesAlert('CarillonNodeProblem', textOf(api.send('GET', '/metrics')));
+    };
+    expect([fires('alive'), fires('failed'), fires('alive')]).toEqual([false, true, false]);
+  });
 
   it('fire for a job whose first metric is a recent failure, but not for jobs that failed long ago', () => {
     const job = (name: string, values: string): string =>
