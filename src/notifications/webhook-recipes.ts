@@ -71,7 +71,7 @@ export const webhookRecipes: readonly WebhookRecipe[] = [
   recipe({
     service: 'Microsoft Teams',
     secret: 'Webhook URL',
-    hint: 'In the channel, open Workflows and add "Post to a channel when a webhook request is received"',
+    hint: 'In the channel, open Workflows and add "Send webhook alerts to a channel", or another workflow with the trigger "When a Teams webhook request is received". URLs at webhook.office.com are retired',
     body: `{"type":"message","attachments":[{"contentType":"application/vnd.microsoft.card.adaptive","content":{
 "$schema":"http://adaptivecards.io/schemas/adaptive-card.json","type":"AdaptiveCard","version":"1.4","body":[
 {"type":"RichTextBlock","inlines":[{"type":"TextRun","weight":"Bolder","color":"{{if .IsProblem}}Attention{{else}}Good{{end}}","text":{{json .Headline}}}]}

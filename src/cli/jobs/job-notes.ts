@@ -27,6 +27,7 @@ import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
+import { describeRetiredUrl } from '../../state/notifications/retired-urls.ts';
 import { awaitsAll, offsetOf, parentsOf, waitForPairMs } from '../../state/runs/chains/after.ts';
 import { neverMeet } from '../../state/runs/chains/closest-due-times.ts';
 import { usualDistanceMs } from '../../state/runs/chains/leaders.ts';
@@ -163,7 +164,14 @@ export async function warningsOf(
     stepNotes(submitted, stored, context) +
     offsetNotes(submitted, withOffsets, context);
   const aboutRates = await rateNotes(client, submitted, planned, context);
-  return aboutMail + aboutWebhooks + warningLines(read, submitted, context, shortJobs) + aboutChains + aboutRates;
+  return (
+    aboutMail +
+    aboutWebhooks +
+    retiredUrlLines(planned) +
+    warningLines(read, submitted, context, shortJobs) +
+    aboutChains +
+    aboutRates
+  );
 }
 
 const rulesOf = (timezone: string, calendars: ReadonlyMap<string, StringMap> | null): ScheduleRules =>
@@ -295,6 +303,14 @@ export async function missingSecretLines(client: ApiClient, planned: readonly Se
       ({ name, secret }) =>
         `webhook ${name}: the secret ${visible(secret)} does not exist. To create it: carillon secrets set ${visible(secret)}`,
     );
+}
+
+function retiredUrlLines(planned: readonly Setting[]): string {
+  const lines = planned.flatMap(({ section, name, values }) => {
+    const note = describeRetiredUrl([JSON.stringify(values)]);
+    return note === null ? [] : `Note: ${section}.${visible(name)}: ${note}\n`;
+  });
+  return lines.join('');
 }
 
 /** Returns the warnings that don't depend on the settings, nodes and secrets of a cluster. */

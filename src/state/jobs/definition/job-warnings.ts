@@ -22,6 +22,7 @@ import {
 import { namesDefault, recipientSourceOf } from '../../notifications/job-recipients.ts';
 import { alarmEvents, eventsForAll, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { mailAddressesIn, readAddresses, readRecipient } from '../../notifications/recipients.ts';
+import { describeRetiredUrl } from '../../notifications/retired-urls.ts';
 import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
 import { runLimits } from '../../runs/limits.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
@@ -168,6 +169,7 @@ export function locateWarnings(
     ...findUnusedKeys(job).map(({ key, text, isHarmless }) => ({ text, field: key, isNote: isHarmless })),
     ...latestOnlyNotes(job),
     ...retryNotes(job),
+    ...retiredUrlNotes(job),
     ...placeNotes(job, nodes),
     ...leftOutNotes(job, nodes),
     ...timeNotes(job, rules, nowMs).map((note) => ({ ...note, isNote: true })),
@@ -213,6 +215,18 @@ const retryNotes = ({ retry, retries, onLost }: CheckedJob): readonly JobWarning
         },
       ]
     : [];
+
+function* retiredUrlNotes({ notify, processors, executorConfig }: CheckedJob): Generator<JobWarning> {
+  const settings = {
+    notify: notify?.to ?? [],
+    processors: Object.values(processors ?? {}).flatMap((config) => Object.values(config ?? {})),
+    executor_config: Object.values(executorConfig ?? {}),
+  };
+  for (const [field, values] of Object.entries(settings)) {
+    const text = describeRetiredUrl(values);
+    if (text !== null) yield { text, field, isNote: true };
+  }
+}
 
 const NAMED_AGENTS = 3;
 
