@@ -1,4 +1,5 @@
 // What `npm run campaign release` runs, and when an item has passed.
+import { withShippedServer } from '../runner/ci-items.mjs';
 import { mutantNames, testFiles } from '../runner/test-files.mjs';
 import { stemOf } from '../runner/tiers.mjs';
 
@@ -30,6 +31,7 @@ export function releaseItems() {
     // Without the variable, the installation from a git URL isn't tested.
     ...files.map((name) => ({ name, command: `INSTALL=git node test/runner/main.mjs --report "$REPORT" ${name}` })),
     ...mutantNames().map((name) => ({ name: `mutant ${name}`, command: `${campaign} sim-mutants --only ${name}` })),
+    { name: 'shipped HTTP server', command: withShippedServer.join(' ') },
     { name: 'packages', command: 'npm run package && npm run package:try' },
     ...Object.keys(filesOfCampaigns).map((name) => ({ name: `campaign ${name}`, command: `${campaign} ${name}` })),
   ];

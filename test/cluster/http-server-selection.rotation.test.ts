@@ -1,7 +1,8 @@
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { loadUws, repackagedUws } from '../../actors/api/server/uws-package.ts';
+import { loadUws } from '../../actors/api/server/uws-package.ts';
+import { repackagedUws } from '../../src/http/uws-package.ts';
 import { send } from '../support/api/http-client.ts';
 import { RawSocket } from '../support/api/raw-socket.ts';
 import { freePorts } from '../support/processes/free-ports.ts';

@@ -16,11 +16,25 @@ export const filesInRotation = () =>
 
 const npmTest = ['npm', 'test', '--'];
 
-/** The commands that run in the stand-in for macOS: always, or as items of the rotation. */
+const onMac = ['test/macos/run'];
+
+/** The tests of the API, with the Node.js and the HTTP server of the packages. */
+export const withShippedServer = [
+  'test/shipped/run',
+  'npx',
+  'vitest',
+  'run',
+  'test/api/',
+  'test/unit/actors/api/server/http',
+  'test/unit/actors/api/server/web-sockets',
+];
+
+/** The scripts that run a command in a stand-in for another system: always, or as items of the rotation. */
 export const inStandIn = {
   always: {
-    'macOS: the quick start': ['node', 'test/campaigns/quick-start.mjs'],
+    'macOS: the quick start': [...onMac, 'node', 'test/campaigns/quick-start.mjs'],
     'macOS: processes and files': [
+      ...onMac,
       ...npmTest,
       'test/unit/src/executors/shell/',
       'test/unit/src/platform/processes/',
@@ -30,6 +44,7 @@ export const inStandIn = {
     ],
   },
   inRotation: {
-    'macOS: the guide': [...npmTest, 'test/cluster/guide.test.ts'],
+    'macOS: the guide': [...onMac, ...npmTest, 'test/cluster/guide.test.ts'],
+    'the shipped HTTP server': withShippedServer,
   },
 };

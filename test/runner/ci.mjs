@@ -81,19 +81,20 @@ async function runMutant(name) {
 }
 
 const standInCommands = { ...inStandIn.always, ...inStandIn.inRotation };
-/** The exit code of `test/macos/run` if this machine can't create the stand-in. */
+/** The exit code of a script if this machine can't create its stand-in. */
 const NO_STAND_IN = 77;
 
 async function runInStandIn(name) {
-  const { status, output } = await runProgram('bash', 'test/macos/run', ...standInCommands[name]);
-  if (status === NO_STAND_IN) return { rows: [row(name, { skipped: 1, needed: ['the stand-in for macOS'] })], output };
+  const { status, output } = await runProgram('bash', ...standInCommands[name]);
+  if (status === NO_STAND_IN)
+    return { rows: [row(name, { skipped: 1, needed: [`the stand-in of ${standInCommands[name][0]}`] })], output };
   const end = output.trimEnd().split('\n').slice(-5).join('\n');
   return { rows: [status === 0 ? row(name, { passed: 1 }) : failure(name, end)], output };
 }
 
 const rows = earlierReports.flatMap((file) => readReport(file, file));
 
-/** An item is a test file, a mutant, or a command in the stand-in for macOS. Its output is only printed if something went wrong. */
+/** An item is a test file, a mutant, or a command in a stand-in. Its output is only printed if something went wrong. */
 async function runItem(name) {
   const startedAtMs = performance.now();
   const run = name in standInCommands ? runInStandIn : name.endsWith('.test.ts') ? runFile : runMutant;

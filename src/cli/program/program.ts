@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { agentProtocol, codename, commit, oldestCompatibleRelease, version } from '../../common/version.ts';
+import { describeHttpServer, loadUwsPackage } from '../../http/uws-package.ts';
 import { commandLevel } from '../../state/machine/command-levels.ts';
 import { addLoginCommand, addLogoutCommand } from '../access/login.ts';
 import { addTokensCommand } from '../access/tokens.ts';
@@ -103,7 +104,8 @@ function addVersionCommand(program: Command, host: CliHost): void {
       host.output.out(
         `Name: Carillon\nVersion: ${version}\nCodename: ${codename}\n` +
           `Agent Protocol: ${speaks} (compatible back to: ${understandsBackTo})\n` +
-          `Commit: ${commit}\nData Format: ${commandLevel} (readable by: ${oldestCompatibleRelease} or newer)\n`,
+          `Commit: ${commit}\nData Format: ${commandLevel} (readable by: ${oldestCompatibleRelease} or newer)\n` +
+          `HTTP Server: ${describeHttpServer(loadUwsPackage())}\n`,
       );
     });
 }

@@ -217,7 +217,10 @@ describe('the last part of .ci/run', { timeout: 240_000 }, () => {
     ['fails', 1, '11 passed, 1 failed, 1 skipped', 'failed: macOS\n    the reason'],
     ['cannot be created', 77, '11 passed, 0 failed, 2 skipped', 'skipped: macOS, because the reason'],
   ])('reports that the stand-in for macOS %s, even if it is late', (_, code, total, line) => {
-    appendFileSync(path.join(project.path, 'test/runner/ci-items.mjs'), 'inStandIn.always = { macOS: [] };');
+    appendFileSync(
+      path.join(project.path, 'test/runner/ci-items.mjs'),
+      "inStandIn.always = { macOS: ['test/macos/run'] };",
+    );
     project.write('test/macos/run', `echo the reason >&2; exit ${code}`);
     const result = run('ci', '--spent-seconds', String(lastMinute.starting * 60), 'earlier');
     expect(result).toMatchObject({ total, stdout: expect.stringContaining(line) });

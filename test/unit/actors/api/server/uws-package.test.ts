@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { loadUws, repackagedUws } from '../../../../../actors/api/server/uws-package.ts';
+import { loadUws } from '../../../../../actors/api/server/uws-package.ts';
+import { describeHttpServer, repackagedUws } from '../../../../../src/http/uws-package.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 describe('the selection of the uWebSockets.js package', () => {
@@ -35,6 +36,15 @@ describe('the selection of the uWebSockets.js package', () => {
     install(repackagedUws, '');
     folder.write('node_modules/uWebSockets.js/package.json', { main: 'uws.js' });
     expect(load()).toMatchObject({ ok: false, error: expect.stringContaining('uws.js'), isExpected: false });
+  });
+
+  it('describes the server that is used, with the reason for node:http', () => {
+    install(repackagedUws, oldGlibc);
+    expect(describeHttpServer(load())).toBe(
+      `node:http (uWebSockets.js can't be loaded: ${repackagedUws}: libm.so.6: version GLIBC_2.38 not found)`,
+    );
+    install('uWebSockets.js', '');
+    expect(describeHttpServer(load())).toBe('uWebSockets.js (from the package uWebSockets.js)');
   });
 
   it.each([

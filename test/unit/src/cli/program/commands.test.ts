@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { codename, commit, oldestCompatibleRelease, version } from '../../../../../src/common/version.ts';
+import { describeHttpServer, loadUwsPackage } from '../../../../../src/http/uws-package.ts';
 import { commandLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { cli } from '../../../../support/cli/cli.ts';
 
@@ -34,10 +35,11 @@ describe('carillon', () => {
 });
 
 describe('carillon version', () => {
-  it('carillon version prints the version, the commit and the data format', async () => {
+  it('carillon version prints the version, the commit, the data format and the HTTP server', async () => {
     expect((await cli(['version'])).out).toBe(
       `Name: Carillon\nVersion: ${version}\nCodename: ${codename}\nAgent Protocol: 5 (compatible back to: 2)\n` +
-        `Commit: ${commit}\nData Format: ${commandLevel} (readable by: ${oldestCompatibleRelease} or newer)\n`,
+        `Commit: ${commit}\nData Format: ${commandLevel} (readable by: ${oldestCompatibleRelease} or newer)\n` +
+        `HTTP Server: ${describeHttpServer(loadUwsPackage())}\n`,
     );
   });
 
