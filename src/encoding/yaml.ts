@@ -75,6 +75,28 @@ export class YamlText {
     }
   }
 
+  /**
+   * Returns a sentence for each value whose first word YAML has read as a tag or an anchor, and dropped. It doesn't
+   * quote the word, which is often a password.
+   */
+  describeDroppedWords(document: Document.Parsed): readonly string[] {
+    const aliased = new Set<Node>(this.#targets.values());
+    const sentences: string[] = [];
+    visit(document, {
+      Scalar: (_, node, path) => {
+        const isTagged = node.tag !== undefined && !standardTag.test(node.tag);
+        const isOnlyAnchor = node.anchor !== undefined && node.source === '' && !aliased.has(node);
+        if (!isTagged && !isOnlyAnchor) return;
+        const keys = path.flatMap((step) => ('key' in step && isScalar(step.key) ? String(step.key.value) : []));
+        const [sign, kind] = isTagged ? ['!', 'a tag'] : ['&', 'an anchor'];
+        sentences.push(
+          `line ${this.#lineOf(node)}: the value of ${keys.join('.') || 'this entry'} loses its first word, because in YAML, ${sign} begins ${kind}: put quotes around the value`,
+        );
+      },
+    });
+    return sentences;
+  }
+
   /** Returns the node that an alias refers to. Other nodes are returned unchanged. */
   resolve(node: unknown): unknown {
     if (!isAlias(node)) return node;
@@ -140,6 +162,8 @@ export class YamlText {
     return this.#lines.linePos(node.range?.[0] ?? 0).line;
   }
 }
+
+const standardTag = /^tag:yaml\.org,2002:(?:str|int|float|bool|null|binary|timestamp|merge)$/;
 
 const isMergeKey = (key: unknown): boolean => isScalar(key) && key.source === '<<' && key.type === 'PLAIN';
 

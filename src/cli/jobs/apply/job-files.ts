@@ -57,6 +57,7 @@ interface FileDocument {
   readonly jobs: readonly unknown[];
   readonly outer: readonly OuterKey[];
   readonly notes?: readonly string[];
+  readonly warnings?: readonly string[];
 }
 
 /** Reasons why something that is missing from the files may not be meant to be deleted. Each is a sentence. */
@@ -89,6 +90,7 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
   const shortJobs: string[] = [];
   const documents = (isJson ?? canBeJson(text)) ? jsonDocuments(text) : yamlDocuments(text);
   for (const note of documents.flatMap((document) => document.notes ?? [])) notes.push(note);
+  for (const warning of documents.flatMap((document) => document.warnings ?? [])) warnings.push(warning);
   const values = documents.flatMap(({ jobs }) => jobs);
   if (values.length === 1 && !isJsonObject(values[0])) refuseCrontab(text);
   const jobs = values.map((value, index) => {
@@ -197,9 +199,10 @@ function hasLongOrDecimalNumber(json: string): boolean {
 
 function yamlDocuments(text: string): readonly FileDocument[] {
   const yaml = reading(text, () => new YamlText(text));
-  return yaml.documents.map(({ contents }) => {
-    const { nodes, pairs } = partsOf(contents);
+  return yaml.documents.map((document) => {
+    const { nodes, pairs } = partsOf(document.contents);
     return {
+      warnings: yaml.describeDroppedWords(document),
       jobs: reading(text, () => nodes.map((node) => jobIn(yaml, node))),
       notes: nodes.flatMap((node) => [...foldedScriptNotes(node, text), ...cutScriptNotes(node, text)]),
       outer: pairs.map(({ key, value }) => ({
