@@ -23,7 +23,8 @@ import { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { RunSummary } from '../../src/state/notifications/records.ts';
 import type { JobEvent, RunEvent } from '../../src/state/problems/job-events.ts';
 import { raisedAlarms } from '../../src/state/problems/problem-reads.ts';
-import type { ExecutionRecord } from '../../src/state/runs/records.ts';
+import { dateOfRun, fillRunDates } from '../../src/state/runs/placeholders/fill-run-dates.ts';
+import type { ExecutionRecord, Run } from '../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
 import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
@@ -149,6 +150,8 @@ class NotifierActor implements Actor<NotifierCommand> {
       tables: this.#reader,
       job: (name: JobName) => this.#runReads.job(name),
       deletedJob: (name: JobName) => this.#deletedJob(name),
+      paramsOf: (run: Run) =>
+        fillRunDates(run.input?.params ?? {}, rules, dateOfRun(this.#reader, run, this.#reader.job(run.job))),
       executions: (job: JobName, runStamp: Stamp) => this.#runReads.executions(job, runStamp),
       openExecutions: (job: JobName) => this.#reader.openExecutions(job),
       output: (record: ExecutionRecord) => this.#reader.output(record),

@@ -1,5 +1,6 @@
 import { assertNever } from '../../../src/common/assert.ts';
 import { oncePerKey } from '../../../src/common/caches.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   type ExecutionId,
   type JobName,
@@ -82,6 +83,8 @@ interface NotifierReads {
   /** All stored executions of a run. */
   executions(job: JobName, runStamp: Stamp): readonly ExecutionRecord[];
   openExecutions(job: JobName): readonly ExecutionRecord[];
+  /** The parameters of a run, with dates in place of their placeholders. */
+  paramsOf(run: Run): StringMap;
   output(execution: ExecutionRecord): Uint8Array;
   webhook(name: string): NamedWebhook | undefined;
   /** Whether another server has the settings for this channel. */
@@ -178,7 +181,7 @@ export class NotifierCore {
       runningExecution: (job, id) => reads.openExecutions(job).find((one) => idOf(one) === id),
       countPlanRetries: (job) => countSleepers(reads.tables, job),
       rowsOf: (job) => this.#sharedRowsOf?.(job) ?? rowsOf(reads.tables, job),
-      inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp))),
+      inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp)), reads),
     };
     this.#problems = new ProblemMessages(sources);
     this.#events = new EventMessages(sources);
@@ -697,9 +700,9 @@ const allowsRetry = ({ retries, onLost }: JobRecord, { state, attempt }: Executi
 const noPolicy: NotifyPolicy = { on: [], to: [] };
 
 /** Parameters with their default values are the same for each run, so only those of requested runs say which one it was. */
-function describeInput(run: Run | undefined): readonly string[] {
+function describeInput(run: Run | undefined, reads: NotifierReads): readonly string[] {
   if (run?.purpose === undefined || run.purpose.id === '') return [];
-  const params = Object.entries(run.input?.params ?? {}).flatMap(([name, value]) =>
+  const params = Object.entries(reads.paramsOf(run)).flatMap(([name, value]) =>
     value === '' ? [] : `${name}=${value}`,
   );
   return [...params, ...(run.purpose.key === undefined ? [] : [`key ${run.purpose.key}`])];

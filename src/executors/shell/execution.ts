@@ -17,6 +17,7 @@ import { executionLimits } from '../limits.ts';
 import { EXECUTION_ID_VARIABLE, NODE_KEY_VARIABLE } from './environment.ts';
 import { endText, launchErrorText, type ShellJob, shellCodeOf, signalText } from './job.ts';
 import { ProcessTree } from './process-tree.ts';
+import { describeRedirectedErrors } from './redirected-errors.ts';
 import type { Usage, UsageWatch } from './usage-watch.ts';
 
 export const limits = {
@@ -348,9 +349,11 @@ export class ShellExecution {
     return this.#excessText === '' ? error : 'signal: killed';
   }
 
-  /** Says how the job has ended, unless it has exited by itself. */
+  /** Says how the job has ended, unless its exit code and its output show that. */
   #way(): Pick<ExecutionResult, 'way' | 'shellCode' | 'remark'> {
     if (this.#exceededLimit !== null) return { way: this.#exceededLimit, remark: this.#excessText };
+    const hasFailedSilently = this.#end?.type === 'exited' && this.#end.code !== 0 && this.#output.totalBytes === 0;
+    if (hasFailedSilently) return { remark: describeRedirectedErrors(this.#job.shellText) };
     if (this.#end?.type !== 'signalled') return {};
     return { way: { code: 'signal', value: signalText(this.#end) }, shellCode: 128 + this.#end.signal };
   }

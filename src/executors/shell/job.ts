@@ -164,6 +164,8 @@ export interface ShellJob {
   readonly successCodes: ReadonlySet<number>;
   /** Empty if the job has no `env_file`. */
   readonly envFile: EnvFile;
+  /** The text of the command, if a shell reads it. Otherwise empty. */
+  readonly shellText: string;
 }
 
 /** Thrown if a job's config is invalid. The execution fails with this message. */
@@ -230,7 +232,8 @@ function readJob(
     throw new BadJob('exec: environment variable contains NUL');
   }
   const plan = { program, argumentZero: name, args, environment, workingDirectory, account, input };
-  const job = { plan, script, interpreter, timeoutNs, memoryLimitBytes, successCodes, envFile };
+  const shellText = shellWordsOf(config) === null ? '' : (config.command ?? '');
+  const job = { plan, shellText, script, interpreter, timeoutNs, memoryLimitBytes, successCodes, envFile };
   const hasNul = args.some((word) => word.includes('\0'));
   if (account !== null && !hasNul && isHiddenFromAgent(program, workingDirectory)) {
     return { ...job, plan: startedByUser(plan) };

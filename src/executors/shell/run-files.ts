@@ -12,6 +12,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { jobSystem } from '../../platform/processes/job-system.ts';
 import type { Account } from '../../platform/processes/launcher.ts';
+import { runFolderPrefix } from '../../state/outputs/explain-ending.ts';
 
 export interface RunFile {
   readonly path: string;
@@ -69,7 +70,7 @@ export class RunFiles {
   }
 }
 
-const prefixOf = (owner: string): string => `carillon-run-${owner}-`;
+const prefixOf = (owner: string): string => `${runFolderPrefix}${owner}-`;
 
 /** Removes the files of jobs that ran as other users. Only root can have started such jobs. */
 export function removeSharedRunFiles(owner: string): void {

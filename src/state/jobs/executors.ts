@@ -73,7 +73,7 @@ export interface ExecutionResult extends ResultDetails {
   readonly way?: WayOfEnding | undefined;
   /** The code that a shell would report if the program didn't exit by itself: 127 if it is missing, 137 if it was killed. */
   readonly shellCode?: number | undefined;
-  /** The last line of the output, if the executor has added it to say why it has ended the job. */
+  /** The last line of the output, if the executor has added it to say why it has ended the job, or why there is no output. */
   readonly remark?: string | undefined;
   /** True if `stop` was called, but the job's program had already ended by itself. */
   readonly hadEndedBeforeStop?: boolean;

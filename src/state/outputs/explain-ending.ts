@@ -11,6 +11,14 @@ export const limits = {
 /** Cuts a text off without leaving half of a character. */
 const cut = (text: string): string => text.slice(0, limits.errorLineCharacters).replace(/[\ud800-\udbff]$/, '');
 
+/** The beginning of the names of the temporary folders from which scripts run. */
+export const runFolderPrefix = 'carillon-run-';
+const runFolder = new RegExp(String.raw`(?<![^\s"'(])[^\s"'(]*[\\/]${runFolderPrefix}[^\\/\s]+[\\/]`, 'g');
+
+/** Interpreters begin their errors with the path of the script, which would push the error out of an alert. */
+const withoutRunFolder = (text: string): string =>
+  text.includes(runFolderPrefix) ? text.replace(runFolder, '') : text;
+
 const decoder = new TextDecoder();
 
 interface FailedAttempt {
@@ -18,13 +26,13 @@ interface FailedAttempt {
   readonly error: string;
   /** What the job has written, without the error. */
   readonly output: Uint8Array;
-  /** A line that Carillon has added to the output, and that says why it has ended the job. */
+  /** A line that Carillon has added to the output, and that says why it has ended the job. Or why there is no output. */
   readonly remark?: string | undefined;
 }
 
 /** Finds out why an attempt has failed. */
 export function explainEnding({ code, value }: WayOfEnding, { job, error, output, remark }: FailedAttempt): Ending {
-  const text = decoder.decode(output.subarray(-SEARCHED_BYTES));
+  const text = withoutRunFolder(decoder.decode(output.subarray(-SEARCHED_BYTES)));
   // The first line of the searched part may be incomplete.
   const found = explainFailure(output.length > SEARCHED_BYTES ? text.slice(text.indexOf('\n') + 1) : text, remark);
   // If a signal has ended the job, for example because the machine had no memory left, its last line is usually an
@@ -40,7 +48,7 @@ export function explainEnding({ code, value }: WayOfEnding, { job, error, output
     code,
     value,
     error: cut(error),
-    line: cut(found.line),
+    line: cut(found.line || (remark ?? '')),
     context: found.context.map(cut),
     cause: cut(cause),
     key,

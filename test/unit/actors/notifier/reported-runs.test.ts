@@ -6,6 +6,7 @@ import { compareTitles } from '../../../../src/notifications/message-texts.ts';
 import type { Senders } from '../../../../src/notifications/senders.ts';
 import { readVersion } from '../../../../src/state/jobs/job-changes.ts';
 import { type Change, limits } from '../../../../src/state/machine/changes.ts';
+import type { Run } from '../../../../src/state/runs/records.ts';
 import { newsOf } from '../../../support/mail-news.ts';
 import { NODE, StateHarness } from '../../../support/state/state-harness.ts';
 
@@ -59,7 +60,7 @@ function createNotifier(): Notifier {
   };
   const shared = {
     nodeName: NODE,
-    reads: stored,
+    reads: { ...stored, paramsOf: (run: Run) => run.input?.params ?? {} },
     labelOf: (title: string) => ({ title, times: null }),
   };
   const core = new NotifierCore({ ...shared, compareTitles }, settings);
