@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { InputError, lenientTextOf } from '../../../encoding/input-text.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
+import { adviseOnUnit } from '../../../importers/systemd/unit-advice.ts';
 import { type CliHost, InputFileError, messageOf } from '../../program/types.ts';
 import { filesAt } from '../apply/folders.ts';
 import { fileBytes, standardInput } from '../apply/job-files.ts';
@@ -79,14 +80,12 @@ export function refuseWrappedData(input: ImportInput): void {
 }
 
 /** Schedulers for which there is no importer: a line by which their files are recognized, and what to do instead. */
-const otherSchedulers: readonly (readonly [line: RegExp, advice: string])[] = [
-  [
-    /^\[(?:Timer|Service)\]$/,
-    "a unit of systemd, which can't be imported. Write a job with the OnCalendar of the timer as its schedule, and the ExecStart of the service as its command. 'carillon jobs check FILE' then shows that schedule in Carillon's format",
-  ],
+const otherSchedulers: readonly (readonly [line: RegExp, advise: (lines: readonly string[]) => string])[] = [
+  [/^\[(?:Timer|Service)\]$/, adviseOnUnit],
   [
     /^\[job-(?:exec|run|local|service-run)\s+".*"\]/,
-    'a configuration of Ofelia, which can\'t be imported. Write a job for each section, with its schedule and command. For job-run, add its image. For job-exec, write "command: docker exec CONTAINER COMMAND"',
+    () =>
+      'a configuration of Ofelia, which can\'t be imported. Write a job for each section, with its schedule and command. For job-run, add its image. For job-exec, write "command: docker exec CONTAINER COMMAND"',
   ],
 ];
 
@@ -98,7 +97,8 @@ export function refuseOtherFormats(input: ImportInput): void {
   // A crontab may begin with a stray line, such as a message of the command that has printed it. Indented
   // lines don't count, because YAML may contain a crontab as a value.
   const unindented = input.text.replace(/^[ \t].*/gm, '');
-  const [, advice] = otherSchedulers.find(([pattern]) => lines.some((line) => pattern.test(line))) ?? [];
+  const [, advise] = otherSchedulers.find(([pattern]) => lines.some((line) => pattern.test(line))) ?? [];
+  const advice = advise?.(lines);
   if ((advice ?? format) === null || parseCrontab(unindented, false).entries.length > 0) return;
   const name = nameOfInput(input.file);
   if (advice !== undefined) throw new InputFileError(`${name} is not a crontab, but ${advice}`);

@@ -96,6 +96,11 @@ describe('jobs import', () => {
     ['0 3 * * * echo "100% done"', /first %/],
     ['0 3 * * * dump\u00a0--all', /line 1: .*no-break space/],
     ['[Unit]\nDescription=x\n[Timer]\nOnCalendar=daily', /a unit of systemd.*OnCalendar/],
+    ['[Timer]\nOnCalendar=daily\nPersistent=true', /would lose timing \(Persistent\)\. Its service may set a user/],
+    [
+      '[Unit]\nConditionACPower=true\n[Service]\nType=oneshot\nUser=man\nExecStart=a\nExecStart=b\nPrivateTmp=true\nProtectHome=true\nNice=19',
+      /would lose conditions \(ConditionACPower\), the user \(User\), further commands \(ExecStart\), the sandbox \(PrivateTmp, ProtectHome\), limits and priorities \(Nice\)\. To keep the timer/,
+    ],
     ['[job-exec "clean"]\nschedule = @hourly\ncontainer = app\ncommand = clean', /Ofelia.*docker exec/],
   ])('explains %j', async (text, advice) => {
     expect((await imported(`${text}\n`)).error).toMatch(advice);
