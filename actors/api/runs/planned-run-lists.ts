@@ -3,6 +3,7 @@ import {
   flag,
   InvalidValue,
   listOf,
+  named,
   objectOf,
   optional,
   readJson,
@@ -27,20 +28,26 @@ export const limits = {
   plansPerCommand: 200,
 } as const;
 
-const item = objectOf({
-  key: { ...text, description: 'Your own id for the run.', example: '"ann:trial"' },
-  ...wishMembers,
-});
+const item = named(
+  'PlannedRunItem',
+  objectOf({
+    key: { ...text, description: 'Your own id for the run.', example: '"ann:trial"' },
+    ...wishMembers,
+  }),
+);
 /** An item is only checked when it is its turn, so that an invalid one doesn't refuse the others. */
 const uncheckedItem: Schema<unknown> = { ...item, read: (given) => given };
 
-const result = objectOf({
-  key: text,
-  status: { ...count, description: 'The status that a single request would have got.' },
-  run: optional({ ...plannedRun, description: 'Only if the status is 200.' }),
-  code: optional({ ...text, description: 'The code of the error.' }),
-  message: optional(text),
-});
+const result = named(
+  'PlannedRunResult',
+  objectOf({
+    key: text,
+    status: { ...count, description: 'The status that a single request would have got.' },
+    run: optional({ ...plannedRun, description: 'Only if the status is 200.' }),
+    code: optional({ ...text, description: 'The code of the error.' }),
+    message: optional(text),
+  }),
+);
 type ItemResult = ValueOf<typeof result>;
 const results = { ...listOf(result), description: 'One result for each run, in the same order.' };
 
@@ -57,13 +64,13 @@ const setPlannedRuns = route('PUT /v1/jobs/:job/planned-runs', {
       description: 'Plans a run if there is none with its key. Repeating the request changes nothing.',
     },
   },
-  body: objectOf({ runs: { ...listOf(uncheckedItem), maxItems: limits.plansPerRequest } }),
+  body: named('PlannedRunList', objectOf({ runs: { ...listOf(uncheckedItem), maxItems: limits.plansPerRequest } })),
   invalid: 'run_invalid',
   answers: {
-    200: ['All runs are stored.', objectOf({ results })],
+    200: ['All runs are stored.', named('PlannedRunResults', objectOf({ results }))],
     422: [
       'Some runs were refused, and the others are stored.',
-      objectOf({ code: text, message: text, results: optional(results) }),
+      named('PlannedRunRefusals', objectOf({ code: text, message: text, results: optional(results) })),
     ],
   },
   errors: ['job_not_found', 'servers_too_old', ...writeCodes],

@@ -6,6 +6,7 @@ import {
   count,
   flag,
   listOf,
+  named,
   objectOf,
   oneOf,
   optional,
@@ -72,44 +73,54 @@ const limits = {
 type Reads = Pick<Services, 'state' | 'rules'>;
 type Listing = Reads & Pick<Services, 'after'>;
 
-export const plannedRun = objectOf({
-  id: { ...text, description: 'The `Idempotency-Key` of the request or, if it had none, a random text.' },
-  job: text,
-  at: time,
-  params: stringMap,
-  by: { ...text, description: 'Name of the token that planned the run.' },
-  state: {
-    ...oneOf(['planned', 'not_run', 'cancelled', 'started']),
-    description: 'Without `prefix`, lists only contain runs that are `planned` or `not_run`.',
-  },
-  reason: { ...text, description: 'Why the run could not start when it was due. Empty if it is still planned.' },
-  ...perhapsExplained,
-  run: optional({ ...text, description: 'Id of the run, once it has started, or of its latest rerun.' }),
-  result: optional({
-    ...oneOf(dueOutcomes),
-    description: 'How the run has ended, or `succeeded` if a rerun has done its work.',
+export const plannedRun = named(
+  'PlannedRun',
+  objectOf({
+    id: { ...text, description: 'The `Idempotency-Key` of the request or, if it had none, a random text.' },
+    job: text,
+    at: time,
+    params: stringMap,
+    by: { ...text, description: 'Name of the token that planned the run.' },
+    state: {
+      ...oneOf(['planned', 'not_run', 'cancelled', 'started']),
+      description: 'Without `prefix`, lists only contain runs that are `planned` or `not_run`.',
+    },
+    reason: { ...text, description: 'Why the run could not start when it was due. Empty if it is still planned.' },
+    ...perhapsExplained,
+    run: optional({ ...text, description: 'Id of the run, once it has started, or of its latest rerun.' }),
+    result: optional({
+      ...oneOf(dueOutcomes),
+      description: 'How the run has ended, or `succeeded` if a rerun has done its work.',
+    }),
+    ended_at: optional(time),
+    cursor: optional({
+      ...text,
+      description: 'Only in lists: the value of `after` for the page that follows this run.',
+    }),
+    definition: {
+      ...constant('at_start'),
+      description: "The run uses the job's definition at the time when it starts, not the current one.",
+    },
   }),
-  ended_at: optional(time),
-  cursor: optional({ ...text, description: 'Only in lists: the value of `after` for the page that follows this run.' }),
-  definition: {
-    ...constant('at_start'),
-    description: "The run uses the job's definition at the time when it starts, not the current one.",
-  },
-});
+);
 
 export const wishMembers = {
   at: {
     ...text,
     description:
-      "A time in RFC 3339, or in the job's time zone: `22:00` for the next 10 p.m., or `2026-12-24 22:00`. Also a duration, such as `90m`. A date and time up to an hour ago mean now.",
+      "A time in RFC 3339, or in the job's time zone: `22:00` for the next 10 p.m., or `2026-12-24 22:00`. Also `now`, or a duration such as `90m`. A date and time up to an hour ago mean now.",
     example: '"22:00"',
   },
   params: optional(givenParams),
 };
-const wish = objectOf(wishMembers);
+const wish = named('PlannedRunRequest', objectOf(wishMembers));
+
+/** Null unless the time is given as a duration. `now` is the shortest one. */
+const delayMsOf = (at: string): number | null => (at === 'now' ? 0 : goDurationMs(at));
 
 function startTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at: string): WallMs {
   const nowMs = services.nowMs();
+  if (delayMsOf(at) === 0) return nowMs;
   const atMs =
     readLocalTime(at, zoneOfJob(services.rules, job), nowMs, 'next') ??
     reject(
@@ -126,7 +137,7 @@ function startTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at
 function compareTime({ rules }: Reads, job: JobRecord, { plan, scheduledAtMs }: PlannedRecord, at: string) {
   if (at === plan.timeText) return 'same';
   // Release 0.7 hasn't stored the text, and without it, a duration can't be compared.
-  if (goDurationMs(at) !== null) return plan.timeText === undefined ? 'same' : 'different';
+  if (delayMsOf(at) !== null) return plan.timeText === undefined ? 'same' : 'different';
   const statedMs = readLocalTime(at, zoneOfJob(rules, job), wallMs(scheduledAtMs - 1_000), 'next');
   if (statedMs === null || Math.abs(statedMs - scheduledAtMs) >= 1_000) return 'different';
   return statedMs > scheduledAtMs ? 'slightly_later' : 'same';
@@ -262,7 +273,7 @@ function repeatsStarted(
 ): boolean {
   // Confirming even a slightly later time would mean that the call was early.
   if (!hasBegun(run) || compareTime(services, job, run, at) !== 'same' || !isSamePlan(run, input)) return false;
-  const durationMs = goDurationMs(at);
+  const durationMs = delayMsOf(at);
   if (durationMs === null || services.nowMs() - (run.scheduledAtMs - durationMs) <= limits.repeatedDurationMs)
     return true;
   return refuse(
@@ -373,11 +384,14 @@ const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
   answers: {
     200: [
       'The numbers.',
-      objectOf({
-        waiting: { ...count, description: 'Runs that are due, or wait for a retry.' },
-        later: { ...count, description: 'Runs whose time has not come.' },
-        held: { ...flag, description: 'Whether a pause with `hold_planned` keeps these runs from starting.' },
-      }),
+      named(
+        'PlannedRunCounts',
+        objectOf({
+          waiting: { ...count, description: 'Runs that are due, or wait for a retry.' },
+          later: { ...count, description: 'Runs whose time has not come.' },
+          held: { ...flag, description: 'Whether a pause with `hold_planned` keeps these runs from starting.' },
+        }),
+      ),
     ],
   },
   errors: ['job_not_found'],

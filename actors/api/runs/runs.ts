@@ -28,6 +28,7 @@ import type { Call } from '../server/call.ts';
 import { jsonOf, location, writeCodes } from '../server/documentation.ts';
 import { headerText } from '../server/errors.ts';
 import type { Header } from '../server/http.ts';
+import { describeInvalidBody } from '../server/invalid-json.ts';
 import type { Failure } from '../server/outcomes.ts';
 import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
@@ -299,14 +300,18 @@ interface GivenInput {
  * Reads the input for a run. Clients written for Dkron may send anything here, which is ignored if the job has no
  * `params`.
  */
-function readInput({ caller, request: { body } }: Call, { cluster, state }: Running, job: JobRecord): GivenInput {
+function readInput(
+  { caller, query, request: { body } }: Call,
+  { cluster, state }: Running,
+  job: JobRecord,
+): GivenInput {
   const json = jsonBody(body);
   const keys = Object.keys(json ?? {});
-  if (keys.includes('at')) reject('at', startsNow);
+  if (keys.includes('at') || query.has('at')) reject('at', startsNow);
   const unknownKeys = keys.filter((key) => !inputKeys.includes(key) && !(key === 'nodes' && job.perNode === true));
   if (job.params === null && unknownKeys.length === keys.length)
     return { input: undefined, unknownKeys: unknownKeys.slice(0, MAX_WARNINGS) };
-  if (body.length > 0 && json === null) reject('', 'the body must be a JSON object, such as {"params":{}}');
+  if (body.length > 0 && json === null) reject('', describeWrongBody(new TextDecoder().decode(body)));
   const { params = {}, command, env, node } = readJson(runInput, json ?? {});
   const unsupported = overrideKeys.find(
     (key) => key !== 'node' && (json?.[key] ?? null) !== null && configKeys.get(job.executor)?.includes(key) !== true,
@@ -330,6 +335,12 @@ function readInput({ caller, request: { body } }: Call, { cluster, state }: Runn
   checkOverrides(state, caller, job, input);
   return { input: checkInput(input), unknownKeys };
 }
+
+/** A body that begins like an object only has a syntax error. */
+const describeWrongBody = (text: string): string =>
+  text.trimStart().startsWith('{')
+    ? describeInvalidBody(text)
+    : 'the body must be a JSON object, such as {"params":{}}';
 
 /** Parses a JSON object. Returns null if the body contains anything else. */
 function jsonBody(body: Uint8Array): JsonObject | null {

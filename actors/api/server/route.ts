@@ -22,6 +22,7 @@ import {
 } from './documentation.ts';
 import type { ApiError } from './errors.ts';
 import type { Header, HttpRequest } from './http.ts';
+import { describeInvalidBody } from './invalid-json.ts';
 import { requestLimits } from './limits.ts';
 import { answerList, mapLazily } from './long-answers.ts';
 import type { Done, Failure } from './outcomes.ts';
@@ -197,13 +198,14 @@ function readQuery(schemas: QuerySchemas, query: Query): Readonly<Record<string,
   return Object.fromEntries(Object.entries(schemas).map((one) => [one[0], read(one)]));
 }
 
-/** Returns undefined if the body is not valid JSON. */
+/** Throws if the body is not valid JSON. Undefined if it is missing, so that the schema says what is expected. */
 function parseJson(body: Uint8Array, isOptional = false): unknown {
-  if (isOptional && body.length === 0) return {};
+  if (body.length === 0) return isOptional ? {} : undefined;
+  const text = new TextDecoder().decode(body);
   try {
-    return JSON.parse(new TextDecoder().decode(body));
+    return JSON.parse(text);
   } catch {
-    return undefined;
+    throw new InvalidValue('', describeInvalidBody(text));
   }
 }
 

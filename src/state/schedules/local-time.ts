@@ -72,6 +72,15 @@ const dayNames: ReadonlyMap<string, number> = new Map([
   ['tomorrow', 1],
 ]);
 
+const zonedTime = /^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)? ?(?:Z|UTC|GMT|([+-]\d\d):?(\d\d)?)$/;
+
+/** Converts the forms in which Python, Ruby, `strftime` and SQL write a time with its offset. Other texts stay the same. */
+function asRfc3339(text: string): string {
+  const [, date, time, seconds = ':00', offsetHours, offsetMinutes = '00'] = zonedTime.exec(text) ?? [];
+  if (date === undefined) return text.replace(' ', 'T');
+  return `${date}T${time}${seconds}${offsetHours === undefined ? 'Z' : `${offsetHours}:${offsetMinutes}`}`;
+}
+
 /**
  * Parses a time that a user has entered: a full time, or a local time such as `2026-12-24 03:00` or `yesterday 03:00`.
  * If the text is only a time of day, such as `03:00`, `day` determines the date. `today`: the current day. `next`: the
@@ -84,8 +93,7 @@ export function readLocalTime(
   nowMs: WallMs,
   day: 'today' | 'next' | 'latest',
 ): WallMs | null {
-  // Python and SQL write a space between the date and the time.
-  const full = readTime(text.replace(' ', 'T'));
+  const full = readTime(asRfc3339(text));
   if (full.ok) return wallMsOfInstant(full.time.instant);
   const periodMs = durationMsOf(text.replace(/^\+/, ''));
   if (periodMs !== null && periodMs > 0) return wallMs(day === 'next' ? nowMs + periodMs : nowMs - periodMs);

@@ -28,7 +28,8 @@ export function readJob(given: JsonObject): ReadJob {
   const job = new Map<string, unknown>();
   const add = (key: string, members: JsonObject): void => {
     for (const [name, value] of Object.entries(members)) {
-      const before = job.get(name);
+      // Generated clients send null for each key that isn't set.
+      const before = job.get(name) ?? undefined;
       const isMerged = isJsonObject(before) && isJsonObject(value) && !Object.keys(value).some((one) => one in before);
       if (before !== undefined && !isMerged) problems.push(`the key "${key}" sets ${pathOf(members)} a second time`);
       else job.set(name, isMerged ? { ...before, ...value } : value);
