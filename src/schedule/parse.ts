@@ -168,7 +168,9 @@ export function sixFields(written: readonly string[]): Translated {
   }
   const never = fields.indexOf('');
   if (never < 0) return { ok: true, schedule: ['0', ...fields].join(' ') };
-  const reason = `cron never runs this, because the range ${written[never]} ends before it starts. In a crontab, sun is 0: for a range up to Sunday, write 7, as in fri-7`;
+  const isWeekday = kinds[never] === fieldKinds.dayOfWeek;
+  const advice = isWeekday ? '. In a crontab, sun is 0: for a range up to Sunday, write 7, as in fri-7' : '';
+  const reason = `cron never runs this, because the range ${written[never]} ends before it starts${advice}`;
   return { ok: false, reason };
 }
 

@@ -30,7 +30,8 @@ export function explainScheduleError(
   if (translated.schedule === null)
     return translated.cause === undefined ? `${reason}; ${note}` : `${translated.cause}. ${note}`;
   // A time without an offset is meant in the job's time zone.
-  const isLocal = /^@at\s/i.test(plain) && !/(?:Z|[+-]\d\d:\d\d)$/i.test(plain.trim());
+  const isLocal =
+    translated.schedule.startsWith('@at ') && !/^(?:CRON_)?TZ=|(?:Z|UTC|\)|[+-]\d\d:\d\d)$/i.test(plain.trim());
   const zoned = isLocal
     ? translated.schedule.replace(/(\S+)Z$/, (_, local) => local + offsetOf(local))
     : translated.schedule;

@@ -91,6 +91,9 @@ export function withShortSchedules(message: string): string {
   // These five fields weren't converted, so the message has to suggest six.
   if (message.includes('6 fields, found 5')) return message;
   return message
+    .replace(/(?<=")(0 [^"]+)"\? The first field is for seconds/, (all, six: string) =>
+      shortSchedule(six) === six ? all : `${six}"?`,
+    )
     .replace('expected exactly 6 fields', 'expected 5 fields, or 6 with the second in front')
     .replace(/(?<=")0 [^"]+(?=")/g, shortSchedule);
 }
