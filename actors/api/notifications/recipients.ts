@@ -80,6 +80,8 @@ function workingWays(defaults: readonly string[], configured: readonly Notificat
   return failureWays.direct | byMail | (defaults.some(getsFailures) ? failureWays.defaults : 0);
 }
 
+const NAMED_JOBS = 5;
+
 const countUnheardJobs = route('GET /v1/unheard-jobs', {
   id: 'getUnheardJobs',
   tag: 'settings',
@@ -88,7 +90,11 @@ const countUnheardJobs = route('GET /v1/unheard-jobs', {
   answers: {
     200: [
       'The number of jobs.',
-      objectOf({ count, dismissed: { ...flag, description: 'Whether an admin has dismissed the hint about them.' } }),
+      objectOf({
+        count,
+        jobs: { ...listOf(text), description: `The names of up to ${NAMED_JOBS} of them.` },
+        dismissed: { ...flag, description: 'Whether an admin has dismissed the hint about them.' },
+      }),
     ],
   },
   errors: askCodes,
@@ -100,7 +106,8 @@ const countUnheardJobs = route('GET /v1/unheard-jobs', {
         requests.listChannels(
           whenDone((channels) => {
             const ways = workingWays(defaultRecipientsIn(state), channels);
-            return { count: ways === null ? 0 : index.countUnheard(prefix, ways), dismissed };
+            const unheard = ways === null ? { count: 0, jobs: [] } : index.findUnheard(prefix, ways, NAMED_JOBS);
+            return { ...unheard, dismissed };
           }),
         );
       });

@@ -4,7 +4,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
-import { readUndeliveredText, readUnheardText } from '../notifications/recipient-texts.ts';
+import { readFailureLines, readUndeliveredText, readUnheardText } from '../notifications/recipient-texts.ts';
 import { readPauseEnds } from '../pauses/paused-jobs.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
@@ -102,6 +102,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       ...(nodes === null ? [] : await readRunningLines(client, name, time)),
       await readNextLine(client, job, latest.after_pause_at, time),
       `Attempts: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
+      ...(await readFailureLines(client, job)),
       ...(await readTagNotes(client, name)),
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));

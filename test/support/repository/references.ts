@@ -79,7 +79,7 @@ function valuesOf(type: FieldType, about: string): string {
   if (type.kind === 'textMap') return '; a map of strings';
   if (type.kind === 'textMaps')
     return '; an object that maps the name of each processor to its settings, which are strings';
-  if (type.kind === 'integer' && type.most !== undefined) return `; 1 to ${type.most}`;
+  if (type.kind === 'integer' && type.most !== undefined) return `; a whole number from 1 to ${type.most}`;
   if (type.kind !== 'duration' || type.leastMs === 0) return '';
   const hours = (type.mostMs ?? 0) / 3_600_000;
   return hours > 0 ? `; \`${leastOf(type)}\` to \`${hours}h\`` : `; at least \`${leastOf(type)}\``;

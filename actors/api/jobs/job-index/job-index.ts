@@ -443,14 +443,18 @@ export class JobIndex {
     return this.#names([...this.#slots.values()].filter((slot) => owners.get(slot) === owner));
   }
 
-  /** Counts the jobs with this prefix whose failures take none of these `failureWays`. */
-  countUnheard(prefix: string, workingWays: number): number {
+  /** Counts the jobs with this prefix whose failures take none of these `failureWays`, and names some of them. */
+  findUnheard(prefix: string, workingWays: number, maxNames: number): { count: number; jobs: readonly string[] } {
     const { failureWays, names } = this.#columns;
+    const jobs: string[] = [];
     let count = 0;
-    for (const slot of this.#slots.values())
-      if ((failureWays.get(slot) & workingWays) === 0 && (prefix === '' || names.get(slot).startsWith(prefix)))
-        count += 1;
-    return count;
+    for (const slot of this.#slots.values()) {
+      if ((failureWays.get(slot) & workingWays) !== 0 || (prefix !== '' && !names.get(slot).startsWith(prefix)))
+        continue;
+      count += 1;
+      if (jobs.length < maxNames) jobs.push(names.get(slot));
+    }
+    return { count, jobs: jobs.sort() };
   }
 
   /** The jobs that have run at least this often, in no particular order. */

@@ -19,6 +19,7 @@ import {
   outboundTag,
   parseTags,
 } from '../../nodes/targets.ts';
+import { describeLostDefaults } from '../../notifications/failure-recipients.ts';
 import { namesDefault, recipientSourceOf } from '../../notifications/job-recipients.ts';
 import { alarmEvents, eventsForAll, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { mailAddressesIn, readAddresses, readRecipient } from '../../notifications/recipients.ts';
@@ -38,7 +39,7 @@ import type { SubmittedJob } from '../records.ts';
 import { redirectModeError, redirectModeOf } from './http-config.ts';
 import type { JobRules } from './job-rules.ts';
 import { partitionerWarnings } from './kafka-config.ts';
-import { placeholderWarnings } from './placeholder-warnings.ts';
+import { placeholderWarnings, unknownPlaceholderNotes } from './placeholder-warnings.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
 import { interpreterOf } from './script-config.ts';
 import {
@@ -163,6 +164,7 @@ export function locateWarnings(
   const secrets = findReferencedSecrets(job).filter((name) => hasSecret?.(name) === false);
   return [
     ...warningsAbout('executor_config', [...placeholderWarnings(job, hasVariable), ...executorWarnings(job)]),
+    ...[...unknownPlaceholderNotes(job)].map((text) => ({ text, field: 'executor_config', isNote: true })),
     ...partitionerWarnings(job),
     ...warningsAbout('schedule', schedule),
     ...warningsAbout('tags', nodes === null || !isPlacedByTags ? [] : tagWarnings(neededTags(job), nodes)),
@@ -177,6 +179,7 @@ export function locateWarnings(
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
     ...(hasDefaultRecipients === false ? nobodyWarnings(job) : []),
+    ...(hasDefaultRecipients === true ? lostDefaultsNotes(job) : []),
     ...warningsAbout(
       'pool',
       job.pool === null || hasSize === undefined || hasSize(job.pool) ? [] : [unsized(job.pool)],
@@ -199,8 +202,10 @@ export function locateWarnings(
  */
 export function clusterWarnings(job: CheckedJob, context: WarningContext): readonly JobWarning[] {
   const anywhere = new Set(jobWarnings(job, { rules: context.rules, nowMs: context.nowMs, nodes: null }));
+  // The cluster lacks nothing here: the job's own settings cause this note.
+  const aboutDefaults = describeLostDefaults(job);
   const lacking = locateWarnings(job, context).filter(
-    ({ text, field }) => !anywhere.has(text) && field !== 'schedule' && field !== 'tags',
+    ({ text, field }) => !anywhere.has(text) && text !== aboutDefaults && field !== 'schedule' && field !== 'tags',
   );
   return [...lacking, ...leftOutNotes(job, context.nodes)];
 }
@@ -361,6 +366,11 @@ function nobodyWarnings(job: CheckedJob): readonly JobWarning[] {
   if (job.notify !== null) return [{ text: `notify has no recipient: ${remedy}`, field: 'notify' }];
   if (job.heartbeat === null) return [];
   return [{ text: `nobody is notified if a ping is missing: ${remedy}`, field: 'notify', isNote: true }];
+}
+
+function lostDefaultsNotes(job: CheckedJob): readonly JobWarning[] {
+  const text = describeLostDefaults(job);
+  return text === null ? [] : [{ text, field: 'notify', isNote: true }];
 }
 
 /**

@@ -87,7 +87,7 @@ describe('the test files of this repository', () => {
   it('include those that the runner names', () => {
     expect(files.map(stemOf)).toEqual(expect.arrayContaining(otherJudges));
     const commands = Object.values({ ...inStandIn.always, ...inStandIn.inRotation });
-    for (const [program, , , ...names] of commands) if (program === 'npm') selectTests(undefined, names);
+    for (const [, program, , , ...names] of commands) if (program === 'npm') selectTests(undefined, names);
   });
 
   it('include those that campaigns and mutants name, whose paths change with their marks', () => {

@@ -117,10 +117,10 @@ describe('the jobs that notify nobody', () => {
     create('plain');
     expect(send('PUT', '/v1/unheard-jobs/dismissal', undefined, ['operator', '']).status).toBe(403);
     send('PUT', '/v1/unheard-jobs/dismissal');
-    expect(unheard()).toEqual({ count: 1, dismissed: true });
+    expect(unheard()).toEqual({ count: 1, jobs: [expect.any(String)], dismissed: true });
     setDefaults('ann@b.c');
     setDefaults();
-    expect(unheard()).toEqual({ count: 1, dismissed: false });
+    expect(unheard()).toEqual({ count: 1, jobs: [expect.any(String)], dismissed: false });
   });
 });
 
