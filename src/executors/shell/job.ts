@@ -201,6 +201,8 @@ export function prepareJob(
   }
 }
 
+const shellTextOf = (config: StringMap): string => (shellWordsOf(config) === null ? '' : (config.command ?? ''));
+
 function readJob(
   request: ExecutionRequest,
   inherited: ReadonlyMap<string, string>,
@@ -232,7 +234,7 @@ function readJob(
     throw new BadJob('exec: environment variable contains NUL');
   }
   const plan = { program, argumentZero: name, args, environment, workingDirectory, account, input };
-  const shellText = shellWordsOf(config) === null ? '' : (config.command ?? '');
+  const shellText = shellTextOf(config);
   const job = { plan, shellText, script, interpreter, timeoutNs, memoryLimitBytes, successCodes, envFile };
   const hasNul = args.some((word) => word.includes('\0'));
   if (account !== null && !hasNul && isHiddenFromAgent(program, workingDirectory)) {
