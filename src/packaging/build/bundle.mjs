@@ -162,7 +162,7 @@ function writeImportingScript(target, { name, process }, module) {
   const script = join(target, `${name}.js`);
   const path = relative(dirname(script), module).replaceAll('\\', '/');
   mkdirSync(dirname(script), { recursive: true });
-  writeFileSync(script, `import('./${path}').then((code) => code.${process}());\n`);
+  writeFileSync(script, `import('${path}').then((code) => code.${process}());\n`);
 }
 
 /**

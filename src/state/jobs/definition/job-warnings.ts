@@ -39,7 +39,8 @@ import type { SubmittedJob } from '../records.ts';
 import { redirectModeError, redirectModeOf } from './http-config.ts';
 import type { JobRules } from './job-rules.ts';
 import { partitionerWarnings } from './kafka-config.ts';
-import { placeholderWarnings, unknownPlaceholderNotes } from './placeholder-warnings.ts';
+import { unknownPlaceholderNotes } from './placeholder-notes.ts';
+import { placeholderWarnings } from './placeholder-warnings.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
 import { interpreterOf } from './script-config.ts';
 import {

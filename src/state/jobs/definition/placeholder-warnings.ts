@@ -36,24 +36,6 @@ export function placeholderWarnings(job: CheckedJob, hasVariable?: (name: string
   return [...new Set(all)];
 }
 
-/** Has the form of a placeholder. The kinds that `foreignForm` matches get a warning instead. */
-const lookalike = /\$\{(?!(?:param|secret|value|var)s?\.|run\.|job\.name\})([a-z_]+)\.[\w.-]{1,60}\}/gi;
-
-/** The receiver may be meant to get such a text, so it only gets a note. */
-export function* unknownPlaceholderNotes({ executor, executorConfig }: CheckedJob): Generator<string> {
-  const settings = hasPlaceholdersOff(executorConfig) ? [] : Object.entries(executorConfig ?? {});
-  for (const [key, value] of settings) {
-    const [found] = value.includes('${') && hasPlaceholders(executor, key) ? value.matchAll(lookalike) : [];
-    if (found === undefined) continue;
-    const [text, kind] = found;
-    const advice =
-      kind === 'parent'
-        ? `A parent can pass values on as \${value.NAME}. Its status is only in $CARILLON_PARENT_STATUS of a command`
-        : `Placeholders begin with param, secret, value, var or run, or are \${job.name}`;
-    yield `${text} in executor_config.${key} is not a placeholder, so it stays as it is. ${advice}`;
-  }
-}
-
 function settingWarning(placeholder: Placeholder, job: CheckedJob): string | null {
   const { executor, parentJob } = job;
   const { key, text, kind, name } = placeholder;

@@ -251,7 +251,7 @@ describe('status of the cluster', () => {
       world.end('failed', 'broken');
     }
     const { out } = await cli('status');
-    expect(out.match(/^.*broken/gm)).toHaveLength(1);
+    expect(out.match(/^(?!Nobody is notified).*broken/gm)).toHaveLength(1);
     expect(out).toMatch(/^a .* failed .*order=1\nand 4 more\nTo repeat all 5 runs/m);
   });
 });
