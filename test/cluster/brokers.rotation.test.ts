@@ -126,6 +126,7 @@ describe('the nats executor, against nats-server', needs('nats-server'), () => {
     const folder = new TemporaryFolder();
     const tls = makeCertificate(folder);
     const secured = await startNats(user, password, tls);
+    onTestFinished(() => secured.stop());
     const config = { url: `tls://127.0.0.1:${secured.ports[0]}`, subject: 'bells', userName: user, password };
     expect(await record('nats', config)).toMatch(/^failed: error connecting to NATS\n.*self-signed certificate/);
     for (const variable of ['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'])
@@ -133,7 +134,6 @@ describe('the nats executor, against nats-server', needs('nats-server'), () => {
     vi.stubEnv('SSL_CERT_FILE', tls.certificate);
     onTestFinished(() => void vi.unstubAllEnvs());
     expect(await record('nats', { ...config, url: config.url.replace('tls:', 'nats:') })).toMatch(/successfully/);
-    await secured.stop();
     folder.remove();
   });
 });

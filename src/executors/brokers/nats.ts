@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls';
 import { connect, type NatsConnection, PermissionViolationError } from '@nats-io/transport-node';
 import { systemRoots } from '../../platform/system-roots.ts';
 import { type Client, type Config, messageOf } from './client.ts';
@@ -100,7 +100,8 @@ function tlsFor(servers: readonly string[]): object {
     .map((server) => server.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''))
     .filter((host) => isIP(host));
   return {
-    ca: systemRoots()?.toString(),
+    // The certificates are parsed before the connection is opened, because the server only waits 2 s for the handshake.
+    secureContext: createSecureContext({ ca: systemRoots() }),
     checkServerIdentity: (name: string, certificate: PeerCertificate): Error | undefined => {
       const names = name === 'localhost' && addresses.length > 0 ? addresses : [name];
       const problems = names.map((each) => checkServerIdentity(each, certificate));
