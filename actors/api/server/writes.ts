@@ -62,10 +62,10 @@ export interface Writes {
    */
   setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, deleted?: JobIdentity): void;
   /**
-   * Deletes a job and returns it. With `stopsRunning`, its running executions are stopped. Otherwise they continue, and
-   * are listed until they end.
+   * Deletes a job and returns it. Unless its running executions are to be stopped, they continue, and are listed
+   * until they end.
    */
-  deleteJob(name: JobName, stopsRunning: boolean, done: Done<JobRecord>): void;
+  deleteJob(deletion: DeleteJob, done: Done<JobRecord>): void;
   /** Like `setJob`, this fails if somebody else has changed the job since it was read. */
   setDisabled(job: JobRecord, disabled: boolean, next: Instant | null, done: Done<JobRecord>): void;
   /** Deletes the history and the counters of a job. Returns the job without them. */
