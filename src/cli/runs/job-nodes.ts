@@ -64,17 +64,17 @@ export function groupsTable(groups: readonly Group[], time: TimeFormat, host: Cl
 }
 
 /** The table of nodes in `status JOB`, and the commands that lead on from it. */
-export function nodesText(nodes: JobNodes, time: TimeFormat, host: CliHost): string {
+export function nodesText(nodes: JobNodes, time: TimeFormat, host: CliHost, isAtWork = false): string {
   const { job, totals, groups } = nodes;
   if (totals.nodes === 0) return '\nNo node matches the tags of the job\n';
   const name = wordOf(job);
   const failed = groups.find(({ state }) => state === 'failed')?.example;
   const example = failed ?? groups[0]?.example;
-  // `--failed-nodes` only repeats the latest work of a node. Earlier work has its own advice, below its list.
+  // `--failed-nodes` only repeats the latest work of a node, once the job's runs have ended. Earlier work has its own advice, below its list.
   const lacksLatestWork = ({ state, since, last_success: success }: Group): boolean =>
     state === 'stopped' || (state === 'missed' && (success === null || since === null || success <= since));
   const hints = [
-    groups.some(lacksLatestWork) && `To repeat what was missed or stopped: carillon rerun ${name} --failed-nodes`,
+    !isAtWork && groups.some(lacksLatestWork) && `To repeat what was missed or stopped: carillon rerun ${name} --failed-nodes`,
     failed !== undefined && `To list the failing nodes: carillon status ${name} --failing`,
     failed?.execution !== undefined && `To print an output: carillon logs ${name} ${wordOf(failed.execution)}`,
     example !== undefined && `To see the history of a node: carillon status ${name} --node ${wordOf(example.node)}`,

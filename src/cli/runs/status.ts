@@ -94,12 +94,14 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const time = timesIn(timezone);
     const isActive = nodes === null ? executions.some(isRunning) : latest.outcome === 'running';
     const heading = headingOf(job, nodes, isActive ? 'running' : latest.outcome);
+    const waitLines = await readWaitLines(client, job, time);
+    const runningLines = nodes === null ? [] : await readRunningLines(client, name, time);
     const lines = [
       `${name}: ${heading}`,
-      ...(await readWaitLines(client, job, time)),
+      ...waitLines,
       // For a job that was never due, the server explains its first due time.
       ...(latest.outcome === 'upcoming' || nodes?.per_node ? [] : [`Latest run: ${textOf(latest, 'answer')}`]),
-      ...(nodes === null ? [] : await readRunningLines(client, name, time)),
+      ...runningLines,
       await readNextLine(client, job, latest.after_pause_at, time),
       `Attempts: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
       ...(await readFailureLines(client, job)),
@@ -107,7 +109,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     ];
     host.output.out(lines.map((line) => `${visible(line)}\n`).join(''));
     host.output.out(await incidentText(client, job, timezone, host));
-    if (nodes !== null) host.output.out(nodesText(nodes, time, host));
+    if (nodes !== null) host.output.out(nodesText(nodes, time, host, waitLines.length + runningLines.length > 0));
     host.output.out(await readUndeliveredText(client, name));
     host.output.out(await readUnrepeatedText(client, { job: name }, time, host));
     if (executions.length === 0) return;
