@@ -98,11 +98,20 @@ const setPlannedRuns = route('PUT /v1/jobs/:job/planned-runs', {
           return () => answer({ code: 'runs_refused', message, results: done }, { status: 422 });
         };
         if (items.length === 0) reply(() => proceed(DONE));
-        else services.writes.submit({ type: 'setPlannedRuns', items }, whenDone(proceed));
+        else
+          services.writes.submit({ type: 'setPlannedRuns', items }, (outcome) =>
+            whenDone(proceed)(outcome.ok || done.length === 0 ? outcome : { ok: false, failure: partlyStored(done) }),
+          );
       };
     };
     return setNext();
   },
+});
+
+/** Any other error would say that the request has changed nothing. */
+const partlyStored = ({ length }: readonly ItemResult[]): Failure => ({
+  code: 'outcome_unknown',
+  message: `only the first ${length} runs were handled, and the others may not be stored: send all again, which is safe`,
 });
 
 const keyOf = (given: unknown): string =>

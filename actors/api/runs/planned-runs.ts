@@ -1,3 +1,7 @@
+import { triesOf } from '../../../src/state/runs/planned/plan-tries.ts';
+import { planStates, type PlanState } from '../../../src/state/runs/planned/plan-state.ts';
+import { currentName } from '../../../src/state/jobs/former-names.ts';
+import { describeFailure } from '../../../src/notifications/ending-texts.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
@@ -23,8 +27,8 @@ import type { PlanSetting } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/launch/run-keys.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
-import { otherTimeMessage } from '../../../src/state/runs/planned/apply-planned-run.ts';
-import { findPlan, hasJob, planOfKey, readPlan } from '../../../src/state/runs/planned/find-plan.ts';
+import { otherTimeMessage, limits as requestLimits } from '../../../src/state/runs/planned/apply-planned-run.ts';
+import { findPlan, hasJob, planOfKey, readOwn, readPlan, waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
 import { countPlansUntil } from '../../../src/state/runs/planned/plan-counts.ts';
 import { isKeyFree } from '../../../src/state/runs/planned/plan-expiry.ts';
 import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
@@ -40,6 +44,8 @@ import {
   hasBegun,
   hasFailedToStart,
   isApart,
+  isCancelled,
+  isEndedByOperator,
   isPlanned,
   isSamePlan,
   type PlannedRecord,
@@ -66,8 +72,6 @@ import { givenParams, inputOf, readRunKey } from './run-input.ts';
 const limits = {
   /** Maximum number of runs that are still planned on one page. */
   listedPlans: 1_000,
-  /** After this time, the same duration for a run that has started no longer counts as a repeated request, in ms. */
-  repeatedDurationMs: 600_000,
 } as const;
 
 type Reads = Pick<Services, 'state' | 'rules'>;
@@ -83,8 +87,13 @@ export const plannedRun = named(
     by: { ...text, description: 'Name of the token that planned the run.' },
     state: {
       ...oneOf(['planned', 'not_run', 'cancelled', 'started']),
-      description: 'Without `prefix`, lists only contain runs that are `planned` or `not_run`.',
+      description: 'Without `prefix` or `phase`, lists only contain runs that are `planned` or `not_run`.',
     },
+    phase: { ...oneOf(planStates), description: 'Where the run is between its plan and its end.' },
+    attempts: optional({ ...count, description: 'Number of attempts of the run, or of its latest rerun.' }),
+    last_error: optional({ ...text, description: 'Why the latest attempt that has failed did so, in one line.' }),
+    next_attempt_at: optional({ ...time, description: 'Only in the phase `retrying`.' }),
+    changed: optional({ ...flag, description: 'Only in responses to changes: false if the request had no effect.' }),
     reason: { ...text, description: 'Why the run could not start when it was due. Empty if it is still planned.' },
     ...perhapsExplained,
     run: optional({ ...text, description: 'Id of the run, once it has started, or of its latest rerun.' }),
@@ -118,6 +127,8 @@ const wish = named('PlannedRunRequest', objectOf(wishMembers));
 /** Null unless the time is given as a duration. `now` is the shortest one. */
 const delayMsOf = (at: string): number | null => (at === 'now' ? 0 : goDurationMs(at));
 
+const isDated = (at: string): boolean => /^\d{4}-/.test(at);
+
 function startTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at: string): WallMs {
   const nowMs = services.nowMs();
   if (delayMsOf(at) === 0) return nowMs;
@@ -127,7 +138,7 @@ function startTime(services: Reads & Pick<Services, 'nowMs'>, job: JobRecord, at
       'at',
       'at must be a time such as "22:00" or "2026-12-24 22:00" in the time zone of the job, "2026-12-24T22:00:00Z", or a duration such as "90m"',
     );
-  const mayHavePassed = /^\d{4}-/.test(at) && nowMs - atMs <= runLimits.latePlanMs;
+  const mayHavePassed = isDated(at) && nowMs - atMs <= runLimits.latePlanMs;
   return atMs > nowMs || mayHavePassed
     ? atMs
     : reject('at', 'at must be in the future, or a date and time that are at most an hour ago');
@@ -182,14 +193,14 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
     if (known !== undefined && compareTime(services, job, known, at) === 'different')
       refuse('run_invalid', otherTimeMessage);
     if (known !== undefined)
-      return isSamePlan(known, input) ? plannedRunJson(services, known) : refuse('run_invalid', reusedKeyMessage);
+      return isSamePlan(known, input) ? changeJson(services, known, known) : refuse('run_invalid', reusedKeyMessage);
     const atMs = startTime(services, job, at);
     const id = key || services.uuid().replaceAll('-', '').slice(-16);
     const run: PlannedRun = { id, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
     return propose(
       services.writes,
       { type: 'planRun', run, ...(key === '' ? {} : { hasKey: true, timeText: at }), ...reuse },
-      () => plannedRunJson(services, findPlan(services.state, job.name, id) ?? recordOfPlan(run, '')),
+      () => changeJson(services, undefined, findPlan(services.state, job.name, id) ?? recordOfPlan(run, '')),
     );
   },
 });
@@ -256,9 +267,12 @@ export function prepareSetting(
     const isAccepted =
       failure === null || (failure.code === 'planned_run_started' && isRepeated(planIn(services, path)));
     if (!isAccepted) throw new Refusal(failure);
-    return plannedRunJson(services, planIn(services, path), job.timezone);
+    return changeJson(services, known, planIn(services, path), job.timezone);
   };
-  if (isRepeated(known)) return { setting: null, conclude };
+  // The date of such a request may have passed long ago.
+  const keepsDecision =
+    known !== undefined && isEndedByOperator(known) && isDated(at) && compareTime(services, job, known, at) === 'same';
+  if (isRepeated(known) || (keepsDecision && isSamePlan(known, input))) return { setting: null, conclude };
   const run: PlannedRun = { id: key, job: job.name, atMs: startTime(services, job, at), input, by, failure: '' };
   return { setting: { run, timeText: at, ...reuse }, conclude };
 }
@@ -274,7 +288,7 @@ function repeatsStarted(
   // Confirming even a slightly later time would mean that the call was early.
   if (!hasBegun(run) || compareTime(services, job, run, at) !== 'same' || !isSamePlan(run, input)) return false;
   const durationMs = delayMsOf(at);
-  if (durationMs === null || services.nowMs() - (run.scheduledAtMs - durationMs) <= limits.repeatedDurationMs)
+  if (durationMs === null || services.nowMs() - (run.scheduledAtMs - durationMs) <= requestLimits.repeatedDurationMs)
     return true;
   return refuse(
     'planned_run_started',
@@ -295,6 +309,11 @@ const prefix = {
   description: 'Only runs whose ids begin with this text, sorted by id, whatever their state is.',
 };
 
+const phase = {
+  ...oneOf([...planStates, 'all']),
+  description: 'Only runs in this phase, or all runs that are stored, sorted by id.',
+};
+
 const listQuery = {
   ...page,
   after,
@@ -311,28 +330,52 @@ const listPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-runs', {
   id: 'getPlannedRunsByJob',
   summary: 'List the planned runs of a job.',
   access: 'viewer of the job',
-  query: { ...listQuery, prefix },
+  query: { ...listQuery, prefix, phase },
   answers: listAnswers,
   errors: ['job_not_found', 'query_invalid'],
   handle({ path, query }, services: Listing) {
     const { name } = findJobOrInstance(services, path.job);
-    if (query.prefix === undefined) return listRuns(services, name, query, ({ job }) => job === name);
+    if (query.prefix === undefined && query.phase === undefined)
+      return listRuns(services, name, query, ({ job }) => job === name);
+    const filter = query.prefix === undefined ? 'phase' : 'prefix';
     if (query.from !== undefined || query._start !== undefined)
-      reject('prefix', '`prefix` cannot be combined with `from` or `_start`: use `after` for the next page');
-    return withPrefix(services, name, query, query._end).map((run) => listedByKey(services, run));
+      reject(filter, `\`${filter}\` cannot be combined with \`from\` or \`_start\`: use \`after\` for the next page`);
+    if (query.prefix !== undefined) checkPrefix(query.prefix);
+    const keys = { prefix: query.prefix ?? '', after: readKeyCursor(query.after) };
+    const most = Math.min(query._end ?? limits.listedPlans, limits.listedPlans);
+    return ({ answer }) =>
+      runInSlices(readByKey(services, name, keys, query.phase ?? 'all', most), services.after, answer);
   },
 });
 
-function withPrefix(
-  { state }: Reads,
-  job: JobName,
-  { prefix = '', after = '' }: { readonly prefix: string | undefined; readonly after: string | undefined },
-  most: number = limits.listedPlans,
-): readonly PlannedRecord[] {
-  // An application that has lost the number of its customer must not cancel the runs of all others.
+interface KeyRange {
+  readonly prefix: string;
+  readonly after: string;
+}
+
+/** An application that has lost the number of its customer must not cancel the runs of all others. */
+function checkPrefix(prefix: string): void {
   if (!isRunKey(prefix)) reject('prefix', '`prefix` must be the beginning of an id, and must not be empty');
-  if (after !== '' && !isRunKey(after)) reject('after', badCursor);
-  return plansWithPrefix(state, job, { prefix, after, limit: Math.min(most, limits.listedPlans) });
+}
+
+const readKeyCursor = (after = ''): string => (after === '' || isRunKey(after) ? after : reject('after', badCursor));
+
+/** Reading this many records takes a few milliseconds. */
+const KEYS_PER_SLICE = 250;
+
+function* readByKey(services: Reads, job: JobName, range: KeyRange, phase: PlanState | 'all', most: number) {
+  const found: ValueOf<typeof plannedRun>[] = [];
+  let { after } = range;
+  while (found.length < most) {
+    const runs = plansWithPrefix(services.state, job, { ...range, after, limit: KEYS_PER_SLICE });
+    const wanted = runs.filter((run) => phase === 'all' || phaseOf(services, run) === phase);
+    found.push(...wanted.slice(0, most - found.length).map((run) => listedByKey(services, run)));
+    const last = runs.at(-1);
+    if (last === undefined) break;
+    after = last.plan.id;
+    yield;
+  }
+  return found;
 }
 
 const badCursor = '`after` must be the `cursor` of a run from the previous page';
@@ -352,18 +395,31 @@ const cancelPlannedRuns = route('DELETE /v1/jobs/:job/planned-runs', {
   },
   answers: {
     200: [
-      `The next ${limits.listedPlans} runs with this prefix. Those that are running or have succeeded aren't \`cancelled\`, but a running attempt is the last one. Repeat the request with \`after\` until the list is empty.`,
+      `All runs with this prefix are cancelled, and the first ${limits.listedPlans} are returned. Those that are running or have succeeded aren't \`cancelled\`, but a running attempt is the last one. With \`after\`, the request only covers the next page.`,
       listOf(plannedRun),
     ],
   },
   errors: ['job_not_found', 'query_invalid', 'servers_too_old', ...writeCodes],
-  handle({ path, query }, services: Reads & Pick<Services, 'writes'>) {
+  handle({ path, query }, services: Listing & Pick<Services, 'writes'>) {
+    const { state, writes } = services;
     const { name: job } = findJobOrInstance(services, path.job);
-    const runs = withPrefix(services, job, query);
-    if (runs.length === 0) return [];
-    return propose(services.writes, { type: 'cancelPlannedRuns', job, ids: runs.map(({ plan }) => plan.id) }, () =>
-      runs.map((run) => listedByKey(services, findPlan(services.state, job, run.plan.id) ?? run)),
-    );
+    const { prefix = '' } = query;
+    checkPrefix(prefix);
+    const pageAfter = (after: string) => plansWithPrefix(state, job, { prefix, after, limit: limits.listedPlans });
+    const first = pageAfter(readKeyCursor(query.after));
+    const shown = () =>
+      first.map((before) => ({
+        ...changeJson(services, before, findPlan(state, job, before.plan.id) ?? before),
+        cursor: before.plan.id,
+      }));
+    // The first request covers all keys, so the requests for later pages needn't search through the rest again.
+    const cancelFrom = (runs: readonly PlannedRecord[]): Reply<readonly ValueOf<typeof plannedRun>[]> => {
+      const last = runs.at(-1);
+      if (last === undefined) return shown();
+      const cancelRest = () => (query.after === undefined ? cancelFrom(pageAfter(last.plan.id)) : shown());
+      return propose(writes, { type: 'cancelPlannedRuns', job, ids: runs.map(({ plan }) => plan.id) }, cancelRest);
+    };
+    return cancelFrom(first);
   },
 });
 
@@ -513,18 +569,62 @@ const cancelPlannedRun = route('DELETE /v1/jobs/:job/planned-runs/:run', {
   summary: 'Cancel a planned run, its waiting retry, or its repetition after a failure.',
   access: 'runner of the job',
   answers: { 200: ['The cancelled run.', plannedRun] },
-  errors: ['planned_run_not_found', 'planned_run_started', 'servers_too_old', ...writeCodes],
+  errors: ['job_not_found', 'planned_run_not_found', 'planned_run_started', 'servers_too_old', ...writeCodes],
   handle({ path }, services: Reads & Pick<Services, 'writes'>) {
-    const run = planIn(services, path);
-    if (run.reason?.code === 'cancelled') return plannedRunJson(services, run);
-    const { job, plan } = run;
-    return propose(
-      services.writes,
-      { type: 'cancelPlannedRun', atMs: plan.startsAtMs, job, id: plan.id, jobId: plan.jobId },
-      () => plannedRunJson(services, planIn(services, path)),
-    );
+    const { state, writes } = services;
+    // "No run was planned" would make the application believe that nothing will be sent.
+    if (isJobOrInstanceName(path.job) && currentName(state, jobName(path.job)) !== path.job) refuse('job_not_found');
+    const before = planIn(services, path);
+    const shown = () => changeJson(services, before, planIn(services, path));
+    if (isCancelled(before)) return shown();
+    const { job, plan } = before;
+    const concludeRefused = () => {
+      const run = planIn(services, path);
+      if (isCancelled(run)) return shown();
+      const isLast = run.plan.cancelledBy !== undefined && run.result !== 'succeeded';
+      return refuse('planned_run_started', isLast ? lastAttemptMessage : '');
+    };
+    const cancelAfterAttempt = () =>
+      planIn(services, path).result === 'succeeded'
+        ? concludeRefused()
+        : propose(writes, { type: 'cancelPlannedRuns', job, ids: [plan.id] }, concludeRefused);
+    return ({ reply, whenDone }) =>
+      writes.propose({ type: 'cancelPlannedRun', atMs: plan.startsAtMs, job, id: plan.id, jobId: plan.jobId }, (outcome) =>
+        !outcome.ok && outcome.failure.code === 'planned_run_started' ? reply(cancelAfterAttempt) : whenDone(shown)(outcome),
+      );
   },
 });
+
+const lastAttemptMessage = 'an attempt of this run is running, and goes on. It is the last one: if it fails, no retry follows';
+
+/** Returns the response to a request that was meant to change a run. */
+function changeJson(services: Reads, before: PlannedRecord | undefined, run: PlannedRecord, timezone?: string) {
+  const isSame =
+    before?.scheduledAtMs === run.scheduledAtMs &&
+    isCancelled(before) === isCancelled(run) &&
+    before.plan.cancelledBy === run.plan.cancelledBy &&
+    (before.result === null || run.result !== null) &&
+    isSamePlan(run, before.input ?? null);
+  return { ...plannedRunJson(services, run, timezone), changed: !isSame };
+}
+
+const phaseOf = ({ state }: Reads, { job, plan }: PlannedRecord): PlanState =>
+  (readOwn(state, plan) ?? planOfKey(state, job, plan.id))?.state ?? 'planned';
+
+function attemptsJson(services: Reads, run: PlannedRecord, zoned: (atMs: WallMs) => string) {
+  const { state } = services;
+  const phase = phaseOf(services, run);
+  if (!hasBegun(run)) return { phase };
+  const tries = triesOf(state.executionsOfRun(run), run.plan.tries);
+  const waiting = phase === 'retrying' ? waitingAttemptsOfRun(state, run) : [];
+  const [nextMs] = waiting.map(({ dueAtMs }) => dueAtMs).sort((a, b) => a - b);
+  return {
+    phase,
+    attempts: tries?.count,
+    last_error: tries?.failure && describeFailure(tries.failure),
+    next_attempt_at: nextMs === undefined ? undefined : zoned(nextMs),
+  };
+}
 
 function plannedRunJson(
   services: Reads,
@@ -540,19 +640,20 @@ function plannedRunJson(
   const isOrphan = result === null && runStamp === 0n && !hasJob(state, run);
   const reason = isOrphan ? because('job_deleted') : run.reason;
   const isUnrun = isOrphan || hasFailedToStart(run);
-  const isCancelled = reason?.code === 'cancelled';
+  const wasCancelled = reason?.code === 'cancelled';
   return {
     id: plan.id,
     job,
     at: zoned(scheduledAtMs),
     params: input?.params ?? {},
     by: startedBy?.who ?? '',
-    state: isUnrun ? 'not_run' : isCancelled ? 'cancelled' : runStamp === 0n && result === null ? 'planned' : 'started',
+    state: isUnrun ? 'not_run' : wasCancelled ? 'cancelled' : runStamp === 0n && result === null ? 'planned' : 'started',
+    ...attemptsJson(services, run, zoned),
     reason: reasonText(reason),
     ...(reason && explainedJson(reason)),
     run: runStamp === 0n ? undefined : runId(runStamp),
     result: result ?? undefined,
-    ended_at: result === null || isCancelled ? undefined : zoned(endedAtMs),
+    ended_at: result === null || wasCancelled ? undefined : zoned(endedAtMs),
     definition: 'at_start',
   };
 }

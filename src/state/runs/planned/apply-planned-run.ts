@@ -1,3 +1,4 @@
+import { release013Level } from '../../machine/command-levels.ts';
 import { type WallMs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
@@ -10,7 +11,12 @@ import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { cancelPlan } from './cancel-plan.ts';
 import { planOfKey } from './find-plan.ts';
 import { isKeyFree, removeExpiredPlans } from './plan-expiry.ts';
-import { hasBegun, isSamePlan, type Plan, type PlannedRecord, recordOfPlan, workOfPlan } from './planned-record.ts';
+import { hasBegun, isEndedByOperator, isSamePlan, type Plan, type PlannedRecord, recordOfPlan, workOfPlan } from './planned-record.ts';
+
+export const limits = {
+  /** After this time, the same duration for a run no longer counts as a repeated request, in ms. */
+  repeatedDurationMs: 600_000,
+} as const;
 
 /** Number of expired keys that are removed with each new one. It is more than one, so that they can't accumulate. */
 const EXPIRED_PER_PLAN = 4;
@@ -73,12 +79,11 @@ export function applySetPlannedRun(ledger: Ledger, request: PlanRequest, out: Ch
   const run = keepsInput ? request.run : withData(request.run);
   const checked = checkRequestedRun(ledger, job, run.input ?? undefined);
   if (!checked.ok) return checked.refusal;
-  if (
-    holder === undefined ||
-    !hasBegun(holder.run) ||
-    (request.nowMs !== undefined && isKeyFree(holder, request.nowMs))
-  )
+  if (holder === undefined || (request.nowMs !== undefined && isKeyFree(holder, request.nowMs)))
     return storePlan(ledger, holder, { ...request, run });
+  if (isEndedByOperator(holder.run) && isSameRequest(holder.run, request) && ledger.hasRules(release013Level))
+    return DONE;
+  if (!hasBegun(holder.run)) return storePlan(ledger, holder, { ...request, run });
   if (isSameTime(holder.run, request) || !cancelPlan(ledger, holder, out)) return refused('planned_run_started', '');
   return storePlan(ledger, planOfKey(reads, job, id), { ...request, run });
 }
@@ -98,3 +103,9 @@ export function applySetPlannedRuns(
 /** A client that didn't get its answer repeats the request, maybe after the run has failed. */
 const isSameTime = ({ scheduledAtMs, plan }: PlannedRecord, { run, timeText }: PlanRequest): boolean =>
   scheduledAtMs === run.atMs || plan.timeText === timeText;
+
+/** An application that sends all its reminders again must not undo a stop. With a duration, its time is slightly later. */
+const isSameRequest = (known: PlannedRecord, request: PlanRequest): boolean =>
+  isSameTime(known, request) &&
+  request.run.atMs - known.scheduledAtMs <= limits.repeatedDurationMs &&
+  isSamePlan(known, request.run.input);

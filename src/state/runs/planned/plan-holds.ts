@@ -1,3 +1,4 @@
+import { release013Level } from '../../machine/command-levels.ts';
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { type NodeName, wallMsOf } from '../../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../../jobs/job-selector.ts';
@@ -6,7 +7,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
-import { isEarlierWork } from '../launch/purposes.ts';
+import { isEarlierWork, planKeyOf } from '../launch/purposes.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { Run, UnplacedWork, WorkRef } from '../records.ts';
 import { allUndoneTotals, beforeTime } from '../unrepeated/undone-plans.ts';
@@ -50,8 +51,11 @@ export function holdPlans(ledger: Ledger, job: JobRecord): boolean {
 }
 
 /** Whether a hold applies to a waiting attempt. A run that has started goes on to its other nodes. */
-export const canHoldAttempt = (ledger: Ledger, run: Run | undefined, work: UnplacedWork): run is PlannedRecord =>
-  isPlanned(run) && (!isFirstAttempt(work.reason) || ledger.runs.executionsOf(run).length === 0);
+export function canHoldAttempt(ledger: Ledger, run: Run | undefined, work: UnplacedWork): boolean {
+  if (run === undefined) return false;
+  const isRepetition = planKeyOf(run) !== undefined && ledger.hasRules(release013Level);
+  return (isPlanned(run) || isRepetition) && (!isFirstAttempt(work.reason) || ledger.runs.executionsOf(run).length === 0);
+}
 
 /** The same as `holdPlans` for an attempt of an open run. It gives up its place, and the dispatcher forgets it. */
 export function holdPlannedAttempt(ledger: Ledger, job: JobRecord, work: UnplacedWork): boolean {

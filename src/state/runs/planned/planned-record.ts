@@ -36,6 +36,14 @@ export const isCancelled = ({ reason }: Run): boolean => reason?.code === 'cance
 export const hasFailedToStart = (run: Run): boolean =>
   run.result !== null && !isRunResult(run.result) && !isCancelled(run);
 
+/** Whether a person has ended a run before its first attempt, or has dismissed it. Its application doesn't know that. */
+export function isEndedByOperator(run: PlannedRecord): boolean {
+  if (!hasFailedToStart(run)) return false;
+  const code = run.reason?.code;
+  const isDismissed = run.plan.settledMs !== undefined && run.plan.doneBy === undefined;
+  return isDismissed || code === 'run_stopped' || code === 'paused' || code === 'passed_before_restore';
+}
+
 /** Nearly all own records have this state, so they don't store it. */
 export function usualStateOf({ result, plan }: PlannedRecord): PlanState {
   if (result !== null) return 'settled';

@@ -12,6 +12,7 @@ import {
   type Static,
   text,
 } from '../../../encoding/shapes.ts';
+import { endingCodes } from '../attempts/endings.ts';
 import { reasonShape } from '../reasons/reasons.ts';
 import { planStates } from './plan-state.ts';
 
@@ -47,6 +48,13 @@ export const runPlan = record({
   cancelledBy: later(text()),
   /** When a run that may be not done was restored from a backup. */
   restoredMs: later(amount<WallMs>()),
+  /** The number of its attempts, and the last failure among them, as of its end or of its latest sleep. */
+  tries: later(
+    record({
+      count: count(),
+      failure: later(record({ code: oneOf(...endingCodes), value: text(), error: text(), line: text() })),
+    }),
+  ),
 });
 export type RunPlan = Static<typeof runPlan>;
 

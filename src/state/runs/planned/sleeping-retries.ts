@@ -1,3 +1,4 @@
+import { withTries } from './plan-tries.ts';
 import { assert } from '../../../common/assert.ts';
 import { stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
@@ -29,7 +30,7 @@ export function setAside(ledger: Ledger, plan: Plan, work: UnplacedWork, out: Ch
   const { runs } = ledger;
   const job = ledger.job(run.job);
   if (job === undefined) return;
-  const own = isFirstAttempt(work.reason) ? beforeEntrance(run) : asSleeper(run, work);
+  const own = isFirstAttempt(work.reason) ? beforeEntrance(run) : asSleeper(withTries(ledger, run), work);
   const { retry } = own.plan;
   if (retry === undefined) runs.takeOpen(run);
   else runs.change(run, (stored) => ({ ...stored, plan: { ...run.plan, retry, startsAtMs: work.dueAtMs } }));

@@ -1,6 +1,7 @@
 import type { WallMs } from '../../../common/units.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { planEnded } from '../planned/plan-events.ts';
+import { withTries } from '../planned/plan-tries.ts';
 import type { EndedRun, ExecutionRecord, Run } from '../records.ts';
 import { hasSucceeded, lastAttempts, reasonOfParts, withResult } from './run-results.ts';
 
@@ -8,7 +9,7 @@ import { hasSucceeded, lastAttempts, reasonOfParts, withResult } from './run-res
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: ExecutionRecord): EndedRun {
   const { runs } = ledger;
   const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open)), late), atMs);
-  planEnded(ledger.runs, run);
+  planEnded(ledger.runs, withTries(ledger, run));
   runs.put(run);
   return run;
 }

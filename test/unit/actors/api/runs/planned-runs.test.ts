@@ -31,15 +31,17 @@ describe('planned runs', () => {
       params: { day: 'x' },
       by: 'local',
       state: 'planned',
+      phase: 'planned',
       reason: '',
       definition: 'at_start',
     };
-    expect(send('POST', path, { at: '22:00', params: { day: 'x' } })).toEqual([201, run]);
+    expect(send('POST', path, { at: '22:00', params: { day: 'x' } })).toEqual([201, { ...run, changed: true }]);
     expect(send('GET', path)).toEqual([200, [{ ...run, cursor: expect.any(String) }]]);
     expect(send('GET', '/v1/planned-runs')).toEqual([200, [{ ...run, cursor: expect.any(String) }]]);
-    const cancelled = { ...run, state: 'cancelled', reason: 'cancelled', explanation: 'cancelled', result: 'skipped' };
-    for (const method of ['DELETE', 'DELETE', 'GET'])
-      expect(send(method, `${path}/${run.id}`)).toEqual([200, cancelled]);
+    const cancelled = { ...run, state: 'cancelled', phase: 'settled', reason: 'cancelled', explanation: 'cancelled', result: 'skipped' };
+    for (const changed of [true, false])
+      expect(send('DELETE', `${path}/${run.id}`)).toEqual([200, { ...cancelled, changed }]);
+    expect(send('GET', `${path}/${run.id}`)).toEqual([200, cancelled]);
     expect(send('DELETE', `${path}/other`)).toMatchObject([404, { code: 'planned_run_not_found' }]);
     expect(send('GET', path)).toEqual([200, []]);
   });
@@ -108,7 +110,7 @@ describe('a service that plans runs with its own keys, and only has the role run
     const first = plan('order-1');
     expect(first).toMatchObject([201, { id: 'order-1', state: 'planned' }]);
     pass(1_000);
-    expect(plan('order-1')).toEqual(first);
+    expect(plan('order-1')).toEqual([201, { ...(first[1] as object), changed: false }]);
     pass(HOUR);
     expect(plan('order-1')).toMatchObject([201, { state: 'started', result: 'succeeded' }]);
     pass(2 * HOUR);
@@ -227,7 +229,7 @@ describe('a service that plans runs with its own keys, and only has the role run
     restoreBytes(api.state, backupBytes(original), (command) => api.state.apply(command));
     api.asksForTokens = true;
     expect(keys.map((key) => read(key))).toEqual(before);
-    expect(keys.map((key) => plan(key)[1])).toEqual(before.map(([, run]) => run));
+    expect(keys.map((key) => plan(key)[1])).toEqual(before.map(([, run]) => ({ ...(run as object), changed: false })));
     pass(HOUR);
     expect([read('planned'), api.state.job('a').successCount]).toMatchObject([[200, { result: 'succeeded' }], 3]);
   });
