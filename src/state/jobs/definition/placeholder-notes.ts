@@ -6,7 +6,10 @@ import type { SubmittedJob } from '../records.ts';
 const lookalike = /\$\{(?!(?:param|secret|value|var)s?\.|run\.|job\.name\})([a-z_]+)\.[\w.-]{1,60}\}/gi;
 
 /** The receiver may be meant to get such a text, so it only gets a note. */
-export function* unknownPlaceholderNotes({ executor, executorConfig }: Pick<SubmittedJob, 'executor' | 'executorConfig'>): Generator<string> {
+export function* unknownPlaceholderNotes({
+  executor,
+  executorConfig,
+}: Pick<SubmittedJob, 'executor' | 'executorConfig'>): Generator<string> {
   const settings = hasPlaceholdersOff(executorConfig) ? [] : Object.entries(executorConfig ?? {});
   for (const [key, value] of settings) {
     const [found] = value.includes('${') && hasPlaceholders(executor, key) ? value.matchAll(lookalike) : [];
