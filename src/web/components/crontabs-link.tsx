@@ -5,7 +5,7 @@ import { useRefusal } from '../api/session.ts';
 /** A link to the page Crontabs. It is left out for users who may not read crontabs. */
 export const CrontabsLink = ({ children }: { readonly children: ReactNode }) =>
   useRefusal('admin') === null ? (
-    <Link className="button low" href="/crontabs">
+    <Link className="button" href="/crontabs">
       {children}
     </Link>
   ) : null;

@@ -74,7 +74,7 @@ interface FoldProps {
 const Fold = ({ from, to, load }: FoldProps) =>
   to >= from && (
     <li className="fold">
-      <button className="button plain low" type="button" onClick={load}>
+      <button className="button plain" type="button" onClick={load}>
         {from === to ? 'Line' : 'Lines'} {from.toLocaleString(locale)}
         {from !== to && `–${to.toLocaleString(locale)}`}
       </button>

@@ -23,7 +23,7 @@ export function Notice({ isBad = false, isPage = false, title, children, action 
       </div>
       <span className="push" />
       {action !== undefined && (
-        <button className="button low" type="button" onClick={action.run}>
+        <button className="button" type="button" onClick={action.run}>
           {action.label}
         </button>
       )}

@@ -27,7 +27,7 @@ export function Backups() {
         <span className="quiet">All jobs with their settings, results and outputs</span>
         <span className="push" />
         {refusal === null && (
-          <a className="button low" href={addressOf('GET /v1/backup')} download>
+          <a className="button" href={addressOf('GET /v1/backup')} download>
             <Icon name="download" />
             Download backup
           </a>

@@ -132,7 +132,7 @@ function Lines({ kind, lines }: { readonly kind: Line['state']; readonly lines: 
         </tbody>
       </table>
       {shown.length < lines.length && (
-        <button className="button low" type="button" onClick={() => setWhole(true)}>
+        <button className="button" type="button" onClick={() => setWhole(true)}>
           Show all {lines.length.toLocaleString(locale)}
         </button>
       )}

@@ -95,7 +95,7 @@ function Arrival({ name, command, hint, node, onNext }: ArrivalProps) {
         <span>
           Jobs with the tag <span className="tag">{tag}</span> run there.
         </span>
-        <button className="button low" type="button" onClick={onNext}>
+        <button className="button" type="button" onClick={onNext}>
           Add another host
         </button>
       </p>

@@ -47,7 +47,7 @@ export function Agents({ agents, loads, onDone }: Props) {
             {countText(found.length, search === '' ? 'agent' : 'matching agent')}
           </span>
           {shown.length < found.length && (
-            <button className="button low" type="button" onClick={() => setRows(rows + pageRows)}>
+            <button className="button" type="button" onClick={() => setRows(rows + pageRows)}>
               Show more
             </button>
           )}

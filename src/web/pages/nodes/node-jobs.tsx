@@ -119,7 +119,7 @@ function Rerun({ job, work }: RowProps) {
   if (runs.length === 0) return null;
   const areAllListed = listed.length === listed[0]?.total_of_job;
   return (
-    <RerunButton asked={areAllListed ? { runs } : wholeJob} job={job} className="button low">
+    <RerunButton asked={areAllListed ? { runs } : wholeJob} job={job} className="button">
       <span>
         Rerun<span className="only-reader"> {job}</span>
         {runs.some((run) => run.has_other_nodes) && ' on failed nodes'}

@@ -376,7 +376,7 @@ interface ActionOnNode {
 export function CordonButton({
   node: { Name: node, cordon },
   onDone,
-  look = 'button low plain',
+  look = 'button plain',
 }: {
   readonly node: Member;
   readonly onDone: () => void;
@@ -501,7 +501,7 @@ function TakeBack({ node, onDone }: ActionOnNode) {
           {error}
         </span>
       )}
-      <ActionButton needs="admin" className="button low" onClick={run}>
+      <ActionButton needs="admin" className="button" onClick={run}>
         Stop draining<span className="only-reader"> {node}</span>
       </ActionButton>
     </>
@@ -577,7 +577,7 @@ function AskedAction({ name, node, text, children, act, onDone }: ActionProps) {
       )}
       <ActionButton
         needs="admin"
-        className="button low plain"
+        className="button plain"
         aria-label={`${name} ${node}`}
         onClick={() => setAsking(true)}
       >

@@ -15,7 +15,7 @@ export function DefaultRecipients({ channels }: { readonly channels: readonly Ch
       <p>
         <b>Default recipients:</b> {recipients.map(withoutUrlPath).map(recipientWords).join(', ') || 'Nobody'}
       </p>
-      <ActionButton needs="admin" className="button low" onClick={() => setEditing(true)}>
+      <ActionButton needs="admin" className="button" onClick={() => setEditing(true)}>
         Change<span className="only-reader"> the default recipients</span>
       </ActionButton>
       {isEditing && <Edit recipients={recipients} channels={channels} onClose={() => setEditing(false)} />}

@@ -124,7 +124,7 @@ function Entry({ pause, holdsResumedJobs, onResumed }: EntryProps) {
         )}
       </p>
       {mayResume && (
-        <button className="button low" type="button" disabled={isBusy} onClick={() => attempt(ask)}>
+        <button className="button" type="button" disabled={isBusy} onClick={() => attempt(ask)}>
           Resume<span className="only-reader"> {pause.jobs}</span>
         </button>
       )}

@@ -23,7 +23,7 @@ function WithLeader({ children }: { readonly children: ReactNode }) {
 export const AcknowledgeButton = ({ about, onClick }: { readonly about: string; readonly onClick: () => void }) => (
   <WithLeader>
     <ActionButton
-      className="button low"
+      className="button"
       onClick={onClick}
       title="Stop the alerts about this problem while someone is working on it"
     >
@@ -159,7 +159,7 @@ export function UnacknowledgeButton({ cause, renew }: { readonly cause: Named; r
   return (
     <>
       <Problem error={error} />
-      <ActionButton className="button low" onClick={remove}>
+      <ActionButton className="button" onClick={remove}>
         Unacknowledge<span className="only-reader">: {nameOf(cause)}</span>
       </ActionButton>
     </>

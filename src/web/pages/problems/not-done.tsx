@@ -64,7 +64,7 @@ export function NotDoneTable({ scope }: { readonly scope: Scope }) {
         <span className="push" />
         <div className="work-actions">
           {rerunLabel(answer.body) !== null && (
-            <RerunButton asked={all} job={job} className="button low">
+            <RerunButton asked={all} job={job} className="button">
               Rerun all…
             </RerunButton>
           )}
@@ -130,7 +130,7 @@ function JobRows({ run, scope }: { readonly run: NotRepeatedRun; readonly scope:
           {note}
         </td>
         <td className="quiet only-wide">{run.owner}</td>
-        <Actions run={run} about={job} asked={count === 1 ? { runs: [run] } : all} look="button low" />
+        <Actions run={run} about={job} asked={count === 1 ? { runs: [run] } : all} look="button" />
       </tr>
       {isOpen && count > 1 && <RunRows scope={ofJob} />}
     </tbody>
@@ -163,12 +163,7 @@ function RunRows({ scope }: { readonly scope: Scope }) {
           <td className="quiet" colSpan={2}>
             {detailsOf(run)}
           </td>
-          <Actions
-            run={run}
-            about={`${run.job}, ${shownRun(run).due}`}
-            asked={{ runs: [run] }}
-            look="button low plain"
-          />
+          <Actions run={run} about={`${run.job}, ${shownRun(run).due}`} asked={{ runs: [run] }} look="button plain" />
         </tr>
       ))}
     </>

@@ -99,23 +99,23 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               <RerunButton
                 asked={asked}
                 job={unrepeated.jobs === 1 ? unrepeated.runs[0]?.job : undefined}
-                className="button low"
+                className="button"
               >
                 Rerun {countText(unrepeated.total, 'run')}
               </RerunButton>
             )}
             {problem.kind === 'channel' && (
-              <Link className="button low" href={notificationsPath}>
+              <Link className="button" href={notificationsPath}>
                 View channels
               </Link>
             )}
             {cause === null && node !== undefined && (
-              <Link className="button low" href={`/nodes?node=${encodeURIComponent(node)}`}>
+              <Link className="button" href={`/nodes?node=${encodeURIComponent(node)}`}>
                 View node
               </Link>
             )}
             {problem.kind === 'delivery' && problem.job !== undefined && (
-              <Link className="button low" href={jobPath(problem.job)}>
+              <Link className="button" href={jobPath(problem.job)}>
                 View job
               </Link>
             )}
@@ -245,7 +245,7 @@ function Notified({ recipients }: { readonly recipients: ProblemAccount['notifie
 }
 
 const Runbook = ({ url, label }: { readonly url: string; readonly label: string }) => (
-  <a className="button low" href={url} target="_blank" rel="noreferrer">
+  <a className="button" href={url} target="_blank" rel="noreferrer">
     <Icon name="link" />
     <span className="one-line">{label}</span>
   </a>

@@ -37,7 +37,7 @@ function remedyOf(cause: Cause): ReactElement | null {
       <ActionButton
         needs="runner"
         job={job}
-        className="button low danger"
+        className="button danger"
         onClick={() => askToStop({ id: execution, job_name: job, started_at: since })}
       >
         Stop…
@@ -48,19 +48,19 @@ function remedyOf(cause: Cause): ReactElement | null {
     // The node isn't the cause if the run had to wait for a server, a pool or an earlier run.
     if (execution !== undefined && code !== 'busy_node' && kind !== 'node')
       return (
-        <Link className="button low" href={whyPath(job, latest.scheduled_at ?? since)}>
+        <Link className="button" href={whyPath(job, latest.scheduled_at ?? since)}>
           Why?
         </Link>
       );
     return (
-      <Link className="button low" href={node === undefined ? '/nodes' : `/nodes?node=${encodeURIComponent(node)}`}>
+      <Link className="button" href={node === undefined ? '/nodes' : `/nodes?node=${encodeURIComponent(node)}`}>
         {node === undefined ? 'View nodes' : 'View node'}
       </Link>
     );
   }
   if (code === 'no_next_run') {
     return (
-      <FormLink job={job} className="button low" href={`${jobPath(job)}/edit`}>
+      <FormLink job={job} className="button" href={`${jobPath(job)}/edit`}>
         Edit schedule
       </FormLink>
     );
@@ -68,7 +68,7 @@ function remedyOf(cause: Cause): ReactElement | null {
   // The title is only one of the job's errors, and each may need another repair.
   if (count === 1 && latest.spread !== undefined) {
     return (
-      <Link className="button low" href={jobPath(job)}>
+      <Link className="button" href={jobPath(job)}>
         View errors
       </Link>
     );
@@ -79,7 +79,7 @@ function remedyOf(cause: Cause): ReactElement | null {
   // As long as there is no node for the runs, they can't be repeated.
   if (state === 'never_runs' || (state === 'missed' && (code === 'no_node' || isNodeDown))) {
     return (
-      <Link className="button low" href="/nodes">
+      <Link className="button" href="/nodes">
         View nodes
       </Link>
     );
@@ -88,7 +88,7 @@ function remedyOf(cause: Cause): ReactElement | null {
   // was, while a rerun would probably time out, too.
   if (count === 1 && execution !== undefined && usualMs !== null && timeLimitOf(latest) !== null) {
     return (
-      <Link className="button low" href={`${runPath(job, execution)}/compare`}>
+      <Link className="button" href={`${runPath(job, execution)}/compare`}>
         Compare runs
       </Link>
     );
@@ -106,7 +106,7 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
   const hasOnlyOthers = listed !== undefined && listed.total > 0 && listed.repeatable === 0;
   if (!useAllows(count === 1 ? latest.job : undefined, 'rerun') || hasOnlyOthers)
     return (
-      <Link className="button low" href={whyPath(latest.job, latest.scheduled_at)}>
+      <Link className="button" href={whyPath(latest.job, latest.scheduled_at)}>
         Why?
       </Link>
     );
@@ -129,7 +129,7 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
   return (
     <ActionButton
       needs="runner"
-      className="button low"
+      className="button"
       data-run
       disabled={isBusy}
       onClick={click}

@@ -44,7 +44,7 @@ export function WorkMenu({ about, asked, count, job, run }: Props) {
   return (
     <>
       <MenuProvider placement="bottom-end">
-        <MenuButton ref={button} className="button square plain low" aria-label={`More for ${about}`} title="More">
+        <MenuButton ref={button} className="button square plain" aria-label={`More for ${about}`} title="More">
           <Icon name="more" />
         </MenuButton>
         <Menu className="menu" gutter={4} unmountOnHide>

@@ -183,7 +183,7 @@ function Started({ id }: { readonly id: number }) {
       <b>Rerun</b>
       <RerunProgress rerun={answer.body} />
       <StopRerun rerun={answer.body} title="Rerun" renew={renew} />
-      <button className="button low plain square" type="button" aria-label="Hide" onClick={() => started.ask(null)}>
+      <button className="button plain square" type="button" aria-label="Hide" onClick={() => started.ask(null)}>
         <Icon name="close" />
       </button>
     </aside>

@@ -167,9 +167,9 @@ function Runs({ scope, className = '', hasButton = true }: Props) {
         <h2>{title}</h2>
         <span className="quiet">{counts}</span>
         <span className="push" />
-        <DismissButton asked={asked} count={total} job={job} className="button low plain" />
+        <DismissButton asked={asked} count={total} job={job} className="button plain" />
         {hasButton && label !== null && (
-          <RerunButton asked={asked} job={job} className="button low">
+          <RerunButton asked={asked} job={job} className="button">
             {label}
           </RerunButton>
         )}

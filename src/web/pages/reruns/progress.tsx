@@ -66,7 +66,7 @@ export function StopRerun({ rerun: { id, state }, title, renew }: Props) {
   return (
     <>
       <Problem error={error} />
-      <ActionButton needs="runner" className="button low" disabled={isBusy} onClick={() => setAsking(true)}>
+      <ActionButton needs="runner" className="button" disabled={isBusy} onClick={() => setAsking(true)}>
         Stop…<span className="only-reader">: {title}</span>
       </ActionButton>
       {isAsking && (

@@ -72,11 +72,7 @@ export function MoveJobs({ load, period, planning, renew }: Props) {
           {applied !== null && jobs.size === 0 && (
             <>
               <span role="status">{changeWords(applied)}</span>
-              <button
-                className="button low"
-                type="button"
-                onClick={() => finish(undoChange(applied.id, () => undefined))}
-              >
+              <button className="button" type="button" onClick={() => finish(undoChange(applied.id, () => undefined))}>
                 Undo
               </button>
             </>

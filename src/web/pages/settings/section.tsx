@@ -40,7 +40,7 @@ export function Section({ id, title, about, columns, rows, error, none, add = []
         <span className="quiet">{about}</span>
         <span className="push" />
         {[add].flat().map(({ label, run }) => (
-          <ActionButton key={label} needs="admin" className="button low" onClick={run}>
+          <ActionButton key={label} needs="admin" className="button" onClick={run}>
             <Icon name="plus" />
             {label}
           </ActionButton>
@@ -90,7 +90,7 @@ interface RowButtonProps {
 export function RowButton({ verb, name, needs = 'admin', run }: RowButtonProps) {
   if (useRefusal(needs) !== null) return null;
   return (
-    <ActionButton needs={needs} className="button low plain" onClick={run}>
+    <ActionButton needs={needs} className="button plain" onClick={run}>
       {verb}
       <span className="only-reader"> {name}</span>
     </ActionButton>

@@ -82,7 +82,7 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
         {rerun !== undefined && <StopRerun rerun={rerun} title={title} renew={renew} />}
         {version?.isCurrent === true && <State state="succeeded" label="Current" />}
         {version?.isCurrent === false && version.change.restorable && (
-          <ActionButton job={job ?? ''} className="button low" onClick={restore}>
+          <ActionButton job={job ?? ''} className="button" onClick={restore}>
             Restore<span className="only-reader"> the definition of {when}</span>
           </ActionButton>
         )}
@@ -90,7 +90,7 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
         {undoable === true && (version === undefined || change?.type !== 'deleted') && (
           <ActionButton
             {...(job && { job })}
-            className="button low"
+            className="button"
             disabled={isBusy}
             onClick={() => attempt(() => undo().finally(renew))}
           >

@@ -63,7 +63,7 @@ export function OfferedDraft({ from: { offered, discard }, restore }: Props) {
       </div>
       <span className="push" />
       <button
-        className="button low"
+        className="button"
         type="button"
         onClick={() => {
           discard(stored);
@@ -72,7 +72,7 @@ export function OfferedDraft({ from: { offered, discard }, restore }: Props) {
       >
         Restore
       </button>
-      <button className="button low" type="button" onClick={() => discard(stored)}>
+      <button className="button" type="button" onClick={() => discard(stored)}>
         Discard
       </button>
     </div>

@@ -216,7 +216,7 @@ function Times({ times, set, leave }: TimesProps) {
         </span>
       ))}
       <button
-        className="button plain low"
+        className="button plain"
         type="button"
         onClick={() => {
           setCount(times.length + 1);

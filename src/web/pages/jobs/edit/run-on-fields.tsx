@@ -48,7 +48,7 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
       <Line label="Where?">
         <div className="inline">
           {members[0] !== undefined && <span>On {members[0].Name}, the only node</span>}
-          <button className="button low plain" type="button" onClick={() => setOpen(true)}>
+          <button className="button plain" type="button" onClick={() => setOpen(true)}>
             Choose nodes…
           </button>
         </div>

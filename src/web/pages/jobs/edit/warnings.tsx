@@ -14,7 +14,7 @@ export const WarningList = ({ list }: { readonly list: readonly Pick<Warning, 'm
       <Icon name="warning" />
       <span>{message}</span>
       {secret !== undefined && (
-        <ActionButton className="button low" onClick={() => missingSecret.ask(secret)}>
+        <ActionButton className="button" onClick={() => missingSecret.ask(secret)}>
           Create secret<span className="only-reader"> {secret}</span>
         </ActionButton>
       )}

@@ -76,7 +76,7 @@ export function Definition({ job }: { readonly job: Job }) {
       <div className="section-head">
         <h2>Definition</h2>
         <span className="push" />
-        <Link className="button low plain" href={activityPath(job.name)}>
+        <Link className="button plain" href={activityPath(job.name)}>
           View activity
         </Link>
       </div>

@@ -90,7 +90,7 @@ function Url({ job: { name, schedule, heartbeat }, isNew }: { readonly job: List
       <div className="copied-text">
         <code className="command">{url}</code>
         <Copy key={url} label="Copy URL" text={url} />
-        <ActionButton job={name} className="button low" disabled={replacing.isBusy} onClick={() => setAsking(true)}>
+        <ActionButton job={name} className="button" disabled={replacing.isBusy} onClick={() => setAsking(true)}>
           Replace URL…
         </ActionButton>
       </div>
@@ -136,7 +136,7 @@ function Copy({ label, text }: { readonly label: string; readonly text: string }
       )
       .then(setResult);
   return (
-    <button className="button low" type="button" onClick={copy} onBlur={() => setResult(null)}>
+    <button className="button" type="button" onClick={copy} onBlur={() => setResult(null)}>
       {result ?? label}
     </button>
   );

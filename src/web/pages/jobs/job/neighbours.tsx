@@ -20,11 +20,11 @@ export function Neighbours({ job }: { readonly job: ListedJob }) {
       <div className="section-head">
         <h2>Chain</h2>
         <span className="push" />
-        <Link className="button low plain" href={jobChainPath(job.name)}>
+        <Link className="button plain" href={jobChainPath(job.name)}>
           Graph
         </Link>
         {job.per_node !== true && (
-          <Link className="button low plain" href={nightsPath(job.name)}>
+          <Link className="button plain" href={nightsPath(job.name)}>
             Nights
           </Link>
         )}

@@ -93,7 +93,7 @@ function SkipNext({ job, next, renew }: SkipProps) {
     <>
       <ActionButton
         job={name}
-        className="button low plain"
+        className="button plain"
         disabled={isBusy || (isPaused && !isSkipped)}
         onClick={() => void attempt(toggle)}
       >

@@ -43,11 +43,11 @@ export function OutputPane({ execution }: Props) {
             : (awaitedWords(execution) ?? placeWords(node))}
         </span>
         <span className="push" />
-        <Link className="button plain low" href={runPath(job, id)}>
+        <Link className="button plain" href={runPath(job, id)}>
           <Icon name="search" />
           Open log
         </Link>
-        {isRunning && <StopButton run={execution} className="button low danger" />}
+        {isRunning && <StopButton run={execution} className="button danger" />}
       </div>
       <div className={isRunning ? 'log-frame runs-now' : 'log-frame'}>
         {page !== null && <LogLines output={output} page={page} isRunning={isRunning} timeOf={timeOf} />}

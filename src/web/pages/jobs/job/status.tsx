@@ -150,7 +150,7 @@ function ProblemActions({ cause, runbook }: { readonly cause: Cause; readonly ru
         <UnacknowledgeButton cause={cause} renew={renew} />
       )}
       {isWebPage(runbook) && (
-        <a className="button low" href={runbook} target="_blank" rel="noreferrer">
+        <a className="button" href={runbook} target="_blank" rel="noreferrer">
           <Icon name="link" />
           Runbook
         </a>

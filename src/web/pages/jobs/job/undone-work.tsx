@@ -34,7 +34,7 @@ export function Repair({ job, undone }: { readonly job: ListedJob; readonly undo
   if (run === undefined) return null;
   const isSingle = label === null || undone.total === 1;
   return (
-    <RerunButton asked={isSingle ? { runs: [run] } : all} job={name} className="button low main">
+    <RerunButton asked={isSingle ? { runs: [run] } : all} job={name} className="button main">
       {isSingle ? `Rerun ${timeOfDay(run.scheduled_at)}` : label}
     </RerunButton>
   );

@@ -157,11 +157,11 @@ function TextChip({ label, hint, value, set, suggest }: TextChipProps) {
           <Suggestions id={id} values={isOpen ? suggest() : []} />
           <div className="dialog-buttons">
             {value !== '' && (
-              <button className="button low plain" type="button" onClick={() => close('')}>
+              <button className="button plain" type="button" onClick={() => close('')}>
                 Any {label.toLowerCase()}
               </button>
             )}
-            <button className="button low" type="submit">
+            <button className="button" type="submit">
               Filter
             </button>
           </div>

@@ -47,7 +47,7 @@ export function JobMenu(props: Props) {
   );
 }
 
-const buttonClass = ({ isLarge = false }: Props): string => (isLarge ? 'button square' : 'button square plain low');
+const buttonClass = ({ isLarge = false }: Props): string => (isLarge ? 'button square' : 'button square plain');
 
 function OpenedMenu(props: Props) {
   const { name, onDelete, onDisable, onPause, onRunWith, onBackfill, onRename, isLarge = false } = props;

@@ -160,7 +160,7 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
             <ActionButton
               needs="runner"
               job={name}
-              className="button square plain low"
+              className="button square plain"
               aria-label={`Run ${name} now`}
               title="Run now"
               onClick={() => actions.run(job)}
@@ -170,7 +170,7 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
           )}
           <ActionButton
             job={name}
-            className="button square plain low"
+            className="button square plain"
             aria-label={`${job.disabled ? 'Enable' : 'Disable'} ${name}`}
             title={job.disabled ? 'Enable' : 'Disable'}
             onClick={() => actions.toggle(job)}

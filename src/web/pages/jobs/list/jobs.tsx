@@ -264,11 +264,11 @@ function NothingFound({ filter, change }: NothingProps) {
           )}
         </p>
         {filter.owner !== '' && (
-          <button className="button low" type="button" onClick={() => change({ owner: '' })}>
+          <button className="button" type="button" onClick={() => change({ owner: '' })}>
             Search all owners
           </button>
         )}
-        <button className="button low" type="button" onClick={() => change(noFilter)}>
+        <button className="button" type="button" onClick={() => change(noFilter)}>
           Show all jobs
         </button>
       </div>

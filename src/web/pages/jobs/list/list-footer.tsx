@@ -65,7 +65,7 @@ export function ListFooter(props: Props) {
       ) : (
         <>
           {moved} {moved === 1 ? 'job is' : 'jobs are'} out of order
-          <button className="button low plain" type="button" onClick={sortAnew}>
+          <button className="button plain" type="button" onClick={sortAnew}>
             Sort again
           </button>
         </>
@@ -88,7 +88,7 @@ export const Undo = (props: UndoProps) => (
 const UndoOffer = ({ change, undo }: UndoProps) => (
   <>
     <span role="status">{changeWords(change)}</span>
-    <button className="button low" type="button" onClick={() => void undo(change)}>
+    <button className="button" type="button" onClick={() => void undo(change)}>
       Undo
     </button>
   </>
@@ -122,30 +122,30 @@ function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps
   return (
     <>
       {total !== null && names.size < total && (
-        <button className="button low plain link only-broad" type="button" onClick={selectAll}>
+        <button className="button plain link only-broad" type="button" onClick={selectAll}>
           Select all {total.toLocaleString(locale)}
         </button>
       )}
       <span className="push" />
       {selection.isAnyRunnable && (
-        <ActionButton needs="runner" className="button low" onClick={act('run')}>
+        <ActionButton needs="runner" className="button" onClick={act('run')}>
           <Icon name="run" />
           Run
         </ActionButton>
       )}
       {canStop && (
-        <ActionButton needs="runner" className="button low only-wide" onClick={stopAll}>
+        <ActionButton needs="runner" className="button only-wide" onClick={stopAll}>
           Stop…
         </ActionButton>
       )}
-      <ActionButton className="button low" onClick={pause}>
+      <ActionButton className="button" onClick={pause}>
         <Icon name="paused" />
         Pause…
       </ActionButton>
       {others.map(({ kind, label, icon }) => (
         <button
           key={kind}
-          className={`button low only-wide ${kind === 'delete' ? 'danger' : ''}`}
+          className={`button only-wide ${kind === 'delete' ? 'danger' : ''}`}
           type="button"
           onClick={act(kind)}
         >
@@ -153,11 +153,11 @@ function Actions({ selection, total, start, stop, pause, canStop }: ActionsProps
           {label}
         </button>
       ))}
-      <button className="button low plain only-wide" type="button" onClick={clear}>
+      <button className="button plain only-wide" type="button" onClick={clear}>
         Clear <kbd>Esc</kbd>
       </button>
       <MenuProvider placement="top-end">
-        <MenuButton className="button low square only-narrow" aria-label="More actions">
+        <MenuButton className="button square only-narrow" aria-label="More actions">
           <Icon name="more" />
         </MenuButton>
         <Menu className="menu" gutter={4} portal unmountOnHide>

@@ -46,7 +46,7 @@ export function StartedProgress({ started, stop }: StartedProps) {
         {countText(total, 'run')} {active === null ? 'started' : 'finished'}
       </span>
       {active !== 0 && (
-        <ActionButton needs="runner" className="button low" onClick={() => stop({ jobs, started })}>
+        <ActionButton needs="runner" className="button" onClick={() => stop({ jobs, started })}>
           Stop…
         </ActionButton>
       )}

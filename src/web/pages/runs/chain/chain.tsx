@@ -102,12 +102,12 @@ function Chain({ name }: { readonly name: string }) {
       <div className="panel chain-answer">
         <p>{chain?.answer ?? 'No run of this chain is stored.'}</p>
         {problem !== undefined && (
-          <Link className="button low" href={problemPath(problem.id)}>
+          <Link className="button" href={problemPath(problem.id)}>
             View problem
           </Link>
         )}
         {failed.length > 0 && (
-          <RerunButton asked={{ runs: failed }} job={failed[0]?.job} className="button low">
+          <RerunButton asked={{ runs: failed }} job={failed[0]?.job} className="button">
             Rerun
           </RerunButton>
         )}
@@ -130,7 +130,7 @@ function OtherCycles({ jobs, shown }: { readonly jobs: Graph['jobs']; readonly s
     <section className="panel chain-answer" aria-label="Not done">
       <StateIcon state="unrepeated" />
       <p>In all, {countText(total, 'run of this chain was', 'runs of this chain were')} not done.</p>
-      <RerunButton asked={{ selector: { names } }} job={names[0]} className="button low">
+      <RerunButton asked={{ selector: { names } }} job={names[0]} className="button">
         Rerun all…
       </RerunButton>
     </section>

@@ -50,7 +50,7 @@ export function JobRows(props: Props) {
         ))}
       </ol>
       {shown.length < names.length && (
-        <button className="button low" type="button" onClick={() => setWhole(true)}>
+        <button className="button" type="button" onClick={() => setWhole(true)}>
           Show {(names.length - shown.length).toLocaleString(locale)} more successful jobs
         </button>
       )}

@@ -37,7 +37,7 @@ export function OutputPair({ lines, withTimes, setWithTimes }: Props) {
         )}
         <span className="push" />
         <button
-          className="button plain low toggle"
+          className="button plain toggle"
           type="button"
           aria-pressed={!withTimes}
           onClick={() => setWithTimes(!withTimes)}
@@ -46,7 +46,7 @@ export function OutputPair({ lines, withTimes, setWithTimes }: Props) {
           Ignore times
         </button>
         {firstChange >= 0 && (
-          <button className="button low" type="button" onClick={goOn}>
+          <button className="button" type="button" onClick={goOn}>
             Next difference
           </button>
         )}

@@ -14,7 +14,7 @@ export function CopyLink({ view }: { readonly view: View }) {
     setTimeout(() => setCopied(false), 2_000);
   };
   return (
-    <button className="button low plain" type="button" onClick={() => void copy()}>
+    <button className="button plain" type="button" onClick={() => void copy()}>
       <Icon name="link" />
       {isCopied ? 'Copied' : 'Copy link'}
     </button>

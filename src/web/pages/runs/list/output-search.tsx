@@ -128,7 +128,7 @@ function Part({ text, from, before, team, searchOn }: PartProps) {
           Searched {countText(searched, 'output')}
           {end}. Of long outputs, only the stored end is searched.
           {reached !== null && (
-            <button className="button low" type="button" onClick={() => searchOn(reached)}>
+            <button className="button" type="button" onClick={() => searchOn(reached)}>
               Search earlier runs
             </button>
           )}

@@ -18,13 +18,13 @@ export function Pages({ page, total, show }: Props) {
   if (last < 1 && page === 0) return null;
   return (
     <nav className="pages" aria-label="Pages">
-      <button className="button low" type="button" disabled={page === 0} onClick={() => show(Math.min(page - 1, last))}>
+      <button className="button" type="button" disabled={page === 0} onClick={() => show(Math.min(page - 1, last))}>
         Previous
       </button>
       <span className="quiet">
         Page {(page + 1).toLocaleString(locale)} of {Math.max(last + 1, 1).toLocaleString(locale)}
       </span>
-      <button className="button low" type="button" disabled={page >= last} onClick={() => show(page + 1)}>
+      <button className="button" type="button" disabled={page >= last} onClick={() => show(page + 1)}>
         Next
       </button>
     </nav>

@@ -41,7 +41,7 @@ export function RunChart({ summary, selected, onSelect }: Props) {
           {shown === null ? 'Drag to select a range' : readout(summary, shown, edgesMs)}
         </span>
         {selected !== null && (
-          <button className="button low plain" type="button" onClick={() => onSelect(null)}>
+          <button className="button plain" type="button" onClick={() => onSelect(null)}>
             Clear
           </button>
         )}

@@ -52,7 +52,7 @@ export default function NightsPage() {
   const select = ({ at }: Night, job: string): void => set({ night: at, step: job });
   const turn = (label: string, icon: 'left' | 'right', to: number | null) => (
     <button
-      className="button low square"
+      className="button square"
       type="button"
       aria-label={label}
       disabled={to === null}

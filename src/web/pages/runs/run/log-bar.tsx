@@ -46,7 +46,7 @@ export function LogBar({ field, search, setSearch, enter, matches, errors, follo
         </span>
       </SearchField>
       <button
-        className="button plain low square"
+        className="button plain square"
         type="button"
         aria-label="Previous match"
         title="Previous match (Shift Enter)"
@@ -56,7 +56,7 @@ export function LogBar({ field, search, setSearch, enter, matches, errors, follo
         <Icon name="up" />
       </button>
       <button
-        className="button plain low square"
+        className="button plain square"
         type="button"
         aria-label="Next match"
         title="Next match (Enter)"
@@ -67,7 +67,7 @@ export function LogBar({ field, search, setSearch, enter, matches, errors, follo
       </button>
       {errorCount > 0 && (
         <button
-          className="button plain low danger"
+          className="button plain danger"
           type="button"
           title="Next error (e)"
           aria-label={`${countText(errorCount, 'error')}, go to next`}
@@ -90,7 +90,7 @@ export function LogBar({ field, search, setSearch, enter, matches, errors, follo
       />
       {follow !== null && (
         <button
-          className="button plain low toggle"
+          className="button plain toggle"
           type="button"
           title="Follow new output (End)"
           aria-pressed={follow.isOn}
@@ -101,7 +101,7 @@ export function LogBar({ field, search, setSearch, enter, matches, errors, follo
         </button>
       )}
       <button
-        className="button plain low toggle"
+        className="button plain toggle"
         type="button"
         title="Wrap long lines (w)"
         aria-label="Wrap"
@@ -112,7 +112,7 @@ export function LogBar({ field, search, setSearch, enter, matches, errors, follo
         <span className="only-wide">Wrap</span>
       </button>
       <a
-        className="button plain low square"
+        className="button plain square"
         href={download.href}
         download={download.name}
         aria-label="Download log"

@@ -71,7 +71,7 @@ const ChainLink = ({ job, run }: { readonly job: string; readonly run: string })
     <div className="section-head">
       <h2>Chain</h2>
       <span className="push" />
-      <Link className="button low plain" href={jobChainPath(job, run)}>
+      <Link className="button plain" href={jobChainPath(job, run)}>
         Show all runs
       </Link>
     </div>

@@ -20,7 +20,7 @@ export function StoredOutput({ job, execution }: Props) {
       <div className="section-head">
         <h2>Whole output</h2>
         <span className="push" />
-        <button className="button low plain" type="button" disabled={isBusy} onClick={() => attempt(open)}>
+        <button className="button plain" type="button" disabled={isBusy} onClick={() => attempt(open)}>
           Open in storage
         </button>
       </div>

@@ -34,6 +34,7 @@ describe('the web UI', () => {
   it('the web UI has a Content-Security-Policy that only allows resources from this server', () => {
     const policy = header(api.send('GET', '/ui/'), 'Content-Security-Policy');
     expect(policy).toContain("default-src 'none'; script-src 'self'; style-src 'self';");
+    expect(policy).toContain("font-src 'self';");
     expect(policy).not.toContain('unsafe');
   });
 

@@ -64,15 +64,10 @@ export function DayRuns({ job, line: { from, to, runs: counts, deleted_runs: del
       </ul>
       {stored > PAGE_LENGTH && (
         <div className="section-head">
-          <button className="button low" type="button" disabled={start === 0} onClick={turn(-PAGE_LENGTH)}>
+          <button className="button" type="button" disabled={start === 0} onClick={turn(-PAGE_LENGTH)}>
             Earlier runs
           </button>
-          <button
-            className="button low"
-            type="button"
-            disabled={start + PAGE_LENGTH >= stored}
-            onClick={turn(PAGE_LENGTH)}
-          >
+          <button className="button" type="button" disabled={start + PAGE_LENGTH >= stored} onClick={turn(PAGE_LENGTH)}>
             Later runs
           </button>
         </div>

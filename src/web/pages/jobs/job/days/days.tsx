@@ -34,7 +34,7 @@ export function Days({ job }: { readonly job: string }) {
   const select = (day: string): void => setParameters({ ...Object.fromEntries(parameters), day }, { replace: true });
   const stepButton = (label: string, day: ShownDay | undefined) => (
     <button
-      className="button low"
+      className="button"
       type="button"
       aria-label={`${label} day`}
       disabled={day === undefined}

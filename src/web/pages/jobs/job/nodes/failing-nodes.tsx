@@ -32,7 +32,7 @@ export function RerunFailing({ nodes: { job, per_node: isPerNode, totals }, hasP
       <ActionButton
         needs={isPerNode ? 'operator' : 'runner'}
         job={job}
-        className="button low main"
+        className="button main"
         disabled={isBusy}
         onClick={() => attempt(rerun)}
       >

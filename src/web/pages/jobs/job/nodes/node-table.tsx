@@ -117,7 +117,7 @@ function Group({ job, group, query, mayRerun }: GroupProps) {
           {mayRerun && ['failed', 'lost', 'overdue', 'stopped', 'missed'].includes(state) && (
             <ActionButton
               job={job}
-              className="button low"
+              className="button"
               disabled={isBusy}
               onClick={() => attempt(() => runOnNodes(job, ofGroup, state === 'overdue' ? 'run' : 'run-failed'))}
             >
@@ -125,7 +125,7 @@ function Group({ job, group, query, mayRerun }: GroupProps) {
             </ActionButton>
           )}
           {(state === 'away' || state === 'cordoned') && (
-            <Link className="button low plain" href="/nodes">
+            <Link className="button plain" href="/nodes">
               View nodes
             </Link>
           )}

@@ -17,7 +17,7 @@ export function StopNodes({ job }: { readonly job: string }) {
   const isWaiting = useHasAttempts(job, 'waiting');
   if (!isRunning && !isWaiting) return null;
   return (
-    <ActionButton needs="runner" job={job} className="button low danger" onClick={() => askToStopJob(job)}>
+    <ActionButton needs="runner" job={job} className="button danger" onClick={() => askToStopJob(job)}>
       Stop…
     </ActionButton>
   );
