@@ -19,4 +19,17 @@ describe('the top of the page of a job', needsBrowser, () => {
     const { text } = await node().request({ method: 'GET', path: '/v1/schedule-pauses' });
     expect(JSON.parse(text)).toMatchObject([{ selector: { names: ['backup'] } }]);
   });
+
+  it('shows the pause of a job on the page of its instance', async () => {
+    await create({ name: 'rotate', schedule: '@daily', per_node: true, tags: { server: 'true' } });
+    const body = JSON.stringify({ selector: { names: ['rotate'] }, until: '1h' });
+    await node().request({ method: 'POST', path: '/v1/schedule-pauses', body });
+    const instance = `rotate@${node().name}`;
+    await expect
+      .poll(async () => (await node().request({ method: 'GET', path: `/v1/jobs/${instance}` })).status)
+      .toBe(200);
+    await visit(`/ui/jobs/${instance}`, async (page) => {
+      await page.getByRole('heading', { level: 1, name: /Paused until/ }).waitFor();
+    });
+  });
 });

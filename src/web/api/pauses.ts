@@ -1,5 +1,6 @@
 import type { ListedJob, Operations } from '../../../dist/api-types.d.ts';
 import { hasDueTimes } from '../../schedule/kinds.ts';
+import { definingJob } from '../format/job-state.ts';
 import { useLiveQuery } from './live.ts';
 import { useWho } from './session.ts';
 
@@ -38,7 +39,7 @@ export function pauseOf(pauses: readonly Pause[], job: SelectableJob): Pause | u
 
 const selects = ({ jobs = '', owner = '', tags, metadata, names }: Selector, job: SelectableJob): boolean =>
   job.name.startsWith(jobs) &&
-  names?.includes(job.name) !== false &&
+  (names === undefined || names.includes(job.name) || names.includes(definingJob(job.name))) &&
   (owner === '' || job.owner === owner) &&
   hasAll(job.metadata, metadata) &&
   hasAll(job.tags, tags);
