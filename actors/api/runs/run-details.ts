@@ -51,6 +51,10 @@ const runProperties = {
     ...time,
     description: 'When the run was due. For a rerun: the due time of the run that it repeats.',
   },
+  work_id: optional({
+    ...text,
+    description: 'Distinguishes the work of this run from other work with the same time, as `id` does in a rerun.',
+  }),
   trigger,
   trial: { ...flag, description: 'Whether the run had a different command or environment than the job.' },
   state: oneOf(whyOutcomes),
@@ -196,6 +200,7 @@ function runJson(services: RunReads, job: JobName, situation: RunSituation): Val
     run: runId(record.runStamp),
     job,
     scheduled_at: timeOf(atMs),
+    work_id: purpose?.id || undefined,
     trigger: triggerOf(services, record),
     trial: isTrialRun(record),
     state: outcome,

@@ -123,6 +123,13 @@ export const nightsPath = (job: string): string => `${jobPath(job)}/nights`;
 /** Returns a path that leads to the same page if only the run is known. */
 export const chainPath = (run: string): string => `/chains/${encodeURIComponent(run)}`;
 
-/** Returns the path of the page that explains why a job ran or didn't run at a certain time. */
-export const whyPath = (job: string, at?: string): string =>
-  `${jobPath(job)}/why${at === undefined ? '' : `?at=${encodeURIComponent(at)}`}`;
+/**
+ * Returns the path of the page that explains why a job ran or didn't run at a certain time. `id` selects one of several
+ * runs with this time, such as planned runs.
+ */
+export function whyPath(job: string, at?: string, id = ''): string {
+  const page = `${jobPath(job)}/why`;
+  if (at === undefined) return page;
+  const ofTime = `${page}?at=${encodeURIComponent(at)}`;
+  return id === '' ? ofTime : `${ofTime}&id=${encodeURIComponent(id)}`;
+}

@@ -45,6 +45,7 @@ import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../../src/state/runs/storage/attempt-reads.ts';
 import { findUnrepeatedFor, latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
+import { findUnrepeated } from '../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
@@ -326,6 +327,20 @@ export class JobTimes {
     return (
       this.#unrepeated.find(isWanted) ?? findUnrepeatedFor(this.#sources.state, this.#name, atMs, isWanted) ?? null
     );
+  }
+
+  /** Like `at`, for one of several runs that share the time, such as planned runs. `id`: see `WorkRef`. */
+  ofWork(atMs: WallMs, id: string): Situation {
+    const { state } = this.#sources;
+    const job = state.job(this.#name);
+    const listed = job && findUnrepeated(state, job, { forMs: atMs, id });
+    const unrepeated = listed ?? this.#findUnrepeated(atMs, (run) => run.atMs === atMs && run.purpose.id === id);
+    const stored = this.#runs.findLast((run) => run.scheduledAtMs === atMs && run.purpose?.id === id);
+    const runStamp = unrepeated?.runStamp ?? stored?.runStamp;
+    const ofRun = runStamp === undefined ? null : this.ofRun(runStamp);
+    // If this work has no stored run, a run at the same time belongs to other work.
+    const situation = ofRun ?? { ...this.at(atMs), record: null, runs: [] };
+    return { ...situation, unrepeated };
   }
 
   /** Returns everything that is known about one run. Null if it isn't stored. */

@@ -119,6 +119,11 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       description:
         'A time or, in the time zone of the job, `03:00`, `yesterday 03:00` or `2026-12-24 03:00`. Default: the latest due time.',
     },
+    id: {
+      ...text,
+      description:
+        'Selects one of several runs with this time, such as planned runs. From `GET /v1/not-repeated-runs`.',
+    },
     timezone: {
       ...text,
       description: 'Time zone for `at` and the texts, such as `Europe/Berlin`. Default: the time zone of the job.',
@@ -142,7 +147,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
         'at',
         "at must include a time of day, such as 2026-12-24T03:00:00Z or, in the time zone of the job, 03:00, 'yesterday 03:00' or '2026-12-24 03:00'",
       );
-    const situation = job.at(atMs);
+    const situation = query.id ? job.ofWork(atMs, query.id) : job.at(atMs);
     const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));
     const problem = problemOf(services, name, situation);
     const explained = explain({ ...situation, outage: problem?.outage }, earlier[0], later[0]);

@@ -112,7 +112,7 @@ function JobRows({ run, scope }: { readonly run: NotRepeatedRun; readonly scope:
           </Link>
         </td>
         <td>
-          <Link href={whyPath(job, at)} title="Why?">
+          <Link href={whyPath(job, at, run.id)} title="Why?">
             <State state={stateOf(run)} />
           </Link>
         </td>
@@ -156,7 +156,7 @@ function RunRows({ scope }: { readonly scope: Scope }) {
             <State state={stateOf(run)} />
           </td>
           <td className="lead">
-            <Link className="link" href={whyPath(run.job, run.scheduled_at)}>
+            <Link className="link" href={whyPath(run.job, run.scheduled_at, run.id)}>
               {shownRun(run).due}
             </Link>
           </td>

@@ -49,7 +49,7 @@ export function WorkMenu({ about, asked, count, job, run }: Props) {
         </MenuButton>
         <Menu className="menu" gutter={4} unmountOnHide>
           {run !== undefined && (
-            <MenuItem className="menu-item" onClick={() => navigate(whyPath(run.job, run.scheduled_at))}>
+            <MenuItem className="menu-item" onClick={() => navigate(whyPath(run.job, run.scheduled_at, run.id))}>
               Why?
             </MenuItem>
           )}

@@ -59,6 +59,7 @@ export function useDismissal({ asked, count }: Props) {
   });
   const { total: blocked = 0, runs: blockedRuns = [] } = preview?.body.blocked ?? {};
   const runs = countText(count + blocked, 'run');
+  const only = 'runs' in asked && asked.runs.length === 1 ? asked.runs[0] : undefined;
   const dismiss = async (): Promise<void> => {
     await request('POST /v1/not-repeated-runs/dismiss', { body }).finally(() => queries.invalidateQueries());
   };
@@ -72,6 +73,11 @@ export function useDismissal({ asked, count }: Props) {
           onConfirm={() => attempt(dismiss)}
           onClose={() => setAsking(false)}
         >
+          {only?.key !== undefined && (
+            <p>
+              The run of {only.job} with the key <b>{only.key}</b>.
+            </p>
+          )}
           <p>This work will not be done. It is no longer listed, and reruns leave it out.</p>
           <label className="dialog-option">
             <input

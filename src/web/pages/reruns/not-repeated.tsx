@@ -225,12 +225,12 @@ interface RowProps {
 
 function Row({ run, hasJob, isAlone }: RowProps) {
   const { job, scheduled_at: at } = run;
-  const when = shownRun(run).due;
+  const when = [shownRun(run).due, run.key].filter(Boolean).join(', ');
   const details = detailsOf(run);
   return (
     <li>
       <State state={stateOf(run)} />
-      <span>{when}</span>
+      <span>{shownRun(run).due}</span>
       <span className="one-line" title={details}>
         {hasJob && <Link href={jobPath(job)}>{job}</Link>} <span className="quiet">{details}</span>
       </span>
@@ -244,7 +244,7 @@ function Row({ run, hasJob, isAlone }: RowProps) {
             about={`${job}, ${when}`}
           />
         )}
-        <Link className="link" href={whyPath(job, at)}>
+        <Link className="link" href={whyPath(job, at, run.id)}>
           Why?<span className="only-reader">: {`${job}, ${when}`}</span>
         </Link>
       </span>

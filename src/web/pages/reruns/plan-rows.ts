@@ -43,6 +43,11 @@ const shownParams = 3;
 const furtherRunsOf = (further: Plan['further_runs'], job: string): number =>
   further?.find((one) => one.job === job)?.runs ?? 0;
 
+function inputOf({ key, params = {}, parent_input: fromParents = {} }: Plan['steps'][number]): string {
+  const keys = key === undefined ? [] : [`key ${key}`];
+  return [...keys, ...pairTexts(params), ...pairTexts(fromParents)].join(', ');
+}
+
 /** Describes for each job which of its runs start, and why others don't. */
 export function detailsOf(
   asked: Asked,
@@ -60,10 +65,10 @@ export function detailsOf(
     details.set(job, runs === 1 ? first : `${countText(runs, 'run')} since ${timeOfDay(Math.min(...all))}`);
   }
   const paramsOf = new Map<string, string[]>();
-  for (const { job, params = {}, parent_input: fromParents = {} } of steps) {
-    const texts = paramsOf.get(job) ?? [];
-    paramsOf.set(job, texts);
-    texts.push([...pairTexts(params), ...pairTexts(fromParents)].join(', '));
+  for (const step of steps) {
+    const texts = paramsOf.get(step.job) ?? [];
+    paramsOf.set(step.job, texts);
+    texts.push(inputOf(step));
   }
   for (const [job, texts] of paramsOf) {
     const distinct = [...new Set(texts)].filter((text) => text !== '');

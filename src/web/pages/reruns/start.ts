@@ -10,6 +10,8 @@ export interface RunToStart {
   readonly scheduled_at?: string | undefined;
   /** Distinguishes runs with the same due time. Without it, all of them are repeated. */
   readonly id?: string | undefined;
+  /** The key of a planned run or a request. It is only displayed. */
+  readonly key?: string | undefined;
 }
 
 /** Runs that the user has chosen. */
@@ -92,11 +94,12 @@ export async function start(asked: Asked, plan: Plan): Promise<number | null> {
 
 /**
  * Starts a single run immediately, and returns true. If more would start, including the jobs that follow in a chain,
- * or if the plan has notes, or if the user should see the parameters first, this opens the dialog instead.
+ * or if the plan has notes, or if the user should see the key or the parameters first, this opens the dialog instead.
  */
 export async function rerunOrAsk(asked: Asked): Promise<boolean> {
   const plan = 'runs' in asked && asked.runs.length === 1 ? await loadPlan(asked) : null;
-  const needsLook = plan?.steps.some(({ params = {} }) => Object.keys(params).length > 0) === true;
+  const needsLook =
+    plan?.steps.some(({ key, params = {} }) => key !== undefined || Object.keys(params).length > 0) === true;
   const isAlone =
     plan !== null &&
     !needsLook &&

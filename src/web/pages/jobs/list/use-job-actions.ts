@@ -135,11 +135,13 @@ export function useJobActions() {
    * Repeats a run that has not succeeded, with the same scheduled time and input. Returns false if it hasn't
    * started, for example because the user has to confirm the jobs that follow it.
    */
-  const repeat = async (run: RunToStart): Promise<boolean> => {
+  const repeat = async (run: RunToStart, runId: string): Promise<boolean> => {
     setRefused(null);
     setBusy(true);
     try {
-      return await rerunOrAsk({ runs: [run] });
+      // Planned runs can share their time, and only this one must be repeated.
+      const { body } = await request('GET /v1/runs/{run}', { path: { run: runId } });
+      return await rerunOrAsk({ runs: [{ ...run, id: body.work_id }] });
     } catch (error) {
       setRefused({ title: 'No job was started.', ...reasonOf(error), job: run.job });
       return false;
@@ -160,10 +162,12 @@ export function useJobActions() {
    * Runs a job again with the input of an earlier run. If that run didn't succeed, the new run also has the same
    * scheduled time.
    */
-  const rerun = (run: Pick<RecentExecution, 'job_name' | 'scheduled_at' | 'state' | 'input'>): Promise<boolean> =>
+  const rerun = (
+    run: Pick<RecentExecution, 'job_name' | 'run' | 'scheduled_at' | 'state' | 'input'>,
+  ): Promise<boolean> =>
     run.state === 'succeeded'
       ? runAgain('run', run.job_name, run.input)
-      : repeat({ job: run.job_name, scheduled_at: run.scheduled_at });
+      : repeat({ job: run.job_name, scheduled_at: run.scheduled_at }, run.run);
   const undo = async ({ id, changed }: BulkChange): Promise<void> => {
     setRefused(null);
     try {

@@ -140,7 +140,8 @@ function Details({ run, job, changes }: DetailsProps) {
   const secrets = job === undefined ? [] : secretsOf(job);
   const onTime = lateMs === undefined ? 'on time' : `${duration(lateMs)} late`;
   const concerns = (event: { readonly job?: string }): boolean => event.job === run.job_name;
-  const waited = useLiveQuery('GET /v1/runs/{run}', {}, { path: { run: run.run }, concerns }).answer?.body.waited;
+  const { answer } = useLiveQuery('GET /v1/runs/{run}', {}, { path: { run: run.run }, concerns });
+  const { waited, work_id: workId } = answer?.body ?? {};
   const facts: readonly Fact[] = [
     [
       'Node',
@@ -153,7 +154,7 @@ function Details({ run, job, changes }: DetailsProps) {
     ['Attempt', run.state === 'running' && job !== undefined && job.retries > 0 && `${attempt} of ${job.retries + 1}`],
     [
       'Trigger',
-      <Link key="why" className="link" href={whyPath(run.job_name, run.scheduled_at)} title="Why did it run?">
+      <Link key="why" className="link" href={whyPath(run.job_name, run.scheduled_at, workId)} title="Why did it run?">
         {triggerWords(run)}
         {run.cause === 'schedule' && `, ${onTime}`}
       </Link>,

@@ -29,9 +29,10 @@ export default function WhyPage() {
   const { name = '' } = usePathNames();
   const [parameters] = useSearchParams();
   const at = parameters.get('at') ?? '';
+  const id = parameters.get('id') ?? '';
   const { answer, error } = useLiveQuery(
     'GET /v1/jobs/{job}/why',
-    { timezone: ownZone, ...(at === '' ? {} : { at }) },
+    { timezone: ownZone, ...(at === '' ? {} : { at }), ...(id === '' ? {} : { id }) },
     { path: { job: name }, concerns: ({ job, topic }) => job === name || topic === 'pause' },
   );
   const title = answer === undefined ? `Why did ${name} run, or not?` : question(answer.body);
