@@ -53,6 +53,7 @@ import { OutputSubscription } from './outputs/followers.ts';
 import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
 import { findUnneededOutputs } from './outputs/whole-outputs.ts';
+import { UndoneJobs } from './problems/attention/undone-jobs.ts';
 import { OpenProblems } from './problems/open-problems.ts';
 import { ProblemWatch } from './problems/problem-watch.ts';
 import type { ApiCommand } from './protocol.ts';
@@ -748,6 +749,14 @@ class ApiActor implements Actor<ApiCommand> {
         }),
       ),
       problems: deadline.shared(this.#problems),
+      undoneJobs: deadline.shared(
+        new UndoneJobs({
+          ...clock,
+          state: this.#state,
+          jobOwner: (name) => listing.ownerOf(name),
+          version: () => String(this.#appliedIndex),
+        }),
+      ),
       jobLoads: deadline.shared(this.#jobLoads),
       forecast: deadline.shared(new DueForecast({ ...clock, rules, jobs: this.#listing })),
       activeWork: deadline.shared(new ActiveWork({ ...clock, state: this.#state, rules, cluster: this.#cluster })),

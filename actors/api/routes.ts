@@ -46,6 +46,7 @@ import { schedulePauseRoutes } from './pauses/schedule-pauses.ts';
 import { submissionPauseRoutes } from './pauses/submission-pause.ts';
 import { poolRoutes } from './pools/pools.ts';
 import { acknowledgementRoutes } from './problems/acknowledgements.ts';
+import { attentionRoutes } from './problems/attention/routes.ts';
 import { problemAccountRoutes } from './problems/problem-account.ts';
 import { problemRoutes } from './problems/routes.ts';
 import { backfillRoutes } from './reruns/backfill.ts';
@@ -162,6 +163,7 @@ export const routes: readonly Route[] = [
   ...launchRoutes,
   ...queueRoutes,
   ...problemRoutes,
+  ...attentionRoutes,
   ...problemAccountRoutes,
   ...acknowledgementRoutes,
   ...previewRoutes,

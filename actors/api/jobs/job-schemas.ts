@@ -18,6 +18,7 @@ import { type FieldType, keyOf, namedFields, type Part } from '../../../src/stat
 import { renamedFromKey, shortKeys } from '../../../src/state/jobs/spelling/short-keys.ts';
 import { jobActions } from '../../../src/state/runs/actions/actions.ts';
 import { verdictStates } from '../../../src/state/runs/verdict/verdict-states.ts';
+import { attentionGroups } from '../problems/attention/groups.ts';
 
 const described = (schema: Schema, about: string): Schema => ({ ...schema, description: about });
 
@@ -119,6 +120,14 @@ export const listedJobSchema = named('ListedJob', {
     runs_after_pause: optional({
       ...flag,
       description: 'With `health`: set if a run waits for the end of a pause.',
+    }),
+    attention: optional({
+      ...oneOf(attentionGroups),
+      description: 'With `attention`: the group of the job in `GET /v1/attention`, if it has a row there.',
+    }),
+    runs_not_done: optional({
+      ...count,
+      description: 'With `attention`: number of listed runs that are not done, including those of its instances.',
     }),
     not_repeated: optional({
       ...count,

@@ -42,6 +42,7 @@ import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
+import type { AttentionServices } from '../problems/attention/rows.ts';
 import { latestRunsJson } from '../runs/execution-texts.ts';
 import { warnOfInvalidPlans, warnOfOrphanedPlans } from '../runs/plan-warnings.ts';
 import { changeId, jobWriteCodes, jsonOf, location, writeCodes } from '../server/documentation.ts';
@@ -54,6 +55,7 @@ import { order, page, parseLenientInteger, type Query } from '../server/query.ts
 import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
 import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
+import { type AttentionPage, groupSizesHeader, readAttentionPage } from './attention-page.ts';
 import { chainNoteTexts } from './chain-notes.ts';
 import { healthJson } from './health-json.ts';
 import { type DecodedBody, decodeEitherSpelling } from './job-body.ts';
@@ -118,6 +120,11 @@ const listJobs = route('GET /v1/jobs', {
       disabled: { ...flag, description: '`true` lists only disabled jobs, and `false` only enabled ones.' },
       owner: { ...text, description: 'Only jobs with exactly this owner.' },
       node: { ...text, description: 'Only jobs that may run on this node, by their tags or as steps of other jobs.' },
+      attention: {
+        ...flag,
+        description:
+          '`true` lists the jobs that need attention first, then the acknowledged ones, each in the requested order.',
+      },
     }),
     after: {
       ...text,
@@ -138,11 +145,20 @@ const listJobs = route('GET /v1/jobs', {
     200: [
       'The jobs of the page.',
       listOf(listedJobSchema),
-      { 'Carillon-Warning': { description: 'Secrets are hidden, so the response is not a backup.', schema: text } },
+      {
+        'Carillon-Warning': { description: 'Secrets are hidden, so the response is not a backup.', schema: text },
+        [groupSizesHeader]: {
+          description: 'With `attention`: the sizes of these two groups, such as `7,1`.',
+          schema: text,
+        },
+      },
     ],
   },
   emptyErrors: ['sort_unknown', 'query_invalid'],
-  handle({ query, caller, call }, services: Listed & Pick<Services, 'jobPage' | 'after' | 'cluster'>) {
+  handle(
+    { query, caller, call },
+    services: Listed & AttentionServices & Pick<Services, 'jobPage' | 'jobIndex' | 'after'>,
+  ) {
     const wantsSecrets = query.secrets === 'shown';
     checkSecretsWanted(caller, wantsSecrets);
     const { _sort: sortName = 'id', status = '', owner = '', disabled = '' } = query;
@@ -151,6 +167,9 @@ const listJobs = route('GET /v1/jobs', {
       sortFields.get(sortName) ?? refuse('sort_unknown', `cannot sort by "${sortName}"; expected one of ${known}`);
     if (query.after !== undefined && sort !== 'name')
       refuse('query_invalid', '`after` requires the order by name: remove `_sort`');
+    const isGrouped = String(query.attention) === 'true';
+    if (query.after !== undefined && isGrouped)
+      refuse('query_invalid', '`after` requires the order by name: remove `attention`');
     checkMapFilters(call.query);
     if (!['', 'true', 'false'].includes(disabled)) return [];
     const jobQuery: JobQuery = {
@@ -182,6 +201,11 @@ const listJobs = route('GET /v1/jobs', {
     // the warning about hidden secrets, because the remaining jobs may contain some.
     const warnings = (isWhole: boolean): readonly Header[] =>
       texts.hideSecrets || !(isWhole || wantsSecrets) ? [hiddenSecretsWarning] : [];
+    if (isGrouped)
+      return () =>
+        readAttentionPage(services, jobQuery, ({ total, names, header, propertiesOf }) =>
+          answerList(call, services, total, texts.of(names, propertiesOf), (isWhole) => [header, ...warnings(isWhole)]),
+        );
     return () =>
       services.jobPage(jobQuery, ({ total, names }) => answerList(call, services, total, texts.of(names), warnings));
   },
@@ -256,11 +280,12 @@ class JobTexts {
   }
 
   /** Returns the JSON of each of these jobs. Jobs that were deleted in the meantime are left out. */
-  *of(names: readonly JobName[]): Generator<string> {
+  *of(names: readonly JobName[], propertiesOf?: AttentionPage['propertiesOf']): Generator<string> {
     for (const name of names) {
       // A long list must not remove jobs from the cache, because other clients may request them individually.
       const text = this.#textOf(name, true, (read) => this.#services.jobJsonCache.setIfFree(name, read));
-      if (text !== undefined) yield text.json;
+      if (text === undefined) continue;
+      yield propertiesOf === undefined ? text.json : withProperties(text.json, propertiesOf(name));
     }
   }
 

@@ -59,11 +59,12 @@ export const noProblems = (): Record<ProblemState, number> => ({
   never_runs: 0,
 });
 
-export function problemsJson(
+/** Returns the problems of a view, worst first. `shown`: those of them that are listed with jobs. */
+export function selectProblems(
   all: readonly ProblemWithJobs[],
-  { prefix, owner, cause: id, job, start, end, isFolded }: ProblemView,
-  situation: Situation,
-): Omit<ValueOf<typeof problemsSchema>, 'no_leader_since' | 'settings' | 'active'> {
+  { prefix, owner, cause: id, job, isFolded }: Omit<ProblemView, 'start' | 'end'>,
+  situation: Pick<Situation, 'state' | 'nowMs'>,
+) {
   const selected = all.flatMap(({ problem, jobs: every }) => {
     const visible = every.filter((one) => one.job.startsWith(prefix));
     const asked = job === '' ? undefined : visible.find((one) => one.job === job);
@@ -80,6 +81,16 @@ export function problemsJson(
   wanted.sort((a, b) => a.rank - b.rank || b.problem.lastMs - a.problem.lastMs || (nameOf(a) < nameOf(b) ? -1 : 1));
   const withJobs = wanted.filter(({ jobs }) => jobs.length > 0);
   const shown = isFolded ? withoutBlocked(situation.state, withJobs, prefix) : withJobs;
+  return { wanted, shown };
+}
+
+export function problemsJson(
+  all: readonly ProblemWithJobs[],
+  view: ProblemView,
+  situation: Situation,
+): Omit<ValueOf<typeof problemsSchema>, 'no_leader_since' | 'settings' | 'active'> {
+  const { prefix, owner, cause: id, job, start, end } = view;
+  const { wanted, shown } = selectProblems(all, view, situation);
   const open = shown.filter(({ acknowledged }) => acknowledged === undefined);
   const listed = [
     ...open.slice(0, problemListLimits.listedCauses),

@@ -16,7 +16,7 @@ interface BlockedRow {
 type Reads = Pick<StateReads, 'get' | 'scan'>;
 
 /** False if somebody has dismissed the parent's run that blocks this one. Repeating its other runs wouldn't start this run. */
-const awaitsListedWork = (state: Reads, { blockedBy = [] }: UnrepeatedRun): boolean =>
+export const awaitsListedWork = (state: Reads, { blockedBy = [] }: UnrepeatedRun): boolean =>
   blockedBy.every(({ job: name, work }) => {
     const unrepeated = state.get('progress', name)?.unrepeated ?? null;
     return findRecord(state, { name, unrepeated }, work) !== undefined;

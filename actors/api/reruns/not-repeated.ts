@@ -96,7 +96,7 @@ function isSetApart(state: Reads, job: JobRecord, { purpose, nodes = [] }: Unrep
 }
 
 /** Separates the runs of one job that a later success may have made unnecessary. */
-function splitByAge(
+export function splitByAge(
   state: Reads,
   runs: readonly UnrepeatedRun[],
   progress = progressOf(state, runs),
@@ -118,7 +118,7 @@ function mayHaveInput(state: Reads, runs: readonly UnrepeatedRun[]): boolean {
 }
 
 /** Adds up the parts of one job's list. */
-class JobTally {
+export class JobTally {
   /** The oldest run, and the number of runs, regardless of the parameter `earlier`. */
   oldest: UnrepeatedRun;
   listed = 0;
@@ -178,7 +178,11 @@ const olderOf = (run: UnrepeatedRun, other: UnrepeatedRun | undefined): Unrepeat
   other !== undefined && other.atMs <= run.atMs ? other : run;
 
 /** Returns the oldest and the latest planned runs of a job. Undefined if the response depends on those in between. */
-function endsOfList(state: StateReads, totals: UndoneTotals, latest: number): readonly UnrepeatedRun[] | undefined {
+export function endsOfList(
+  state: StateReads,
+  totals: UndoneTotals,
+  latest: number,
+): readonly UnrepeatedRun[] | undefined {
   const { job, runs, blocked } = totals;
   if (latest >= runs || latest > MAX_SAMPLED_RUNS) return undefined;
   const ends = [...firstUndonePlans(state, job, 1), ...lastUndonePlans(state, job, latest)];
@@ -295,7 +299,7 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
   };
 }
 
-function foldedRowJson({ state, rules }: DateSources, run: UnrepeatedRun, blocks: readonly JobName[]) {
+export function foldedRowJson({ state, rules }: DateSources, run: UnrepeatedRun, blocks: readonly JobName[]) {
   const job = state.job(run.job);
   if (blocks.length === 0) return { owner: job?.owner };
   const step = { at: timeOf(run.purpose.forMs), for: localTimeOfRun(rules, dateOfWork(state, run.purpose, job)) };

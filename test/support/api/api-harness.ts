@@ -11,6 +11,7 @@ import type { ClusterMember, ClusterView } from '../../../actors/api/nodes/clust
 import { OutputFollowers, storedOutput } from '../../../actors/api/outputs/followers.ts';
 import { OpenOutputs } from '../../../actors/api/outputs/open-outputs.ts';
 import type { OutputSoFar } from '../../../actors/api/outputs/output-snapshots.ts';
+import { UndoneJobs } from '../../../actors/api/problems/attention/undone-jobs.ts';
 import { OpenProblems } from '../../../actors/api/problems/open-problems.ts';
 import { ProblemWatch } from '../../../actors/api/problems/problem-watch.ts';
 import { RunReports } from '../../../actors/api/runs/report/reports.ts';
@@ -199,7 +200,7 @@ export class ApiHarness {
       propose: (command, done) => done({ type: 'applied', result: this.state.apply(command) }),
       publish: (event) => this.services.crontabs.hostRead(event),
     });
-    this.#problems = new OpenProblems({
+    const problemSources: ConstructorParameters<typeof OpenProblems>[0] = {
       state: this.state.reader,
       jobOwner: (name) => this.services.jobOwner(name),
       // A new version for each request, so that no result is reused.
@@ -209,7 +210,8 @@ export class ApiHarness {
       },
       nowMs: () => this.state.nowMs,
       after: (delayMs, turn) => this.#after(delayMs, turn),
-    });
+    };
+    this.#problems = new OpenProblems(problemSources);
     this.services = {
       node: {
         name: NODE,
@@ -245,6 +247,7 @@ export class ApiHarness {
           this.#problems.read(done);
         },
       },
+      undoneJobs: new UndoneJobs(problemSources),
       forecast: new DueForecast({
         rules,
         jobs: { index: (done) => this.services.jobIndex(done) },

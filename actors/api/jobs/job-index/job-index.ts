@@ -341,6 +341,31 @@ export class JobIndex {
     return { total, names: this.#names(chosen) };
   }
 
+  /**
+   * Like `page`, but the jobs of `groups` come first, one group after the other. No job may be in two of them. `sizes`:
+   * the number of matching jobs in each of these groups.
+   */
+  groupedPage(
+    query: JobQuery,
+    groups: readonly (readonly JobName[])[],
+  ): NamePage & { readonly sizes: readonly number[] } {
+    const groupOfSlot = new Uint8Array(this.#slotCount).fill(groups.length);
+    for (const [group, names] of groups.entries())
+      for (const name of names) {
+        const slot = this.#slots.get(name);
+        if (slot !== undefined) groupOfSlot[slot] = group;
+      }
+    const sorted = this.#orders[query.sort].slots();
+    const selection = this.#selection(query);
+    const lists = Array.from({ length: groups.length + 1 }, (): Slot[] => []);
+    for (const slot of query.descending ? sorted.toReversed() : sorted)
+      if (selection?.has(slot) !== false) lists[groupOfSlot[slot] ?? 0]?.push(slot);
+    const all = ([] as Slot[]).concat(...lists);
+    const chosen = all.slice(query.start, query.end ?? all.length);
+    const sizes = lists.slice(0, groups.length).map(({ length }) => length);
+    return { total: all.length, names: this.#names(chosen), sizes };
+  }
+
   /** Returns the jobs that follow the cursor of a query. With a cursor, `slots` must be sorted by name. */
   #following(slots: Int32Array, { after, descending }: JobQuery): Int32Array {
     if (after === undefined) return slots;

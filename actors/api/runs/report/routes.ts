@@ -19,6 +19,7 @@ import { refuse, reject } from '../../server/refusals.ts';
 import { type QueryValues, route } from '../../server/route.ts';
 import { findJobOrInstance, type Services } from '../../server/services.ts';
 import { cycleTimeJson } from '../cycle-time.ts';
+import { datesFrom } from '../execution-json.ts';
 import { durationMs, failureJson } from '../execution-texts.ts';
 import { explainedJson } from '../launch-schemas.ts';
 import { runListLimits } from '../limits.ts';
@@ -234,6 +235,7 @@ function* runsJson(
 ): TimeSliced<readonly ValueOf<typeof reportedRun>[]> {
   const { state } = services;
   const shown: ValueOf<typeof reportedRun>[] = [];
+  const withDates = datesFrom(services);
   const repetitions = oncePerKey((job: JobName) => repetitionsOf(services, job));
   for (const { job, owner, atMs, result, status, reason, obstacle, runStamp, missingNodes } of runs) {
     if (shown.length > 0 && shown.length % RUNS_PER_SLICE === 0) yield;
@@ -245,6 +247,8 @@ function* runsJson(
       execution: executionId(record.stamp, record.node),
       ...runOf(services, record),
       ...cycleTimeJson(state.get('runs', keyOfRun(job, record.runStamp))?.purpose, atMs),
+      node: record.node || undefined,
+      params: withDates(record).input?.params,
       duration_ms: durationMs(record),
       ...failureJson(state, record),
     };

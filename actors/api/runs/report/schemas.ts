@@ -6,6 +6,7 @@ import {
   objectOf,
   oneOf,
   optional,
+  stringMap,
   text,
   time,
 } from '../../../../src/encoding/json-schema.ts';
@@ -136,6 +137,8 @@ export const reportedRun = objectOf({
   run: optional({ ...text, description: 'Id of the run. Omitted if its attempts are no longer stored.' }),
   trigger: optional(trigger),
   started_by: startedBy,
+  node: optional({ ...text, description: 'The node of `execution`.' }),
+  params: optional({ ...stringMap, description: 'The parameters of `execution`.' }),
   duration_ms: optional(count),
   error: optional(text),
   last_line: optional({ ...text, description: 'The line of the output that best explains the failure.' }),
