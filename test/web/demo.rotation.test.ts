@@ -114,7 +114,10 @@ describe('npm run demo', needsBrowser, () => {
       const cleanup = page.getByRole('row', { name: /^tmp-cleanup/ });
       await expect.poll(() => cleanup.allTextContents()).toEqual([expect.stringMatching(/Failed.*\d runs/)]);
       await page.goto('/ui/problems');
-      await page.getByRole('row', { name: /^orders-export.*Blocks sales-report, sales-mail/ }).waitFor();
+      await page
+        .getByRole('listitem')
+        .filter({ hasText: /orders-export.*Blocks sales-report, sales-mail/ })
+        .waitFor();
       await exploreDays(page);
       for (const [look, options] of allLooks) {
         await showAs(page, options);
@@ -126,6 +129,17 @@ describe('npm run demo', needsBrowser, () => {
       const answer = await fetch(`${url}/v1/jobs/backup-billing-db/runs?wait=0`, { method: 'POST' });
       expect(await answer.json()).toMatchObject({ attempts: [{ node_name: 'db1' }] });
       await checkNewRuns(url);
+      expect(await (await fetch(`${url}/v1/unheard-jobs`)).json()).toMatchObject({ count: 0 });
+      await fetch(`${url}/v1/jobs`, {
+        method: 'POST',
+        body: JSON.stringify({ name: 'broken', schedule: '@manually', command: 'false' }),
+      });
+      await fetch(`${url}/v1/jobs/broken/runs`, { method: 'POST' });
+      await waitUntil(() => output.includes('ops-chat has received an alert'), {
+        what: 'the mock gets an alert',
+        deadlineMs: 120_000,
+        seen: () => output,
+      });
       expect([...complaints, ...barriers]).toEqual([]);
     } finally {
       await browser.close();

@@ -6,7 +6,7 @@ import { IntlZones } from '../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { lmdbStores } from '../../store/lmdb-store.ts';
 import type { Store } from '../../store/port.ts';
-import { isHeartbeat, type ShopJob, scriptOf, scriptPath, shopJobs } from './shop.ts';
+import { descriptions, failedExportLines, isHeartbeat, type ShopJob, scriptOf, scriptPath, shopJobs } from './shop.ts';
 import { type Behaviour, VirtualServer } from './virtual-server.ts';
 
 const SECOND = 1_000;
@@ -98,12 +98,7 @@ export function playHistory(store: Store, demo: Demo): void {
     'backup-billing-db': [during(diskFullMs, 6 * HOUR), 'dumping 62 tables', 'pg_dump: error: No space left on device'],
     'backup-users-db': [isLocked, 'dumping 18 tables', 'pg_dump: error: could not obtain a lock on users'],
     'invoice-mail': [during(invoicesMs, HOUR), 'error: the mail server has rejected the login'],
-    'orders-export': [
-      during(nightMs - 3 * HOUR, 2 * DAY),
-      'connecting to orders-db',
-      'FATAL: too many connections for role "export"',
-      'no orders were exported',
-    ],
+    'orders-export': [during(nightMs - 3 * HOUR, 2 * DAY), ...failedExportLines],
   };
   const behave = (name: string, atMs: number, node: string): Behaviour => {
     const { seconds = 0, lines = [], error, failingNode } = shopJobs.find((job) => job.name === name) ?? {};
@@ -170,6 +165,7 @@ function definitionOf(job: ShopJob, { node, databaseNode }: Demo): object {
   return {
     name,
     owner,
+    ...(descriptions[name] !== undefined && { metadata: { description: descriptions[name] } }),
     ...(!isHeartbeat(job) && {
       executor: 'shell',
       executor_config: { command: `sh ${scriptPath(job)}` },

@@ -57,7 +57,7 @@ async function carillon(folder, args) {
   if (code !== 0 && !isStopping) throw new Error(`carillon ${args[0]} failed:\n${log}`);
 }
 
-async function announce(url) {
+async function announce(url, setUp) {
   const isReady = async () => {
     const { ok } = await fetch(`${url}/health/ready`);
     const members = await fetch(`${url}/v1/members`);
@@ -65,6 +65,7 @@ async function announce(url) {
   };
   while (!isStopping && !(await isReady().catch(() => false))) await sleep(100);
   if (isStopping) return;
+  await setUp();
   console.log(`
 Open ${url}/ui/
 
@@ -74,6 +75,7 @@ The page of backup-users-db shows each day of the last months, and that the job 
 The job tmp-cleanup runs on each node, independently, and is failing on db1. Its page has a row for each result.
 The job trial-reminder has a planned run for each customer. The first one starts in five minutes.
 The job office-nas-backup is a heartbeat. Its page has the lines with which you can ping it.
+Alerts go to the channel ops-chat, which is a mock on this machine. This terminal shows when it receives one.
 For the command line: export CARILLON_API=${url}
 
 Press Ctrl-C to stop both nodes and remove their data.`);
@@ -81,6 +83,7 @@ Press Ctrl-C to stop both nodes and remove their data.`);
 
 async function demonstrate(folder) {
   const { logArguments, writeDemo } = await import('../../../dist/src/packaging/demo/history.js');
+  const { applySettings, startAlertMock } = await import('../../../dist/src/packaging/demo/settings.js');
   const [node, databaseNode] = ['shop1', 'db1'];
   console.log(`Making up three months of history in ${folder}`);
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC';
@@ -104,14 +107,19 @@ async function demonstrate(folder) {
     stop();
     throw error;
   };
+  const mock = await startAlertMock(host, () => console.log('The channel ops-chat has received an alert.'));
   // A visitor may drain the agent, which then exits.
   const nodes = [
     carillon(folder, [...common, ...server]).finally(stop),
     carillon(folder, [...common, ...agent]).catch(stopAndThrow),
   ];
-  // The folder must not be removed before both have ended.
-  await Promise.allSettled([...nodes, announce(`http://${host}:${http}`)]);
-  await Promise.all(nodes);
+  const url = `http://${host}:${http}`;
+  const setUp = () => applySettings(url, mock.url).catch((error) => isStopping || stopAndThrow(error));
+  const tasks = [...nodes, announce(url, setUp)];
+  // The folder must not be removed before both nodes have ended.
+  await Promise.allSettled(tasks);
+  mock.close();
+  await Promise.all(tasks);
 }
 
 try {

@@ -115,6 +115,37 @@ export const shopJobs: readonly ShopJob[] = [
   job('stock-levels', 'Platform', '0 */20 * * * *', 2, 'read the stock of 3 warehouses'),
 ];
 
+const warehouses = ['berlin', 'hamburg', 'munich', 'vienna', 'zurich', 'milan'];
+
+/** The output of last night's export, which is the main failure of the demonstration. */
+export const failedExportLines: readonly string[] = [
+  `${coloured(1, 'orders-export')} 4.2.0`,
+  'reading the configuration from /etc/shop/export.toml',
+  'connecting to orders-db',
+  `${coloured(32, 'connected')} as export, server version 16.4`,
+  `18,240 orders in ${warehouses.length} warehouses`,
+  ...warehouses
+    .slice(0, 4)
+    .flatMap((warehouse, at) => [
+      `${warehouse}: opening connection ${at + 2}`,
+      `${warehouse}: reading ${coloured(36, `${3_410 - at * 287} orders`)}`,
+    ]),
+  `${coloured(33, 'warning')} the database responds slowly: 2.8 s for one batch`,
+  'zurich: opening connection 6',
+  'FATAL: too many connections for role "export"',
+  'the role may have 5 connections, and all of them are in use',
+  'closing 5 connections',
+  'removing /srv/exports/orders.csv.partial',
+  'no orders were exported',
+];
+
+export const descriptions: Readonly<Record<string, string>> = {
+  'backup-billing-db': 'Dumps the billing database, and copies it off site',
+  'backup-users-db': 'Dumps the users database, and copies it off site',
+  'orders-export': 'Exports the orders of the day for the sales report',
+  'trial-reminder': 'Reminds each customer before the trial ends',
+};
+
 /** A heartbeat runs elsewhere, so it has no script. */
 export const isHeartbeat = ({ settings }: ShopJob): boolean => 'heartbeat' in settings;
 
