@@ -52,7 +52,7 @@ describe('changes and reruns of several jobs', needsBrowser, () => {
     writeFileSync(flag, '');
     await visit('/ui/problems', async (page) => {
       const tops = (): Promise<unknown> =>
-        page.evaluate(`[...document.querySelectorAll('.problems > li')].map((row) => row.offsetTop)`);
+        page.evaluate(`[...document.querySelectorAll('.needs > li')].map((row) => row.offsetTop)`);
       await page.getByRole('button', { name: 'Rerun 14 jobs' }).click();
       const dialog = page.getByRole('dialog');
       const follower = dialog.getByRole('listitem').filter({ hasText: 'publish' });
@@ -65,7 +65,10 @@ describe('changes and reruns of several jobs', needsBrowser, () => {
       await takePicture(page, 'rerun');
       await dialog.getByRole('checkbox', { name: 'copy-10' }).uncheck();
       await follower.getByText("Won't start").waitFor();
-      await page.getByRole('dialog', { name: 'Start 13 runs?' }).getByRole('button', { name: 'Start' }).click();
+      await page
+        .getByRole('dialog', { name: '15 runs not done' })
+        .getByRole('button', { name: 'Rerun 13 of 15' })
+        .click();
       const progress = page.getByRole('complementary', { name: 'Rerun in progress' });
       await progress.getByText('0 of 13 runs finished').waitFor();
       await page.getByRole('button', { name: 'Rerun 14 jobs' }).waitFor({ state: 'detached' });

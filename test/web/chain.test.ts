@@ -154,19 +154,12 @@ describe('the page of a chain', needsBrowser, () => {
       { name: 'letter', owner: 'Finance', schedule: '', parent_job: 'sales', ...failing },
     );
     await node().request({ method: 'POST', path: '/v1/jobs/orders/run?wait' });
-    await visit('/ui/runs?range=day', async (page) => {
+    await visit('/ui/jobs', async (page) => {
       const notDone = page.getByRole('region', { name: 'Not done' });
-      const rows = notDone.getByRole('row').filter({ hasText: /orders|sales|letter/ });
+      const rows = notDone.getByRole('listitem').filter({ hasText: /orders|sales|letter/ });
       await page.getByRole('link', { name: /not done/ }).click();
       await rows.getByText('Blocks sales, letter').waitFor();
-      expect(await notDone.locator('th').allTextContents()).toEqual([
-        'Job',
-        'Result',
-        'Due',
-        'Note',
-        'Owner',
-        'Actions',
-      ]);
+      await rows.getByText('3 not done').waitFor();
       expect(await rows.count()).toBe(1);
       expect(await page.getByText(/Blocked by orders|Dismiss/).count()).toBe(0);
       expect(await barriersOf(page, 'not done')).toEqual([]);
@@ -175,12 +168,12 @@ describe('the page of a chain', needsBrowser, () => {
       await page.getByRole('menuitem', { name: 'Mark as done…' }).click();
       await page.getByRole('button', { name: 'Mark as done', exact: true }).click();
       await rows
-        .filter({ hasText: /^letterFailed/ })
+        .filter({ hasText: /letter failed/ })
         .getByRole('button', { name: 'More for letter' })
         .click();
       await page.getByRole('menuitem', { name: 'Dismiss…' }).click();
       await page.getByRole('button', { name: 'Dismiss 1 run' }).click();
-      await expect.poll(() => rows.count()).toBe(0);
+      await expect.poll(() => rows.getByText(/\d not done/).count()).toBe(0);
     });
   });
 

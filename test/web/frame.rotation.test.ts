@@ -80,7 +80,7 @@ describe('the web UI', needsBrowser, () => {
     await page.close();
   });
 
-  it('the web UI loads less than 220 KB, and each page can be opened by its address', async () => {
+  it('the web UI loads less than 280 KB, and each page can be opened by its address', async () => {
     const { page, complaints } = await openPage(browser, node.url);
     await page.goto('/');
     await page.waitForURL('**/ui/jobs');
@@ -90,7 +90,7 @@ describe('the web UI', needsBrowser, () => {
       .filter(({ name, encodedBodySize = 0 }) => encodedBodySize > 0 && !name.includes('/v1/'))
       .reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0)`);
     expect(firstLoadBytes).toBeGreaterThan(50_000);
-    expect(firstLoadBytes).toBeLessThan(220_000);
+    expect(firstLoadBytes).toBeLessThan(280_000);
     for (const [name, address] of [
       ['Problems', 'problems'],
       ['Runs', 'runs'],

@@ -20,6 +20,25 @@ describe('the top of the page of a job', needsBrowser, () => {
     expect(JSON.parse(text)).toMatchObject([{ selector: { names: ['backup'] } }]);
   });
 
+  it('shows figures, the output and the script instead of a status while nothing is wrong', async () => {
+    const command = 'echo first\necho second';
+    await create({
+      name: 'tidy',
+      metadata: { description: 'Removes old files' },
+      executor_config: { shell: 'true', command },
+    });
+    await node().request({ method: 'POST', path: '/v1/jobs/tidy/run?wait' });
+    await visit('/ui/jobs/tidy', async (page) => {
+      await page.getByRole('heading', { level: 1, name: 'tidy Succeeded' }).waitFor();
+      await page.getByText('Removes old files').waitFor();
+      await page.getByRole('region', { name: 'Summary' }).getByText('Median of 1 run').waitFor();
+      await page.getByRole('region', { name: 'Script' }).getByText('echo second').waitFor();
+      await page.getByRole('region', { name: 'History' }).waitFor();
+      expect(await page.locator('.output, .history').first().getAttribute('class')).toBe('output');
+      expect(await page.getByRole('region', { name: 'Status' }).count()).toBe(0);
+    });
+  });
+
   it('shows the pause of a job on the page of its instance', async () => {
     await create({ name: 'rotate', schedule: '@daily', per_node: true, tags: { server: 'true' } });
     const body = JSON.stringify({ selector: { names: ['rotate'] }, until: '1h' });

@@ -62,7 +62,6 @@ describe('the Jobs page', needsBrowser, () => {
       await page.keyboard.type('nightly');
       await first.getByRole('link', { name: 'nightly' }).waitFor();
       await page.waitForURL('**/ui/jobs?q=nightly&order=desc');
-      await page.getByRole('button', { name: 'Disabled' }).waitFor({ state: 'detached' });
       await page.getByRole('searchbox').fill('nothing');
       await page.getByRole('button', { name: 'Show all jobs' }).click();
       await page.waitForURL('**/ui/jobs?order=desc');
@@ -286,18 +285,37 @@ describe('the Jobs page', needsBrowser, () => {
     await create(...teams);
     await visit('/ui/jobs?q=team-', async (page) => {
       const listed = page.locator('tr[data-job]');
-      await page.getByRole('button', { name: 'Disabled 2' }).waitFor();
+      await page.getByRole('button', { name: 'State' }).press('Enter');
+      await page.getByRole('menuitem', { name: 'Disabled 2' }).waitFor();
+      await page.keyboard.press('Escape');
       await page.getByRole('button', { name: 'All owners' }).press('Enter');
       await page.getByRole('menuitem', { name: 'Finance' }).press('Enter');
       await page.waitForURL('**/ui/jobs?q=team-&owner=Finance');
       await expect.poll(() => listed.count()).toBe(2);
-      await page.getByRole('button', { name: 'Disabled 1' }).press('Enter');
+      await page.getByRole('button', { name: 'State' }).press('Enter');
+      await page.getByRole('menuitem', { name: 'Disabled 1' }).press('Enter');
       await expect.poll(() => listed.count()).toBe(1);
       await page.getByRole('navigation').getByRole('link', { name: 'Runs' }).press('Enter');
       await page.getByRole('button', { name: 'Finance' }).press('Enter');
       await page.getByRole('menuitem', { name: 'All owners' }).press('Enter');
       await page.getByRole('navigation').getByRole('link', { name: 'Jobs' }).press('Enter');
       await page.getByRole('button', { name: 'All owners' }).waitFor();
+    });
+  });
+
+  it('moves a job to the top when it fails, says where jobs run, and filters by node', async () => {
+    await create({ name: 'band-a', disabled: true, tags: { role: 'gpu' } }, { name: 'band-z', executor_config: { command: 'false' } });
+    await visit('/ui/jobs?q=band-', async (page) => {
+      const rows = (): Promise<string[]> => page.locator('.jobs :is(.band, .name)').allTextContents();
+      await expect.poll(rows).toEqual(['band-a', 'band-z']);
+      await page.locator('tr[data-job="band-a"]').getByText('role=gpu').waitFor({ state: 'attached' });
+      await page.locator('tr[data-job="band-z"]').getByText(node().name).waitFor({ state: 'attached' });
+      await node().request({ method: 'POST', path: '/v1/jobs/band-z/run' });
+      await expect.poll(rows).toEqual(['Needs attention 1 job', 'band-z', 'All others 1 job', 'band-a']);
+      await page.getByRole('button', { name: 'Node' }).click();
+      await page.getByLabel('Node', { exact: true }).fill(node().name);
+      await page.keyboard.press('Enter');
+      await expect.poll(rows).toEqual(['band-z']);
     });
   });
 
@@ -323,7 +341,8 @@ describe('the Jobs page', needsBrowser, () => {
       await page.keyboard.press('Shift+X');
       await page.keyboard.press('d');
       await page.getByText('30 jobs disabled').waitFor();
-      await page.getByRole('button', { name: /Disabled 3\d$/ }).waitFor();
+      await page.getByRole('button', { name: 'State' }).click();
+      await page.getByRole('menuitem', { name: 'Disabled 30' }).waitFor();
     });
     expect([(await jobOf('many-129'))?.disabled, (await jobOf('many-130'))?.disabled]).toEqual([true, false]);
   });

@@ -49,12 +49,13 @@ describe('work that was not done', needsBrowser, () => {
 
     await visit('/ui/jobs', async (page) => {
       await rowOf(page, 'report')
-        .getByRole('button', { name: /^4 runs not done/ })
+        .getByRole('button', { name: /^4 not done/ })
         .waitFor();
       await rowOf(page, 'report').getByText('Blocked by orders and prices', { exact: true }).waitFor();
       await rowOf(page, 'prices').getByRole('img', { name: 'Last 4 runs: 1 missed, 3 succeeded' }).waitFor();
       await takePicture(page, 'unrepeated-jobs');
-      await page.getByRole('button', { name: /Blocked 1$/ }).click();
+      await page.getByRole('button', { name: 'State' }).click();
+      await page.getByRole('menuitem', { name: 'Blocked 1' }).click();
       await rowOf(page, 'orders').waitFor({ state: 'detached' });
 
       await page.getByRole('link', { name: 'report', exact: true }).click();
@@ -91,11 +92,8 @@ describe('work that was not done', needsBrowser, () => {
       await page.getByText('In all, 9 runs of this chain were not done.').waitFor();
       await takePicture(page, 'unrepeated-chain');
 
-      await page.goto('/ui/runs?range=day');
-      await region(page, 'Summary').getByText('9runs not done').waitFor();
-      await takePicture(page, 'unrepeated-runs');
-
       await page.goto('/ui/problems');
+      await page.getByRole('heading', { name: '9 runs not done' }).waitFor();
       await page.getByRole('link', { name: 'error: the shop is down', exact: true }).click();
       await region(page, 'Status').getByText('4 runs were not done.').waitFor();
       await takePicture(page, 'unrepeated-problem');
@@ -103,11 +101,11 @@ describe('work that was not done', needsBrowser, () => {
       await region(page, 'Status')
         .getByRole('button', { name: /^Rerun/ })
         .click();
-      await page.getByRole('dialog', { name: 'Start 5 runs?' }).waitFor();
+      await dialog.getByText('Start now5').waitFor();
       expect(await barriersOf(page, 'plan')).toEqual([]);
       await takePicture(page, 'unrepeated-plan');
       expect(linesOf(reports)).toEqual([]);
-      await dialog.getByRole('button', { name: 'Start' }).click();
+      await dialog.getByRole('button', { name: /^Rerun/ }).click();
       await region(page, 'Status').getByTitle('Succeeded').waitFor();
 
       await page.goto('/ui/jobs');
@@ -151,7 +149,7 @@ describe('work that was not done', needsBrowser, () => {
       await page.getByRole('button', { name: 'Rerun 5 runs' }).click();
       await dialog.getByText('All 5 runs').waitFor();
       await dialog.getByText('Latest run of each job').click();
-      await page.getByRole('dialog', { name: 'Start 2 runs?' }).getByRole('button', { name: 'Start' }).click();
+      await dialog.getByRole('button', { name: 'Rerun 2 of 5' }).click();
       await region(page, 'Status').getByText('3 runs were not done.').waitFor();
       expect(linesOf(done).toSorted()).toEqual(['3', '5', '9', '9']);
 
@@ -171,25 +169,25 @@ describe('work that was not done', needsBrowser, () => {
         .getByText(/^pay: the job was changed at \d\d:\d\d/)
         .waitFor();
       await dialog.getByRole('checkbox', { name: 'refund' }).uncheck();
-      await page.getByRole('dialog', { name: 'Start 2 runs?' }).getByRole('button', { name: 'Start' }).click();
+      await dialog.getByRole('button', { name: 'Rerun 2 of 3' }).click();
       await rowOf(page, 'pay')
         .getByRole('button', { name: /not done/ })
         .waitFor({ state: 'detached' });
       expect(linesOf(done).toSorted()).toEqual(['1', '2', '3', '5', '9', '9']);
 
       await rowOf(page, 'refund')
-        .getByRole('button', { name: /^1 run not done/ })
+        .getByRole('button', { name: /^1 not done/ })
         .click();
       await page
-        .getByRole('dialog', { name: 'Start 1 run?' })
-        .getByRole('button', { name: 'Start', disabled: false })
+        .getByRole('dialog', { name: '1 run not done' })
+        .getByRole('button', { name: 'Rerun 1 run', disabled: false })
         .waitFor();
       writeFileSync(broken, '');
       await run('refund', '6');
       rmSync(broken);
-      await dialog.getByRole('button', { name: 'Start' }).click();
+      await dialog.getByRole('button', { name: 'Rerun 1 run' }).click();
       await dialog.getByText(/^The runs have changed in the meantime/).waitFor();
-      await page.getByRole('dialog', { name: 'Start 2 runs?' }).getByRole('button', { name: 'Start' }).click();
+      await dialog.getByRole('button', { name: 'Rerun 2 runs' }).click();
       await expect.poll(() => linesOf(done).toSorted()).toEqual(['1', '2', '3', '4', '5', '6', '9', '9']);
     });
   });

@@ -47,7 +47,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
     await page.getByRole('region', { name: 'Status' }).getByRole('button', { name: button }).click();
     await page
       .getByRole('dialog')
-      .getByRole('button', { name: /^Start/ })
+      .getByRole('button', { name: /^Rerun \d/ })
       .click();
     await page.getByRole('heading', { name: /^Resolved after/ }).waitFor();
   }

@@ -46,7 +46,8 @@ describe('the Problems page', needsBrowser, () => {
         async (page) => {
           // HTML tags in the output are displayed as text.
           const refused = problem(page, /^ERROR <b>db-4<\/b> refused connection/);
-          await refused.getByText(/^12 jobs failed since \d\d:\d\d · Finance, Platform$/).press('Enter');
+          await refused.getByText(/^12 jobs failed since \d\d:\d\d$/).press('Enter');
+          await refused.getByText('Finance, Platform', { exact: true }).waitFor({ state: 'attached' });
           await refused.getByRole('link', { name: /^Log ?: billing-0$/ }).waitFor();
           expect(await refused.getByRole('link', { name: /^Log ?: billing-/ }).count()).toBe(12);
           const email = refused.getByRole('link', { name: 'Email Finance and Platform' });
@@ -64,10 +65,11 @@ describe('the Problems page', needsBrowser, () => {
     await run('feed-uk', 'feed-uk');
     await visit('/ui/problems', async (page) => {
       const missing = problem(page, 'curl: (22) error: 404');
-      await missing.getByText(/^feed-uk failed (?:twice )?at .* · Catalogue$/).waitFor();
-      await missing.getByRole('button', { name: 'Output of feed-uk' }).click();
+      await missing.getByText(/^feed-uk failed (?:twice )?at /).waitFor();
+      await missing.getByText('Catalogue').waitFor({ state: 'attached' });
+      await missing.getByRole('button', { name: '2 not done of feed-uk' }).click();
       await missing.getByText('GET /uk.csv').waitFor();
-      await missing.getByRole('button', { name: 'Rerun' }).waitFor();
+      await missing.getByRole('button', { name: 'Rerun', exact: true }).waitFor();
       await missing.getByRole('link', { name: 'View log' }).click();
       await page.waitForURL('**/ui/jobs/feed-uk/runs/*');
     });
@@ -104,7 +106,7 @@ describe('the Problems page', needsBrowser, () => {
   });
 
   it('reruns all jobs of a problem with one request, and the problem is cleared by their success', async () => {
-    const names = ['copy-a', 'copy-b', 'copy-c'];
+    const names = ['copy-a', 'copy-b', 'copy-c', 'copy-d'];
     await create(...names.map((name) => job(name, failOnce(name, 'echo error: disk is full'))));
     await run(...names);
     await visit('/ui/problems', async (page) => {
@@ -113,12 +115,12 @@ describe('the Problems page', needsBrowser, () => {
         if (request.method() !== 'GET') changes.push(`${request.method()} ${new URL(request.url()).pathname}`);
       });
       const full = problem(page, 'error: disk is full');
-      await full.getByRole('button', { name: 'Rerun 3 jobs' }).click();
-      const plan = page.getByRole('dialog', { name: 'Start 3 runs?' });
+      await full.getByRole('button', { name: 'Rerun 4 jobs' }).click();
+      const plan = page.getByRole('dialog', { name: '4 runs not done' });
       await plan.getByText('copy-b').waitFor();
       expect(changes).toEqual(['POST /v1/reruns/plan']);
       changes.length = 0;
-      await plan.getByRole('button', { name: 'Start' }).click();
+      await plan.getByRole('button', { name: 'Rerun 4 runs' }).click();
       // The focus returns to the list when the dialog is closed.
       await plan.waitFor({ state: 'detached' });
       await full.getByText('Resolved').first().waitFor();
@@ -130,7 +132,7 @@ describe('the Problems page', needsBrowser, () => {
   });
 
   it('lists the jobs that will start even if their failed runs are not stored, as after an import from Dkron', async () => {
-    const imported = ['old-a', 'old-b'].map((name) => ({
+    const imported = ['old-a', 'old-b', 'old-c', 'old-d'].map((name) => ({
       name,
       schedule: '@manually',
       status: 'failed',
@@ -147,8 +149,8 @@ describe('the Problems page', needsBrowser, () => {
     });
     await visit('/ui/problems', async (page) => {
       const old = problem(page, 'Error no longer stored');
-      await old.getByRole('button', { name: 'Rerun 2 jobs' }).click();
-      const plan = page.getByRole('dialog', { name: 'Start 2 runs?' });
+      await old.getByRole('button', { name: 'Rerun 4 jobs' }).click();
+      const plan = page.getByRole('dialog', { name: 'Start 4 runs?' });
       await plan.getByText('old-b').waitFor();
       await plan.getByRole('button', { name: 'Start' }).click();
       await old.getByText('Resolved').first().waitFor();
@@ -204,7 +206,11 @@ describe('the Problems page', needsBrowser, () => {
     await run('dump-a', 'dump-b');
     await visit('/ui/problems', async (page) => {
       const full = problem(page, 'error: no space left');
-      await full.getByRole('button', { name: /^Acknowledge/ }).click();
+      await expect.poll(() => full.getByRole('link', { name: 'same error in 2 jobs' }).count()).toBe(2);
+      await full
+        .getByRole('button', { name: /^Acknowledge/ })
+        .first()
+        .click();
       await page.getByLabel('Note').fill('<b>New disk</b> ordered');
       await page.getByLabel('Your name').fill('Mira Voss');
       await page.getByText(/^Nobody gets alerts by email or chat about this problem/).waitFor();
@@ -213,16 +219,14 @@ describe('the Problems page', needsBrowser, () => {
       await page.getByRole('button', { name: 'Acknowledge', exact: true }).click();
       await page.getByRole('dialog').waitFor({ state: 'detached' });
       await page.mouse.move(0, 0);
-      await full.waitFor({ state: 'detached' });
-      await page.getByRole('radio', { name: 'Acknowledged' }).press('Space');
+      await expect.poll(() => full.count()).toBe(0);
       const acknowledged = page.getByRole('region', { name: 'Acknowledged' });
-      await acknowledged.getByText(/^Mira Voss, \d\d:\d\d: <b>New disk<\/b> ordered$/).waitFor();
-      await page.getByRole('row', { name: /^dump-a .*Acknowledged by Mira Voss: <b>New disk/ }).waitFor();
-      await acknowledged.getByText(/^2 jobs since \d\d:\d\d$/).waitFor();
+      const remarks = acknowledged.getByText(/^Mira Voss, \d\d:\d\d: <b>New disk<\/b> ordered$/);
+      await expect.poll(() => remarks.count()).toBe(2);
+      await acknowledged.getByText('2 jobs', { exact: true }).waitFor();
       await run('dump-c');
-      await page.getByText('No acknowledged problems').waitFor();
-      await page.getByRole('radio', { name: 'Open' }).press('Space');
-      await full.getByText(/^3 jobs failed since/).waitFor();
+      await acknowledged.waitFor({ state: 'detached' });
+      await expect.poll(() => full.getByRole('link', { name: 'same error in 3 jobs' }).count()).toBe(3);
     });
   });
 
@@ -243,7 +247,7 @@ describe('the Problems page', needsBrowser, () => {
     await create(job('payroll', 'echo error: no rates; exit 1', 'Payroll'), job('of-audit', 'true', 'Audit'));
     await visit('/ui/problems?owner=Payroll', async (page) => {
       const loaded = (team: string) =>
-        page.waitForResponse((response) => response.url().endsWith(`/problems?fold=true&owner=${team}`));
+        page.waitForResponse((response) => response.url().endsWith(`/attention?limit=100&owner=${team}`));
       await page.getByText('No problems').waitFor();
       await Promise.all([loaded('Audit'), selectTeam(page, 'Audit', 'Payroll')]);
       // The page only loads the problems of the selected team again when the run has ended.

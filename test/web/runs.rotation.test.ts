@@ -34,7 +34,7 @@ describe('the Runs page', needsBrowser, () => {
     await waitUntil(isShown, { what: `the list shows ${texts.join(', ')}`, seen: () => seen.join('\n') });
   };
 
-  it('summarizes last night, with the jobs that still fail and the runs that were not done', async () => {
+  it('summarizes last night, with figures that lead to their runs', async () => {
     await visit(night, async (page) => {
       // Statistics of earlier days can't be restored.
       await page.route('**/v1/runs/summary?*', async (route) => {
@@ -42,20 +42,18 @@ describe('the Runs page', needsBrowser, () => {
         await route.fulfill({ json: { ...(await answer.json()), before: { succeeded: 9_997, failed: 3 } } });
       });
       await page.reload();
-      const verdict = region(page, 'Summary');
-      await verdict.getByText('runs succeeded, usually 99.97 %').waitFor();
-      await verdict.getByText('22 including other times').waitFor();
-      expect(await textOf(verdict)).toBe(
-        '6 jobs still failing, 8 including other times 19 runs not done, 22 including other times 3 jobs failed, and work again 82.30 % of 113 runs succeeded, usually 99.97 %. 1 stopped. 2 did not start View problems',
+      const figures = region(page, 'Summary');
+      await figures.getByText('usually 99.97 %').waitFor();
+      expect(await textOf(figures)).toBe(
+        'Succeeded 93 82.30 % of 113 runs, usually 99.97 % Failed 17 6 jobs still failing 1 stopped Missed 2 Repeated 0 3 jobs work again',
       );
-      await verdict.getByRole('link', { name: /did not start/ }).click();
+      await figures.getByRole('link', { name: 'Missed 2' }).click();
       await shows(rows(page), [/Missed/, /Missed/]);
-      expect(await region(page, 'Not done').count()).toBe(0);
-      await verdict.getByRole('link', { name: /runs not done/ }).click();
-      await region(page, 'Not done').getByRole('button', { name: 'Rerun all…' }).waitFor();
-      await page.getByRole('button', { name: '9 earlier runs' }).waitFor();
-      await page.goBack();
-      await verdict.getByRole('link', { name: 'View problems' }).click();
+      await figures.getByRole('link', { name: 'Succeeded 93' }).click();
+      await region(page, 'Runs').getByText('50 of 93 succeeded').waitFor();
+      await page.goto('/ui/problems');
+      await page.getByRole('heading', { name: '22 runs not done' }).waitFor();
+      await page.getByRole('button', { name: /^Earlier runs.*9 not done/ }).waitFor();
       await page.getByRole('button', { name: 'Rerun 4 jobs' }).waitFor();
     });
   });
@@ -74,7 +72,7 @@ describe('the Runs page', needsBrowser, () => {
       });
       await page.reload();
       await shows(rows(page), [/Partly done.*Not done on web2/s]);
-      await page.getByRole('link', { name: /runs not done/ }).click();
+      await page.getByRole('link', { name: /^Problems/ }).click();
       await region(page, 'Not done').getByRole('button', { name: 'Rerun all…' }).click();
       await page
         .getByText(/, not done on web2/)
@@ -171,13 +169,13 @@ describe('the Runs page', needsBrowser, () => {
     const range = [fromMs, fromMs + 3_600_000].map((atMs) => new Date(atMs).toISOString()).join('/');
     await visit(`/ui/runs?range=${range}&result=all&sort=-scheduled_at`, async (page) => {
       await shows(rows(page), [
-        /^Succeeded\s+was-succeeded/,
-        /^Failed\s+was-failed.*no route/s,
-        /^Stopped\s+was-stopped.*Stopped by a user/s,
-        /^Lost\s+was-lost.*Outcome unknown/s,
-        /^Missed\s+was-missed/,
-        /^Succeeded\s+was-skipped/,
-        /^Skipped\s+was-skipped.*The previous run was still active/s,
+        /^was-succeeded\s+Succeeded/,
+        /^was-failed\s+Failed.*no route/s,
+        /^was-stopped\s+Stopped.*Stopped by a user/s,
+        /^was-lost\s+Lost.*Outcome unknown/s,
+        /^was-missed\s+Missed/,
+        /^was-skipped\s+Succeeded/,
+        /^was-skipped\s+Skipped.*The previous run was still active/s,
       ]);
       const looks = await page.evaluate<readonly (readonly [colour: string, icon: string])[]>(
         `[...document.querySelectorAll('#runs tbody .state')].map((state) =>
@@ -228,7 +226,7 @@ describe('the Runs page', needsBrowser, () => {
         if (pathname.startsWith('/v1/runs')) owners.push(searchParams.get('owner'));
       });
       await choose(page, 'All owners', 'Data');
-      await region(page, 'Summary').getByText('of 97 runs succeeded').waitFor();
+      await region(page, 'Summary').getByText('of 97 runs').waitFor();
       await shows(region(page, 'By owner').locator('tbody tr'), [/^Data\s+97/]);
       // An event may have repeated the previous request just before the user selected the team.
       expect(new Set(owners.slice(owners.indexOf('Data')))).toEqual(new Set(['Data']));
@@ -246,17 +244,32 @@ describe('the Runs page', needsBrowser, () => {
       const list = region(page, 'Runs');
       await list.getByText('20 that did not succeed').waitFor();
       expect(await textOf(rows(page).nth(1))).toMatch(
-        isNarrow ? /^Failed tiles 22:30 HTTP 502 Bad Gateway/ : /^Failed tiles Data 22:30 .* HTTP 502 Bad Gateway/,
+        isNarrow
+          ? /^tiles Failed \w+ 22:30 HTTP 502 Bad Gateway/
+          : /^tiles Failed \w+ 22:30 .* HTTP 502 Bad Gateway.* Data$/,
       );
       await list.getByRole('button', { name: 'Show all 113' }).click();
       await list.getByText('50 of 113').waitFor();
       await list.getByRole('button', { name: 'Next' }).click();
       await list.getByText('Page 2 of 3').waitFor();
       await choose(page, 'All results', 'Missed');
-      await shows(rows(page), [/Missed\s+(?:loyalty|sales-report)/, /Missed/]);
+      await shows(rows(page), [/(?:loyalty|sales-report)\s+Missed/, /Missed/]);
       // Three jobs have succeeded since, but nobody has repeated their failed runs.
       await choose(page, 'Missed', 'Failed');
-      await list.getByText('17 that failed, and are not done').waitFor();
+      await list.getByText('17 that failed, and were not repeated').waitFor();
+    });
+  });
+
+  it('limits the figures, the list and the search to one job', async () => {
+    await visit(night, async (page) => {
+      await page.getByRole('button', { name: 'Job', exact: true }).first().click();
+      await page.getByLabel('Job', { exact: true }).fill('tiles');
+      await page.keyboard.press('Enter');
+      await shows(rows(page), [/tiles/, /tiles/, /tiles/]);
+      await region(page, 'Summary').getByRole('link', { name: 'Failed 3' }).waitFor();
+      await page.goto(`${night}&job=terms&find=timeout`);
+      await shows(region(page, 'Outputs with “timeout”').getByRole('heading', { level: 3 }).first(), [/terms/]);
+      expect(await page.getByRole('heading', { level: 3 }).allTextContents()).not.toContain('clicks');
     });
   });
 
@@ -285,12 +298,12 @@ describe('the Runs page', needsBrowser, () => {
     await visit('/ui/runs?result=running&owner=Search', async (page) => {
       await page.getByRole('heading', { name: 'Running' }).waitFor();
       const active = page.locator('tbody tr');
-      await shows(active, [isNarrow ? /Running\s+index/ : /Running\s+index\s+Search/]);
+      await shows(active, [isNarrow ? /index\s+Running/ : /index\s+Running.*Search/s]);
       expect(await page.getByRole('radio', { checked: true }).count()).toBe(0);
       await choose(page, 'Running', 'Waiting');
       await page.getByRole('heading', { name: 'Waiting' }).waitFor();
       await shows(active, [
-        isNarrow ? /Waiting\s+index.*The job/s : /Waiting\s+index\s+Search.*The job has reached its concurrency limit/s,
+        isNarrow ? /index\s+Waiting.*The job/s : /index\s+Waiting.*The job has reached its concurrency limit.*Search/s,
       ]);
       expect(await region(page, 'Summary').count()).toBe(0);
       await page.getByText('Last 24 h').click();
@@ -322,12 +335,12 @@ describe('the Runs page', needsBrowser, () => {
     });
   });
 
-  it('opens with a range that ends now, remembers another one, and says what that range leaves out', async () => {
+  it('opens with a range that ends now, remembers another one, and only counts the runs of that range', async () => {
     await create({ name: 'just-now', owner: 'Support', executor_config: { command: 'false' } });
     await create({ name: 'fine', owner: 'Support' });
     for (const job of ['just-now', 'fine']) await node().request({ method: 'POST', path: `/v1/jobs/${job}/run?wait` });
     await visit('/ui/runs?owner=Support', async (page) => {
-      await region(page, 'Summary').getByText('1job still failing').waitFor();
+      await region(page, 'Summary').getByText('1 job still failing').waitFor();
       await shows(rows(page), [/just-now/]);
       await choose(page, 'Not succeeded', 'All results');
       await shows(rows(page), [/fine/, /just-now/]);
@@ -335,7 +348,7 @@ describe('the Runs page', needsBrowser, () => {
       await page.goto('/ui/runs');
       await page.getByRole('radio', { name: 'Last night', checked: true }).waitFor();
       await page.goto('/ui/runs?owner=Support&range=2020-01-01T00:00Z/2020-01-02T00:00Z');
-      await region(page, 'Summary').getByText('0jobs still failing, 1 including other times').waitFor();
+      await region(page, 'Summary').getByText('No runs').waitFor();
       expect(await page.locator('.chart .scale').allTextContents()).toEqual(['0']);
     });
   });

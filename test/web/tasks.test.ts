@@ -64,7 +64,7 @@ describe('tasks of users', needsBrowser, () => {
   it('a newcomer creates the first job in an empty installation, and sees its output', async () => {
     await visit('/ui/', async (page) => {
       await page.getByRole('heading', { name: 'No jobs yet' }).waitFor();
-      await page.getByRole('link', { name: 'Create a job from scratch' }).click();
+      await page.getByRole('link', { name: 'New job' }).click();
       await page.getByRole('textbox', { name: 'Name' }).fill('first');
       await commandIn(page).fill('echo it works');
       await page.getByRole('button', { name: 'Create job' }).click();
@@ -105,7 +105,7 @@ describe('tasks of users', needsBrowser, () => {
 
         await change('invoices', { executor_config: { command: 'true' } });
         await page.getByRole('button', { name: 'Run now' }).click();
-        await problem.getByRole('heading', { name: 'Succeeded' }).waitFor();
+        await page.getByRole('heading', { level: 1, name: /Succeeded/ }).waitFor();
       },
       phone,
     );
@@ -149,7 +149,7 @@ describe('tasks of users', needsBrowser, () => {
         await page.getByRole('button', { name: 'Save changes' }).click();
         await page.getByRole('button', { name: 'Run now' }).click();
         await page.getByText('3 reminders sent', { exact: true }).waitFor();
-        await problemOn(page).getByRole('heading', { name: 'Succeeded' }).waitFor();
+        await page.getByRole('heading', { level: 1, name: /Succeeded/ }).waitFor();
       });
     },
   );

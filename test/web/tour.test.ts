@@ -308,7 +308,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
   walk('the Problems and Schedule pages', 'jobs', async (page, look) => {
     await open(page, 'Problems');
     const both = page.getByRole('listitem').filter({ hasText: 'db-4 is full' }).first();
-    await both.getByText(/^2 jobs failed/).click();
+    await both.getByRole('button', { name: /not done of/ }).click();
     await look('problems');
     await both.getByRole('button', { name: /^Acknowledge/ }).click();
     await dialogOf(page).waitFor();
@@ -316,8 +316,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await page.getByLabel('Your name').fill('Mira');
     await page.getByRole('button', { name: 'Acknowledge', exact: true }).click();
     await dialogOf(page).waitFor({ state: 'detached' });
-    await page.getByRole('radio', { name: 'Acknowledged' }).press('Space');
-    await page.getByRole('region', { name: 'Acknowledged' }).waitFor();
+    await page.getByRole('region', { name: 'Acknowledged' }).getByText('db-4 is full').first().waitFor();
     await look('now acknowledged');
     await open(page, 'Schedule');
     await page.getByRole('img', { name: /^Active runs/ }).waitFor();
@@ -455,10 +454,14 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     const outage = outages.first();
     await outage.getByText(/^\d+ jobs missed runs/).click();
     await look('now outage');
-    await outage.getByRole('button', { name: /^(?:Run|Rerun) \d+ (?:jobs|runs)/ }).click();
-    await dialogOf(page).getByRole('button', { name: 'Start', disabled: false }).waitFor();
+    await outage.getByRole('button', { name: /^Rerun/ }).click();
+    await dialogOf(page)
+      .getByRole('button', { name: /^Rerun/, disabled: false })
+      .waitFor();
     await look('rerun');
-    await dialogOf(page).getByRole('button', { name: 'Start' }).click();
+    await dialogOf(page)
+      .getByRole('button', { name: /^Rerun/ })
+      .click();
     await dialogOf(page).waitFor({ state: 'detached' });
 
     await agent?.kill();

@@ -14,3 +14,6 @@ export const maxCountedHeldDueTimes = 100;
 export const maxRetentionCount = 10_000;
 export const pauseReasonCharacters = 200;
 export const rerunSteps = 100_000;
+
+/** Maximum number of rows of each group in `GET /v1/attention`. */
+export const attentionRows = 2_000;

@@ -125,6 +125,9 @@ const drawings = {
       <circle cx="10" cy="8" r="4.25" />
     </>
   ),
+  copy: (
+    <path d="M7 5.5h5A1.5 1.5 0 0 1 13.5 7v5a1.5 1.5 0 0 1-1.5 1.5H7A1.5 1.5 0 0 1 5.5 12V7A1.5 1.5 0 0 1 7 5.5zM2.5 10V4A1.5 1.5 0 0 1 4 2.5h6" />
+  ),
   fresh: <circle cx="8" cy="8" r="2" />,
   enable: <path d="M4 3v10M7 4l6 4-6 4z" />,
   follow: <path d="M4.5 4L8 7.5 11.5 4M4.5 8.5L8 12l3.5-3.5" />,

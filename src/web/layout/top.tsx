@@ -2,7 +2,7 @@ import { Link, useLocation } from 'wouter';
 import { useConnection } from '../api/live.ts';
 import { Icon, type IconName } from '../components/icon.tsx';
 import { ownZone } from '../format/zone.ts';
-import { ProblemCount, useProblemCounts } from '../pages/problems/count.tsx';
+import { NodeDot, ProblemCount, useProblemCounts } from '../pages/problems/count.tsx';
 import { openPalette } from './palette.tsx';
 import { WhoMenu } from './session.tsx';
 import { switchTheme } from './theme.ts';
@@ -22,7 +22,7 @@ const pages: readonly (readonly [path: string, label: string, icon: IconName])[]
 function sectionOf(location: string): string {
   if (/^\/jobs\/[^/]+\/runs\//.test(location)) return '/runs';
   if (/^\/jobs\/[^/]+\/why/.test(location)) return '/schedule';
-  return location.startsWith('/new') ? '/jobs' : location;
+  return ['/new', '/activity'].some((path) => location.startsWith(path)) ? '/jobs' : location;
 }
 
 const goToKeys = /Mac|iPhone|iPad/.test(navigator.userAgent) ? '⌘ K' : 'Ctrl K';
@@ -45,6 +45,7 @@ export function Top() {
               <Icon name={icon} />
               {label}
               {path === '/problems' && <ProblemCount />}
+              {path === '/nodes' && <NodeDot />}
             </Link>
           ))}
         </nav>

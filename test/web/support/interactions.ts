@@ -64,7 +64,7 @@ async function search(page: Page): Promise<void> {
 async function filterRuns(page: Page): Promise<void> {
   await page.getByText('Last 24 h').click();
   await page.getByRole('button', { name: /^Show all/ }).click();
-  await page.getByRole('button', { name: 'Scheduled' }).click();
+  await page.getByRole('button', { name: 'Due' }).click();
 }
 
 async function searchInPalette(page: Page): Promise<void> {

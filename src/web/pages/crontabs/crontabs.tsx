@@ -48,7 +48,7 @@ export default function CrontabsPage() {
 function Hosts({ report: { hosts } }: { readonly report: Report }) {
   const columns = ['Hosts', 'State', 'Can move', 'Moved', 'Dead', 'Ignored'];
   return (
-    <section className="panel" aria-labelledby="hosts">
+    <section className="card" aria-labelledby="hosts">
       <div className="section-head">
         <h2 id="hosts">Hosts</h2>
         <span className="quiet">{hosts.length.toLocaleString(locale)}</span>
@@ -92,7 +92,7 @@ function Lines({ kind, lines }: { readonly kind: Line['state']; readonly lines: 
   const [title, advice] = lineKinds[kind];
   const shown = isWhole ? lines : lines.slice(0, firstRows);
   return (
-    <section className="panel" aria-labelledby={kind}>
+    <section className="card" aria-labelledby={kind}>
       <div className="section-head">
         <h2 id={kind}>
           {title}: {countLines(lines).toLocaleString(locale)}
@@ -143,7 +143,7 @@ function Lines({ kind, lines }: { readonly kind: Line['state']; readonly lines: 
 function Notes({ title, notes }: { readonly title: string; readonly notes: Report['notes'] }) {
   if (notes.length === 0) return null;
   return (
-    <section className="panel">
+    <section className="card">
       <div className="section-head">
         <h2>{title}</h2>
       </div>

@@ -1,18 +1,14 @@
 import { Dialog, DialogDescription, DialogDismiss, DialogHeading } from '@ariakit/react';
 import { type FormEvent, type ReactNode, useContext, useState } from 'react';
-import { Link } from 'wouter';
 import type { ProblemAccount } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { acknowledgementCharacters } from '../../api/server-limits.ts';
 import { useWho } from '../../api/session.ts';
 import { ActionButton, HeldContext } from '../../components/action-button.tsx';
 import { Problem } from '../../components/dialog-parts.tsx';
-import { State } from '../../components/state.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
-import { locale } from '../../format/formats.ts';
 import { nextMorning, timeOfDay } from '../../format/time-of-day.ts';
-import { WithJob } from './with-job.tsx';
-import { type Cause, problemPath, type Sentence, stateOfCause, textOf, titleOf } from './words.ts';
+import { type Cause, textOf, titleOf } from './words.ts';
 
 /** While there is no leader, the disabled buttons in this component explain that changes can't be saved. */
 function WithLeader({ children }: { readonly children: ReactNode }) {
@@ -23,7 +19,7 @@ function WithLeader({ children }: { readonly children: ReactNode }) {
 export const AcknowledgeButton = ({ about, onClick }: { readonly about: string; readonly onClick: () => void }) => (
   <WithLeader>
     <ActionButton
-      className="button"
+      className="button acknowledge"
       onClick={onClick}
       title="Stop the alerts about this problem while someone is working on it"
     >
@@ -145,11 +141,6 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
   );
 }
 
-interface AcknowledgedProps {
-  readonly causes: readonly Cause[];
-  readonly renew: () => Promise<void>;
-}
-
 /** Removes the acknowledgement of a problem. */
 export function UnacknowledgeButton({ cause, renew }: { readonly cause: Named; readonly renew: () => Promise<void> }) {
   const { attempt, error } = useAttempt();
@@ -159,59 +150,19 @@ export function UnacknowledgeButton({ cause, renew }: { readonly cause: Named; r
   return (
     <>
       <Problem error={error} />
-      <ActionButton className="button" onClick={remove}>
+      <ActionButton className="button acknowledge" onClick={remove}>
         Unacknowledge<span className="only-reader">: {nameOf(cause)}</span>
       </ActionButton>
     </>
   );
 }
 
-/** Lists acknowledged problems. */
-export function Acknowledged({ causes, renew }: AcknowledgedProps) {
-  if (causes.length === 0) return <p className="quiet foot">No acknowledged problems</p>;
-  return (
-    <section aria-labelledby="acknowledged">
-      <h2 className="only-reader" id="acknowledged">
-        Acknowledged
-      </h2>
-      <ul>
-        {causes.map((cause) => (
-          <li className="item" key={cause.id} data-row>
-            <State state={stateOfCause(cause)} iconOnly />
-            <div>
-              <h3>
-                <Link href={problemPath(cause.id)}>{nameOf(cause)}</Link>
-              </h3>
-              <p>
-                <WithJob {...extentOf(cause)} />
-              </p>
-              <p>{remarkOf(cause)}</p>
-            </div>
-            <div className="do">
-              <UnacknowledgeButton cause={cause} renew={renew} />
-            </div>
-          </li>
-        ))}
-      </ul>
-    </section>
-  );
-}
-
-/**
- * Describes which jobs an acknowledged problem affects, and until when it is hidden: "4 jobs since 03:31, until Mon
- * 09:00".
- */
-function extentOf({ job_count: count, latest, since, acknowledged }: Cause): Sentence {
-  const from = since === null ? '' : `since ${timeOfDay(since)}`;
-  const until = acknowledged?.until == null ? '' : `until ${timeOfDay(acknowledged.until)}`;
-  const times = [from, until].filter((part) => part !== '').join(', ');
-  if (count === 1) return { job: latest.job, words: times };
-  return { job: null, words: `${count.toLocaleString(locale)} jobs ${times}` };
-}
-
-/** Describes who has acknowledged a problem, when, and with which note: "Mira Voss, 11:20: New disk ordered". */
-function remarkOf({ acknowledged }: Cause): string {
+/** Describes who has acknowledged a problem, and with which note: "Mira Voss, 11:20, until Mon 09:00: New disk ordered". */
+export function remarkOf({ acknowledged }: Cause): string {
   if (acknowledged === null) return '';
-  const { who, at, note } = acknowledged;
-  return `${who}, ${timeOfDay(at)}${note === '' ? '' : `: ${note}`}`;
+  const { who, at, until, note } = acknowledged;
+  // Without tokens, the server doesn't know who it was.
+  const name = who === 'local' ? 'Acknowledged' : who;
+  const end = until === null ? '' : `, until ${timeOfDay(until)}`;
+  return `${name}, ${timeOfDay(at)}${end}${note === '' ? '' : `: ${note}`}`;
 }

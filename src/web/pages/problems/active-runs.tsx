@@ -22,7 +22,7 @@ export function RunningDuringOutage() {
   const running = (answer?.body ?? []).filter((row) => 'started_at' in row);
   if (total === 0) return null;
   return (
-    <section aria-labelledby="running">
+    <section className="card" aria-labelledby="running">
       <div className="section-head">
         <h2 id="running">Running</h2>
         <span className="quiet">{total.toLocaleString(locale)}</span>

@@ -1,26 +1,45 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useCallback } from 'react';
-import type { ProblemAccount, Problems, ResolvedProblem } from '../../../../dist/api-types.d.ts';
+import type { Attention, ProblemAccount, Problems, ResolvedProblem } from '../../../../dist/api-types.d.ts';
 import { type LiveQuery, type ServerEvent, useLiveQuery } from '../../api/live.ts';
 import { ownZone } from '../../format/zone.ts';
 import type { Cause } from './words.ts';
 
 const route = 'GET /v1/problems';
+const attentionRoute = 'GET /v1/attention';
 
 /** No events report what the leader finds by itself, for example that due jobs don't start. */
 const pollMs = 10_000;
 
-/** Shows the number of open problems in the navigation. */
+/** Shows in the navigation how many jobs need attention. A dot stands for problems without jobs. */
 export function ProblemCount() {
-  const { answer } = useProblemCounts();
-  const count = answer === undefined ? 0 : countOf(answer.body);
-  if (count === 0) return null;
+  const count = useAttentionCounts('')?.groups.open.jobs ?? 0;
+  const problems = useProblemCounts().answer?.body;
+  if (count === 0) return problems !== undefined && hasOtherProblems(problems) && <Dot />;
   return (
     <span className="count">
       {count > 999 ? '999+' : count}
       <span className="only-reader"> open</span>
     </span>
   );
+}
+
+/** Shows in the navigation that a node has a problem which the number of jobs doesn't include. */
+export function NodeDot() {
+  const nodes = useProblemCounts().answer?.body.nodes ?? [];
+  return nodes.some(({ node, acknowledged }) => node !== '' && acknowledged === null) && <Dot />;
+}
+
+const Dot = () => <span className="dot" role="img" aria-label="with a problem" />;
+
+/** Loads the jobs that need attention, and the number of runs that are not done. `limit`: rows of each group. */
+export const useAttention = (owner: string, limit: number, restMs: number): LiveQuery<Attention> =>
+  useLiveQuery(attentionRoute, { limit, ...(owner !== '' && { owner }) }, { concerns, restMs, pollMs });
+
+/** Loads only the numbers. Undefined until those of this owner have arrived. */
+export function useAttentionCounts(owner: string): Attention | undefined {
+  const { answer, isPrevious } = useAttention(owner, 0, 2_000);
+  return isPrevious ? undefined : answer?.body;
 }
 
 /** Loads the number of problems. All pages show it, so the request is not repeated often. */
@@ -33,6 +52,10 @@ export const useProblemCounts = (): LiveQuery<Problems> =>
  */
 export const useProblems = (restMs: number, owner = ''): LiveQuery<Problems> =>
   useLiveQuery(route, { fold: true, ...(owner !== '' && { owner }) }, { concerns, restMs, pollMs });
+
+/** Loads the problems that affect no job, and the state of the servers. */
+export const useOtherProblems = (owner: string): LiveQuery<Problems> =>
+  useLiveQuery(route, { _end: 0, fold: true, ...(owner !== '' && { owner }) }, { concerns, restMs: 2_000, pollMs });
 
 /** Loads some of the jobs that have the same problem. */
 export const useProblemJobs = (
@@ -69,7 +92,7 @@ export function useRenewProblems(): () => Promise<void> {
   const client = useQueryClient();
   return useCallback(async () => {
     await Promise.all(
-      [route, 'GET /v1/problems/{problem}', 'GET /v1/jobs/{job}/actions'].map((changed) =>
+      [route, attentionRoute, 'GET /v1/problems/{problem}', 'GET /v1/jobs/{job}/actions'].map((changed) =>
         client.invalidateQueries({ queryKey: [changed] }),
       ),
     );
@@ -78,6 +101,5 @@ export function useRenewProblems(): () => Promise<void> {
 
 const concerns = ({ topic }: ServerEvent): boolean => topic !== 'pause';
 
-/** Returns the number of problems that haven't been acknowledged. A missing leader counts as another problem. */
-export const countOf = ({ open, nodes, no_leader_since: since }: Problems): number =>
-  open.causes + nodes.filter(({ acknowledged }) => acknowledged === null).length + (since === null ? 0 : 1);
+const hasOtherProblems = ({ nodes, no_leader_since: since }: Problems): boolean =>
+  since !== null || nodes.some(({ acknowledged }) => acknowledged === null);

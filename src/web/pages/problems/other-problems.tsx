@@ -3,6 +3,7 @@ import { useRef } from 'react';
 import { Link } from 'wouter';
 import type { Problems, ResolvedProblem } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
+import { Nothing } from '../../components/nothing.tsx';
 import { State } from '../../components/state.tsx';
 import { countText } from '../../format/formats.ts';
 import type { StateName } from '../../format/states.ts';
@@ -20,9 +21,15 @@ interface Line {
   readonly state: StateName;
 }
 
-const Lines = ({ title, lines }: { readonly title: string; readonly lines: readonly Line[] }) =>
+interface LinesProps {
+  readonly title: string;
+  readonly lines: readonly Line[];
+  readonly className?: string;
+}
+
+const Lines = ({ title, lines, className = 'other-problems' }: LinesProps) =>
   lines.length > 0 && (
-    <section aria-label={title}>
+    <section className={className} aria-label={title}>
       <h2 className="only-reader">{title}</h2>
       <ul>
         {lines.map(({ id, title, detail, state }) => (
@@ -85,8 +92,13 @@ export function Resolved({ owner }: { readonly owner: string }) {
       detail: `${problem.kind === 'channel' ? 'A channel' : (job ?? countText(count, 'job'))}, ${period}${work}`,
     };
   });
-  if (answer?.body.length === 0) return <p className="quiet foot">No problem was resolved recently</p>;
-  return <Lines title="Recently resolved" lines={lines} />;
+  if (answer?.body.length === 0)
+    return (
+      <div className="card flush">
+        <Nothing icon="clock" title="No problem was resolved recently" />
+      </div>
+    );
+  return <Lines className="card flush resolved" title="Recently resolved" lines={lines} />;
 }
 
 /** Returns how many runs of each problem weren't repeated. They are only counted again when the total has changed. */

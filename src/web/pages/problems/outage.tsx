@@ -17,14 +17,12 @@ const command = <code>systemctl restart carillon</code>;
 interface Props {
   /** When the cluster lost its leader. */
   readonly since: string;
-  /** Number of open problems. */
-  readonly open: number;
   /** The list of problems, which is displayed below. It shows the state at the time when the leader was lost. */
   readonly children: ReactNode;
 }
 
 /** Shown while there is no leader: which servers to restart, and what happens to runs in the meantime. */
-export function OutagePage({ since, open, children }: Props) {
+export function OutagePage({ since, children }: Props) {
   const own = useLiveQuery('GET /v1', {}, { concerns: () => false }).answer?.body.agent.name;
   return (
     <>
@@ -39,15 +37,7 @@ export function OutagePage({ since, open, children }: Props) {
       <div className="columns">
         <div className="stack">
           <DueMeanwhile since={since} />
-          <section aria-labelledby="open">
-            <div className="section-head">
-              <h2 id="open">Open problems</h2>
-              <span className="quiet">{open.toLocaleString(locale)}</span>
-              <span className="push" />
-              <span className="quiet only-wide">As of {exactClock(since)}</span>
-            </div>
-            {children}
-          </section>
+          {children}
         </div>
         <div className="stack">
           <RunningDuringOutage />
@@ -136,7 +126,7 @@ function DueMeanwhile({ since }: { readonly since: string }) {
   const total = answer?.total ?? 0;
   if (total === 0) return null;
   return (
-    <section aria-labelledby="meanwhile">
+    <section className="card" aria-labelledby="meanwhile">
       <div className="section-head">
         <h2 id="meanwhile">Due since {timeOfDay(since)}</h2>
         <span className="quiet">{countText(total, 'job')}</span>

@@ -1,5 +1,7 @@
+import { useState } from 'react';
 import { Redirect, useSearchParams } from 'wouter';
 import { everyJob } from '../../api/job-selection.ts';
+import { attentionRows } from '../../api/server-limits.ts';
 import { HeldContext } from '../../components/action-button.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { Segments } from '../../components/segments.tsx';
@@ -10,14 +12,14 @@ import { useTitle } from '../../components/use-title.ts';
 import { withParameters } from '../../format/address.ts';
 import { locale } from '../../format/formats.ts';
 import { PauseButton } from '../pauses/pauses.tsx';
-import { NotRepeated } from '../reruns/not-repeated.tsx';
 import { Queues } from '../runs/list/queues.tsx';
-import { Acknowledged } from './acknowledge.tsx';
-import { countOf, useProblems, useRenewProblems } from './count.tsx';
-import { CausesContext, NotDoneTable } from './not-done.tsx';
+import { useAttention, useOtherProblems, useRenewProblems } from './count.tsx';
 import { NodeProblems, Resolved } from './other-problems.tsx';
 import { OutagePage } from './outage.tsx';
 import { ProblemList } from './problem-list.tsx';
+
+/** Number of rows of each group that are listed at first, and number that each click adds. */
+const moreRows = 100;
 
 /** Names of lists that were part of this page in earlier releases. They are now on the Runs page. */
 const movedLists: readonly (string | null)[] = ['running', 'waiting', 'skipped'];
@@ -35,7 +37,6 @@ export default function ProblemsPage() {
 
 const tabs = [
   ['', 'Open'],
-  ['acknowledged', 'Acknowledged'],
   ['resolved', 'Resolved'],
 ] as const;
 
@@ -50,11 +51,17 @@ function ProblemsView() {
   const [tab] = useTab();
   const [team] = useTeam();
   useRowKeys();
-  const { answer, isPrevious, error } = useProblems(2_000, team);
+  const [limit, setLimit] = useState(moreRows);
+  const attention = useAttention(team, limit, 2_000);
+  const others = useOtherProblems(team);
   const renew = useRenewProblems();
-  const count = answer === undefined ? 0 : countOf(answer.body);
+  const count = attention.answer?.body.groups.open.jobs ?? 0;
   useTitle(count === 0 ? 'Problems' : `Problems (${count.toLocaleString(locale)})`);
-  if (answer === undefined) {
+  // Rows of the previous team stay until those of the new one arrive.
+  const [shownTeam, setShownTeam] = useState(team);
+  if (shownTeam !== team && !attention.isPrevious) setShownTeam(team);
+  if (attention.answer === undefined || others.answer === undefined) {
+    const error = attention.error ?? others.error;
     return (
       <>
         <Head team={team} />
@@ -66,16 +73,23 @@ function ProblemsView() {
       </>
     );
   }
-  const { body } = answer;
+  const { body } = others.answer;
   // The key creates a new list for each team. Otherwise, problems of the previous team would remain in the list, marked
   // as resolved.
-  const list = <ProblemList key={`${team} ${isPrevious}`} problems={body} owner={team} renew={renew} />;
+  const list = (
+    <ProblemList
+      key={shownTeam}
+      attention={attention.answer.body}
+      owner={team}
+      hasOthers={body.nodes.length > 0}
+      renew={renew}
+      showMore={limit < attentionRows ? () => setLimit(limit + moreRows) : null}
+    />
+  );
   if (body.no_leader_since !== null) {
     return (
       <HeldContext value="Runs can't start without a leader">
-        <OutagePage since={body.no_leader_since} open={body.open.causes}>
-          {list}
-        </OutagePage>
+        <OutagePage since={body.no_leader_since}>{list}</OutagePage>
       </HeldContext>
     );
   }
@@ -89,28 +103,14 @@ function ProblemsView() {
         <Notice key={node}>{text}</Notice>
       ))}
       <Queues team={team} />
-      <div className="columns single">
-        <div className="stack">
-          {tab === '' && (
-            <div>
-              <NodeProblems nodes={body.nodes} />
-              <section aria-labelledby="open">
-                <h2 className="only-reader" id="open">
-                  Open problems
-                </h2>
-                <HeldContext value={isPrevious ? 'Loading' : null}>{list}</HeldContext>
-              </section>
-            </div>
-          )}
-          {tab === 'acknowledged' && (
-            <Acknowledged causes={body.causes.filter(({ acknowledged }) => acknowledged !== null)} renew={renew} />
-          )}
-          {tab === 'resolved' && <Resolved owner={team} />}
-          <CausesContext value={body.causes}>
-            <NotRepeated scope={{ owner: team }} List={NotDoneTable} />
-          </CausesContext>
-        </div>
-      </div>
+      {tab === 'resolved' ? (
+        <Resolved owner={team} />
+      ) : (
+        <>
+          <NodeProblems nodes={body.nodes} />
+          <HeldContext value={shownTeam === team ? null : 'Loading'}>{list}</HeldContext>
+        </>
+      )}
     </>
   );
 }
@@ -118,12 +118,16 @@ function ProblemsView() {
 function Head({ team }: { readonly team: string }) {
   const [tab, select] = useTab();
   return (
-    <div className="head wraps tabbed">
-      <h1>Problems</h1>
-      <Segments label="Problems" options={tabs} value={tab} onSelect={select} />
-      <span className="push" />
-      <TeamFilter />
-      <PauseButton selection={{ ...everyJob, owner: team }} />
-    </div>
+    <>
+      <div className="head">
+        <h1>Problems</h1>
+        <span className="push" />
+        <PauseButton selection={{ ...everyJob, owner: team }} />
+      </div>
+      <div className="filters">
+        <Segments label="Problems" options={tabs} value={tab} onSelect={select} />
+        <TeamFilter />
+      </div>
+    </>
   );
 }

@@ -1,15 +1,19 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
-import { useLiveQuery } from '../../api/live.ts';
+import type { AttentionRow, NotRepeatedRun } from '../../../../dist/api-types.d.ts';
 import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { useNow } from '../../components/use-now.ts';
-import { countText } from '../../format/formats.ts';
-import { chainPath, runPath } from '../../format/job-state.ts';
-import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
-import { useNotRepeated } from '../reruns/not-repeated.tsx';
-import { AcknowledgeButton } from './acknowledge.tsx';
+import { capital, locale } from '../../format/formats.ts';
+import { chainPath, whyPath } from '../../format/job-state.ts';
+import { type StateName, stateWords } from '../../format/states.ts';
+import { timeOfDay } from '../../format/time-of-day.ts';
+import { RerunButton, stateOf, useAskedFor } from '../reruns/not-repeated.tsx';
+import { AcknowledgeButton, remarkOf, UnacknowledgeButton } from './acknowledge.tsx';
+import { hasOutput, Output } from './output.tsx';
 import { ProblemJobs } from './problem-jobs.tsx';
+import { RowRuns } from './row-runs.tsx';
+import { useWorkOf } from './row-work.ts';
 import { Solution } from './solution.tsx';
 import { WithJob } from './with-job.tsx';
 import {
@@ -23,154 +27,180 @@ import {
   textOf,
   titleOf,
 } from './words.ts';
+import { WorkMenu } from './work-menu.tsx';
 
-export type Fate = 'Resolved' | 'Acknowledged';
+export type Fate = 'Resolved' | 'Acknowledged' | 'Moved';
 
 interface Props {
-  readonly cause: Cause;
+  readonly row: AttentionRow;
   /** The selected team, or an empty string. */
   readonly owner: string;
-  /** What has happened to the problem while the user was reading the list. Null if it is still open. */
+  /** What has happened to the row while the user was reading the list. Null if it is still listed here. */
   readonly fate: Fate | null;
-  readonly acknowledge: () => void;
+  readonly acknowledge: (cause: Cause) => void;
   readonly renew: () => Promise<void>;
 }
 
-/** A problem with its cause, its team, an excerpt of the output, and the button that solves it. */
-export function ProblemItem({ cause, owner, fate, acknowledge, renew }: Props) {
+/** A job, or several with the same problem: the error, the team, the runs that are not done, and the button that solves it. */
+export function ProblemItem(props: Props) {
+  const { row, owner, fate } = props;
+  const { job, cause, oldest } = row;
   const [refusal, setRefusal] = useState('');
   const [isOpen, setOpen] = useState(false);
-  const nowMs = useNow(15_000);
-  const title = titleOf(cause);
-  const effect = effectOf(cause, nowMs);
-  const teams = teamsOf(cause);
-  const team = teams === '' ? '' : ` · ${teams}`;
-  const output = <Output cause={cause} about={textOf(title)} />;
   return (
-    <li className="problem" data-row tabIndex={-1}>
-      <State state={fate === null ? stateOfCause(cause) : 'fresh'} iconOnly {...(fate && { label: fate })} />
-      <div>
-        <h3>{hasPage(cause) ? <Link href={problemPath(cause.id)}>{textOf(title)}</Link> : textOf(title)}</h3>
-        {cause.job_count === 1 ? (
-          <p>
-            <WithJob {...effect} />
-            {cause.state === 'missed' && <OtherRuns cause={cause} owner={owner} />}
-            {team}
-            {hasOutput(cause) && (
-              <button
-                className="opener"
-                type="button"
-                aria-label={`Output of ${cause.latest.job}`}
-                title="Output"
-                aria-expanded={isOpen}
-                onClick={() => setOpen(!isOpen)}
-              >
-                <Icon name="right" />
-              </button>
-            )}
-          </p>
-        ) : (
-          <ProblemJobs cause={cause} owner={owner} summary={`${effect.words}${team}`}>
-            {output}
-          </ProblemJobs>
-        )}
-        {isOpen && cause.job_count === 1 && output}
-        <Blocked jobs={cause.blocked} />
+    <li data-row tabIndex={-1}>
+      <State state={fate === null ? stateOfRow(row) : 'fresh'} iconOnly {...(fate && { label: fate })} />
+      <div className="what">
+        {cause !== undefined && <CauseWords row={row} cause={cause} owner={owner} />}
+        {cause === undefined && oldest !== undefined && <WorkWords row={row} oldest={oldest} />}
         {refusal !== '' && (
           <p className="refused" role="alert">
             {refusal}
           </p>
         )}
       </div>
+      <span className="quiet one-line only-wide">{cause === undefined ? oldest?.owner : teamsOf(cause)}</span>
+      {fate === null ? <Opener row={row} isOpen={isOpen} toggle={() => setOpen(!isOpen)} /> : <span />}
       <div className="do">
-        {fate === null ? (
-          <>
-            <AcknowledgeButton about={textOf(title)} onClick={acknowledge} />
-            <Solution cause={cause} owner={owner} renew={renew} onRefusal={setRefusal} />
-          </>
-        ) : (
-          <span className="quiet">{fate}</span>
-        )}
+        {fate === null ? <Actions {...props} onRefusal={setRefusal} /> : <span className="quiet">{fate}</span>}
       </div>
+      {isOpen && (
+        <div className="inside">
+          {cause !== undefined && <Output cause={cause} about={textOf(titleOf(cause))} />}
+          {row.runs > 0 && <RowRuns job={job} blockedRuns={row.blocked_runs} />}
+        </div>
+      )}
     </li>
   );
 }
 
-/** The button also repeats the runs of jobs that work again, which the problem no longer names. */
-function OtherRuns({ cause, owner }: Pick<Props, 'cause' | 'owner'>) {
-  const { repeatable = 0 } = useNotRepeated({ problem: cause.id, owner }, 0).answer?.body ?? {};
-  return repeatable > (cause.latest.count ?? 1) ? `. In all, ${countText(repeatable, 'run')} are not done` : null;
+function stateOfRow({ cause, oldest }: AttentionRow): StateName {
+  if (cause !== undefined) return stateOfCause(cause);
+  return oldest === undefined ? 'unrepeated' : stateOf(oldest);
 }
 
-/** The later jobs of chains that won't start. */
-function Blocked({ jobs }: { readonly jobs: Cause['blocked'] }) {
-  if (jobs.length === 0) return null;
-  const run = jobs.find((one) => one.run !== undefined)?.run;
+const isShared = ({ cause }: AttentionRow): boolean => cause !== undefined && cause.job_count > 1;
+
+function CauseWords({ row, cause, owner }: Pick<Props, 'row' | 'owner'> & { readonly cause: Cause }) {
+  const effect = effectOf(cause, useNow(15_000));
+  const title = textOf(titleOf(cause));
+  const blocked = cause.blocked.map(({ job }) => job);
+  const chain = cause.blocked.find(({ run }) => run !== undefined)?.run;
   return (
-    <p>
-      {blocksWords(jobs.map(({ job }) => job))}.{' '}
-      {run !== undefined && (
-        <Link className="link" href={chainPath(run)}>
-          View chain
-        </Link>
+    <>
+      <h3>{hasPage(cause) ? <Link href={problemPath(cause.id)}>{title}</Link> : title}</h3>
+      {isShared(row) ? (
+        <ProblemJobs cause={cause} owner={owner} summary={effect.words}>
+          <Output cause={cause} about={title} />
+        </ProblemJobs>
+      ) : (
+        <p>
+          <WithJob {...effect} />
+          {row.problem_jobs > 1 && (
+            <>
+              {' · '}
+              <Link className="link" href={problemPath(cause.id)}>
+                same error in {row.problem_jobs} jobs
+              </Link>
+            </>
+          )}
+        </p>
       )}
-    </p>
+      {blocked.length > 0 && (
+        <p>
+          {blocksWords(blocked)}.{' '}
+          {chain !== undefined && (
+            <Link className="link" href={chainPath(chain)}>
+              View chain
+            </Link>
+          )}
+        </p>
+      )}
+      {cause.acknowledged !== null && <p>{remarkOf(cause)}</p>}
+    </>
   );
 }
 
-const hasOutput = ({ state, context, latest }: Cause): boolean =>
-  latest.execution !== undefined && (context.length > 0 || ['slow', 'failed', 'partially_failed'].includes(state));
-
-/** Lines of the output of the latest run, and a link to the whole output. */
-export function Output({ cause, about }: { readonly cause: Cause; readonly about: string }) {
-  const { state, context, latest } = cause;
-  const { job, execution } = latest;
-  if (execution === undefined || !hasOutput(cause)) return null;
-  if (state === 'slow') return <LiveOutput job={job} execution={execution} about={about} />;
-  return <Lines lines={context} href={runPath(job, execution)} label="View log" about={about} />;
-}
-
-interface LinesProps {
-  readonly lines: readonly string[];
-  readonly href: string;
-  readonly label: string;
-  readonly about: string;
-}
-
-const Lines = ({ lines, href, label, about }: LinesProps) => (
-  <div className={lines.length === 0 ? 'tail none' : 'tail'}>
-    {lines.length > 0 && <pre>{lines.join('\n')}</pre>}
-    <Link className="link" href={href}>
-      {label}
-      <span className="only-reader">: {about}</span>
-    </Link>
-  </div>
-);
-
-interface LiveOutputProps {
-  readonly job: string;
-  readonly execution: string;
-  readonly about: string;
-}
-
-/**
- * The latest lines of a running execution. No event reports new output, so the lines are loaded again whenever another
- * event arrives.
- */
-function LiveOutput({ job, execution, about }: LiveOutputProps) {
-  const { answer } = useLiveQuery(
-    'GET /v1/jobs/{job}/executions/{execution}/lines',
-    { limit: 2 },
-    { path: { job, execution }, concerns: () => true, restMs: 5_000 },
-  );
-  const text = (answer?.body.lines ?? []).map((line) => line.text).join('\n');
-  const lines = terminalLines(text).map(plainText);
+/** Describes a job that has no problem any more, but still has runs that are not done. */
+function WorkWords({ row, oldest }: { readonly row: AttentionRow; readonly oldest: NotRepeatedRun }) {
+  const { job, scheduled_at: at, id, reason, blocks = [] } = oldest;
+  const isSingle = row.runs - row.blocked_runs === 1;
+  const when = `${isSingle ? 'due' : 'since'} ${timeOfDay(at)}`;
+  const words = [when, row.group === 'earlier' && 'a later run has succeeded'].filter(Boolean).join(' · ');
   return (
-    <Lines
-      lines={lines.filter((line) => line.trim() !== '')}
-      href={runPath(job, execution)}
-      label="Follow log"
-      about={about}
-    />
+    <>
+      <h3>
+        <Link href={whyPath(job, at, id)} title="Why?">
+          {reason === undefined ? stateWords[stateOf(oldest)] : capital(reason)}
+        </Link>
+      </h3>
+      <p>
+        <WithJob job={row.job} words={`· ${words}`} />
+      </p>
+      {blocks.length > 0 && <p>{blocksWords(blocks)}.</p>}
+    </>
+  );
+}
+
+interface OpenerProps {
+  readonly row: AttentionRow;
+  readonly isOpen: boolean;
+  readonly toggle: () => void;
+}
+
+/** Counts the runs of a row, and opens it. A row of several jobs opens below its title instead. */
+function Opener({ row, isOpen, toggle }: OpenerProps) {
+  const { job, cause, group, runs } = row;
+  const badge = runs > 0 && (
+    <span className={group === 'open' ? 'badge bad' : 'badge'}>{runs.toLocaleString(locale)} not done</span>
+  );
+  const hasContent = runs > 0 || (cause !== undefined && hasOutput(cause));
+  if (isShared(row) || !hasContent) return <span className="runs-of-row">{badge}</span>;
+  return (
+    <button className="opener runs-of-row" type="button" aria-expanded={isOpen} onClick={toggle}>
+      {badge || <span className="quiet">Output</span>}
+      <span className="only-reader"> of {job}</span>
+      <Icon name="right" />
+    </button>
+  );
+}
+
+function Actions({
+  row,
+  owner,
+  acknowledge,
+  renew,
+  onRefusal,
+}: Props & { readonly onRefusal: (message: string) => void }) {
+  const { job, cause, oldest } = row;
+  const work = useWorkOf(row, owner);
+  const ownRuns = row.runs - row.blocked_runs;
+  const ofJob = useAskedFor({ job });
+  const mayRerun = oldest?.actions.includes('rerun') === true;
+  const rerun = row.runs === 1 ? { runs: work.runs } : work.all;
+  return (
+    <>
+      {cause?.acknowledged === null && (
+        <AcknowledgeButton about={textOf(titleOf(cause))} onClick={() => acknowledge(cause)} />
+      )}
+      {cause?.acknowledged != null && <UnacknowledgeButton cause={cause} renew={renew} />}
+      {cause !== undefined && <Solution cause={cause} owner={owner} work={work} renew={renew} onRefusal={onRefusal} />}
+      {cause === undefined && mayRerun && (
+        <RerunButton asked={rerun} job={job} className="button">
+          Rerun<span className="only-reader">: {job}</span>
+        </RerunButton>
+      )}
+      {oldest === undefined ? (
+        <span className="no-menu" />
+      ) : (
+        <WorkMenu
+          about={job}
+          asked={ownRuns === 1 ? { runs: work.runs } : ofJob}
+          count={ownRuns}
+          job={job}
+          run={oldest}
+        />
+      )}
+    </>
   );
 }

@@ -1,75 +1,174 @@
 import { useRef, useState } from 'react';
 import { useSearchParams } from 'wouter';
-import type { Problems } from '../../../../dist/api-types.d.ts';
-import { locale } from '../../format/formats.ts';
-import { problemStates } from '../../format/problem.ts';
+import type { Attention, AttentionRow } from '../../../../dist/api-types.d.ts';
+import { Icon } from '../../components/icon.tsx';
+import { Nothing } from '../../components/nothing.tsx';
+import { countText, locale } from '../../format/formats.ts';
+import { RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
 import { Acknowledge } from './acknowledge.tsx';
 import { useProblemOf } from './count.tsx';
 import { type Fate, ProblemItem } from './problem-item.tsx';
-import { InUseContext, useInUse, useSteadyList } from './steady-list.ts';
+import { type Entry, InUseContext, useInUse, useSteadyList } from './steady-list.ts';
 import type { Cause } from './words.ts';
+import { WorkMenu } from './work-menu.tsx';
 
 interface Props {
-  readonly problems: Problems;
+  readonly attention: Attention;
   /** The selected team, or an empty string. */
   readonly owner: string;
+  /** Whether there are problems that affect no job. */
+  readonly hasOthers: boolean;
   readonly renew: () => Promise<void>;
+  /** Loads more rows. Null if the server lists no more. */
+  readonly showMore: (() => void) | null;
 }
 
-const urgency = Object.keys(problemStates);
-const rankOf = ({ state, is_node_down: isNodeDown }: Cause): number => (isNodeDown ? -1 : urgency.indexOf(state));
+/** The job that a row of several names can change, so it isn't part of the key. */
+const keyOf = ({ group, cause, job }: AttentionRow): string =>
+  [group, cause?.id, cause !== undefined && cause.job_count > 1 ? '' : job].join(' ');
 
-/** Unlike the order of the server, this one doesn't change when a job fails again. */
-const byUrgency = (a: Cause, b: Cause): number =>
-  rankOf(a) - rankOf(b) || Date.parse(b.since ?? '') - Date.parse(a.since ?? '') || (a.id < b.id ? -1 : 1);
+/** Says where the job of a row is that has left its place. */
+function fateOf(gone: AttentionRow, rows: readonly AttentionRow[]): Fate {
+  const isShared = gone.cause !== undefined && gone.cause.job_count > 1;
+  const hasSameCause = ({ cause }: AttentionRow): boolean => cause !== undefined && cause.id === gone.cause?.id;
+  const successor = rows.find((row) =>
+    isShared ? hasSameCause(row) : (row.cause?.jobs ?? [row.job]).includes(gone.job),
+  );
+  if (successor === undefined) return 'Resolved';
+  return successor.group === 'acknowledged' && gone.group !== 'acknowledged' ? 'Acknowledged' : 'Moved';
+}
 
-/**
- * Lists all open problems, with one entry for each cause. Entries don't move while the pointer or the focus is in the
- * list.
- */
-export function ProblemList({ problems, owner, renew }: Props) {
-  const { causes, open } = problems;
-  const list = useRef<HTMLUListElement>(null);
-  const [isInUse, listeners] = useInUse(list);
-  const [chosen, setChosen] = useState<Cause | null>(null);
+/** Notifications link to the page with the parameter `acknowledge=JOB`, which opens the dialog for that job's problem. */
+function useAcknowledging() {
+  const [chosen, choose] = useState<Cause | null>(null);
   const [parameters, setParameters] = useSearchParams();
-  const listed = causes.filter(({ acknowledged }) => acknowledged === null).sort(byUrgency);
-  // Notifications link to this page with the parameter `acknowledge=JOB`, which opens the dialog for the problem of
-  // that job.
   const linked = useProblemOf(parameters.get('acknowledge') ?? '');
-  const acknowledging = chosen ?? linked;
   const close = (): void => {
-    setChosen(null);
+    choose(null);
     if (!parameters.has('acknowledge')) return;
     const others = [...parameters].filter(([name]) => name !== 'acknowledge');
     setParameters(new URLSearchParams(others), { replace: true });
   };
-  const entries = useSteadyList(listed, ({ id }) => id, isInUse);
-  const known = new Set(causes.map(({ id }) => id));
-  const fateOf = ({ id }: Cause): Fate => (known.has(id) ? 'Acknowledged' : 'Resolved');
-  const left = open.causes - listed.length;
-  if (entries.length === 0)
-    return (
-      <p className="quiet foot">
-        No {causes.length === 0 ? '' : 'open '}problems{problems.nodes.length > 0 && ' with jobs'}
-      </p>
-    );
+  return { cause: chosen ?? linked, choose, close };
+}
+
+/**
+ * Lists the jobs with a problem or with runs that are not done. The rows add up to the number in the heading, and don't
+ * move while the pointer or the focus is in the list.
+ */
+export function ProblemList({ attention, owner, hasOthers, renew, showMore }: Props) {
+  const { groups, rows } = attention;
+  const list = useRef<HTMLDivElement>(null);
+  const [isInUse, listeners] = useInUse(list);
+  const acknowledging = useAcknowledging();
+  const [showsEarlier, setShowsEarlier] = useState(location.hash === '#earlier');
+  const entries = useSteadyList(rows, keyOf, isInUse);
+  const entriesOf = (group: AttentionRow['group']) => entries.filter(({ value }) => value.group === group);
+  const item = ({ value: row, isGone }: Entry<AttentionRow>) => (
+    <ProblemItem
+      key={keyOf(row)}
+      row={row}
+      owner={owner}
+      fate={isGone ? fateOf(row, rows) : null}
+      acknowledge={acknowledging.choose}
+      renew={renew}
+    />
+  );
+  const rowsOf = (group: AttentionRow['group']) => (
+    <>
+      <ul className="needs">{entriesOf(group).map(item)}</ul>
+      <Unlisted count={groups[group].rows - rows.filter((row) => row.group === group).length} showMore={showMore} />
+    </>
+  );
   return (
     <InUseContext value={isInUse}>
-      <ul className="problems" ref={list} {...listeners}>
-        {entries.map(({ value: cause, isGone }) => (
-          <ProblemItem
-            key={cause.id}
-            cause={cause}
-            owner={owner}
-            fate={isGone ? fateOf(cause) : null}
-            acknowledge={() => setChosen(cause)}
-            renew={renew}
-          />
-        ))}
-      </ul>
-      {left > 0 && <p className="quiet foot">{left.toLocaleString(locale)} older problems are not listed.</p>}
-      {acknowledging !== null && <Acknowledge cause={acknowledging} onClose={close} renew={renew} />}
+      <section className="card flush" id="not-done" aria-label="Not done">
+        {entries.length > 0 && <Head attention={attention} owner={owner} />}
+        <div ref={list} {...listeners}>
+          <section aria-label="Open problems">
+            {entries.length === 0 ? (
+              <Nothing icon="succeeded" title={hasOthers ? 'No problems with jobs' : 'No problems'}>
+                Jobs appear here if they fail, miss a run or can't start.
+              </Nothing>
+            ) : (
+              <p className="band">
+                Needs attention <span className="quiet">{countText(groups.open.jobs, 'job')}</span>
+              </p>
+            )}
+            {rowsOf('open')}
+          </section>
+          {entriesOf('acknowledged').length > 0 && (
+            <section aria-label="Acknowledged">
+              <p className="band">
+                Acknowledged <span className="quiet">{countText(groups.acknowledged.jobs, 'job')}</span>
+              </p>
+              {rowsOf('acknowledged')}
+            </section>
+          )}
+          {entriesOf('earlier').length > 0 && (
+            <section id="earlier" aria-label="Earlier runs">
+              <p className="band">
+                <button
+                  className="opener"
+                  type="button"
+                  aria-expanded={showsEarlier}
+                  onClick={() => setShowsEarlier(!showsEarlier)}
+                >
+                  Earlier runs{' '}
+                  <span className="quiet">{countText(groups.earlier.jobs, 'job')} with a later success</span>{' '}
+                  <span className="badge">{groups.earlier.runs.toLocaleString(locale)} not done</span>
+                  <Icon name="right" />
+                </button>
+              </p>
+              {showsEarlier && rowsOf('earlier')}
+              {showsEarlier && (
+                <p className="card-foot">
+                  If a later run makes earlier ones unnecessary, say so in the job's settings.
+                </p>
+              )}
+            </section>
+          )}
+        </div>
+      </section>
+      {acknowledging.cause !== null && (
+        <Acknowledge cause={acknowledging.cause} onClose={acknowledging.close} renew={renew} />
+      )}
     </InUseContext>
   );
 }
+
+/** The runs of a heartbeat, for example, can only be dismissed. Rows that aren't loaded may have others. */
+function mayRerunAny({ groups, rows }: Attention): boolean {
+  const isWhole = rows.length === groups.open.rows + groups.acknowledged.rows + groups.earlier.rows;
+  return !isWhole || rows.some(({ repeatable, oldest }) => repeatable > 0 || oldest?.actions.includes('rerun'));
+}
+
+function Head({ attention, owner }: Pick<Props, 'attention' | 'owner'>) {
+  const { runs } = attention;
+  const all = useAskedFor({ owner });
+  return (
+    <div className="section-head">
+      <h2>{countText(runs, 'run')} not done</h2>
+      <span className="push" />
+      {runs > 0 && mayRerunAny(attention) && (
+        <RerunButton asked={all} className="button main">
+          <Icon name="repaired" />
+          Rerun all…
+        </RerunButton>
+      )}
+      {runs > 0 && <WorkMenu about={countText(runs, 'run')} asked={all} count={runs} job={undefined} />}
+    </div>
+  );
+}
+
+const Unlisted = ({ count, showMore }: Pick<Props, 'showMore'> & { readonly count: number }) =>
+  count > 0 && (
+    <p className="card-foot">
+      Not listed: {countText(count, 'older row')}.
+      {showMore !== null && (
+        <button className="row-button link" type="button" onClick={showMore}>
+          Show more
+        </button>
+      )}
+    </p>
+  );

@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { Link, useParams } from 'wouter';
 import type { ProblemAccount } from '../../../../dist/api-types.d.ts';
+import { Crumbs } from '../../components/crumbs.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { State } from '../../components/state.tsx';
@@ -14,7 +15,7 @@ import { isWebPage } from '../../format/web-page.ts';
 import { NodeGroups } from '../jobs/job/nodes/node-table.tsx';
 import { notificationsPath } from '../notifications/channels.ts';
 import { recipientWords } from '../notifications/recipient-words.ts';
-import { NotRepeated, RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
+import { NotRepeated, RerunButton, useAskedFor, useNotRepeated } from '../reruns/not-repeated.tsx';
 import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from './acknowledge.tsx';
 import { useProblem, useRenewProblems } from './count.tsx';
 import { isSolvedByRerun, Solution } from './solution.tsx';
@@ -50,16 +51,19 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
     not_repeated: unrepeated,
   } = problem;
   const asked = useAskedFor({ problem: problem.id });
+  const repeatable = useNotRepeated({ problem: problem.id }, 0).answer?.body.repeatable ?? unrepeated.total;
+  const work = { ...unrepeated, all: asked, repeatable };
   const renew = useRenewProblems();
   const [isAcknowledging, setAcknowledging] = useState(false);
   const [refusal, setRefusal] = useState('');
   const runbooks = problem.runbooks.filter(({ runbook }) => isWebPage(runbook));
   return (
     <>
+      <Crumbs above={[['Problems', '/problems']]} here={`Since ${timeOfDay(problem.opened_at)}`} />
       <div className="head wraps problem-head">
         <h1>{title}</h1>
       </div>
-      <section className="incident" aria-label="Status">
+      <section className="card incident" aria-label="Status">
         <div className="item">
           <State state={stateOf(problem)} iconOnly />
           <div>
@@ -94,7 +98,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
             {runbooks.length === 1 && runbooks[0] !== undefined && (
               <Runbook url={runbooks[0].runbook} label="Runbook" />
             )}
-            {cause !== null && <Solution cause={cause} owner="" renew={renew} onRefusal={setRefusal} />}
+            {cause !== null && <Solution cause={cause} owner="" work={work} renew={renew} onRefusal={setRefusal} />}
             {unrepeated.total > 0 && (cause === null || !isSolvedByRerun(cause)) && (
               <RerunButton
                 asked={asked}
@@ -144,7 +148,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               </div>
             </Section>
           )}
-          <NotRepeated scope={{ problem: problem.id }} hasButton={false} />
+          <NotRepeated scope={{ problem: problem.id }} className="card" hasButton={false} />
           {jobs.length > 0 && (
             <Section
               title="Jobs"
@@ -221,7 +225,7 @@ const Section = ({
   readonly note?: string | number;
   readonly children: ReactNode;
 }) => (
-  <section aria-label={title}>
+  <section className="card" aria-label={title}>
     <div className="section-head">
       <h2>{title}</h2>
       <span className="quiet">{note}</span>

@@ -1,3 +1,4 @@
+import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
 import { jobActions } from '../../api/actions.ts';
 import { request } from '../../api/client.ts';
 import { listedProblemJobs, rerunSteps } from '../../api/server-limits.ts';
@@ -5,15 +6,25 @@ import type { Problem } from '../../format/problem.ts';
 import { type Asked, rerunOrAsk } from '../reruns/start.ts';
 import type { Cause } from './words.ts';
 
+/** The runs of a problem that are not done. */
+export interface ListedWork {
+  /** The request that repeats all of them. */
+  readonly all: Asked;
+  readonly total: number;
+  readonly jobs: number;
+  readonly repeatable: number;
+  /** Whether the page shows their number next to the button. */
+  readonly isCounted?: boolean;
+  /** Some of the runs. */
+  readonly runs: readonly NotRepeatedRun[];
+}
+
 /**
- * Repeats the work that is missing because of a problem. `all` is the request for it. If no such runs are listed, for
- * example after an import from Dkron, or if there are too many jobs, this repeats the latest runs of the jobs that
- * aren't running, or starts new ones.
+ * Repeats the work that is missing because of a problem. If no such runs are listed, for example after an import from
+ * Dkron, or if there are too many jobs, this repeats the latest runs of the jobs that aren't running, or starts new ones.
  */
-export async function rerunJobs(cause: Cause, owner: string, all: Asked): Promise<void> {
-  const { id: problem, job_count: count, latest, state } = cause;
-  const { total, jobs, runs } = (await request('GET /v1/not-repeated-runs', { query: { problem, owner, limit: 1 } }))
-    .body;
+export async function rerunJobs(cause: Cause, owner: string, { all, total, jobs, runs }: ListedWork): Promise<void> {
+  const { job_count: count, latest, state } = cause;
   if (total > 1 && jobs <= rerunSteps) await rerunOrAsk(all);
   else if (count > 1) await rerunOrAsk({ runs: await loadIdleJobs(cause, owner) });
   else if (state === 'partially_failed' && !(await hasParents(latest.job))) await jobActions.runFailed(latest.job);

@@ -11,14 +11,14 @@ import { askToStop } from '../../components/stop-run.tsx';
 import { countText } from '../../format/formats.ts';
 import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
 import { timeLimitOf } from '../../format/problem.ts';
-import { useAskedFor, useNotRepeated } from '../reruns/not-repeated.tsx';
-import { rerunJobs } from './rerun.ts';
+import { type ListedWork, rerunJobs } from './rerun.ts';
 import type { Cause } from './words.ts';
 
 interface Props {
   readonly cause: Cause;
   /** The selected team, or an empty string. */
   readonly owner: string;
+  readonly work: ListedWork;
   readonly renew: () => Promise<void>;
   readonly onRefusal: (message: string) => void;
 }
@@ -96,14 +96,12 @@ function remedyOf(cause: Cause): ReactElement | null {
   return null;
 }
 
-function Rerun({ cause, owner, renew, onRefusal }: Props) {
-  const { state, job_count: count, running, latest } = cause;
+function Rerun({ cause, owner, work, renew, onRefusal }: Props) {
+  const { job_count: count, running, latest } = cause;
   const [isBusy, setBusy] = useState(false);
-  const all = useAskedFor({ problem: cause.id, owner });
   // Without a stored run, as after an import, the page starts the jobs itself.
   const idle = Math.min(count - running, latest.execution ? rerunSteps : listedProblemJobs);
-  const listed = useNotRepeated({ problem: cause.id, owner }, 0).answer?.body;
-  const hasOnlyOthers = listed !== undefined && listed.total > 0 && listed.repeatable === 0;
+  const hasOnlyOthers = work.total > 0 && work.repeatable === 0;
   if (!useAllows(count === 1 ? latest.job : undefined, 'rerun') || hasOnlyOthers)
     return (
       <Link className="button" href={whyPath(latest.job, latest.scheduled_at)}>
@@ -113,7 +111,7 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
   if (idle <= 0) return <State state="running" label={count === 1 ? 'Running' : `${count} running`} />;
   const start = async (): Promise<void> => {
     setBusy(true);
-    onRefusal(await rerunJobs(cause, owner, all).then(() => '', messageOf));
+    onRefusal(await rerunJobs(cause, owner, work).then(() => '', messageOf));
     await renew();
     setBusy(false);
   };
@@ -122,10 +120,6 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
     currentTarget.closest<HTMLElement>('[data-row]')?.focus();
     void start();
   };
-  // The button must name what the dialog will list.
-  const runs = listed?.repeatable ?? 0;
-  const countsRuns = runs > 1 && runs !== idle;
-  const single = state === 'partially_failed' ? 'Rerun on failed nodes' : 'Rerun';
   return (
     <ActionButton
       needs="runner"
@@ -135,7 +129,16 @@ function Rerun({ cause, owner, renew, onRefusal }: Props) {
       onClick={click}
       {...(count === 1 ? { job: latest.job } : {})}
     >
-      {countsRuns ? `Rerun ${countText(runs, 'run')}` : count === 1 ? single : `Rerun ${countText(idle, 'job')}`}
+      {labelOf(cause, work, idle)}
     </ActionButton>
   );
+}
+
+/** The button must not name another number than its dialog. `idle`: the number of jobs that aren't running. */
+function labelOf({ state, job_count: count }: Cause, work: ListedWork, idle: number): string {
+  const { total, repeatable, jobs, isCounted = false } = work;
+  if (!isCounted && total > 1 && total !== idle && repeatable === total) return `Rerun ${countText(total, 'run')}`;
+  if (count === 1 && jobs <= 1) return state === 'partially_failed' ? 'Rerun on failed nodes' : 'Rerun';
+  // The runs may be those of other jobs than the problem has now.
+  return total > 0 && jobs !== idle ? 'Rerun…' : `Rerun ${countText(idle, 'job')}`;
 }

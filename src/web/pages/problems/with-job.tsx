@@ -5,7 +5,11 @@ import type { Sentence } from './words.ts';
 /** A text that may begin with a link to a job. */
 export const WithJob = ({ job, words }: Sentence) => (
   <>
-    {job !== null && <Link href={jobPath(job)}>{job}</Link>}
+    {job !== null && (
+      <Link className="name" href={jobPath(job)}>
+        {job}
+      </Link>
+    )}
     {job !== null && ' '}
     {words}
   </>

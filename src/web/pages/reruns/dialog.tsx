@@ -8,9 +8,10 @@ import { Notice } from '../../components/notice.tsx';
 import { Segments } from '../../components/segments.tsx';
 import { toggled } from '../../components/toggled.ts';
 import { useAttempt } from '../../components/use-attempt.ts';
-import { countText } from '../../format/formats.ts';
+import { countText, locale } from '../../format/formats.ts';
 import { withLocalTimes } from '../../format/time-of-day.ts';
-import { detailsOf, followingText, limitedTo, rowsOf, summaryOf } from './plan-rows.ts';
+import { detailsOf, followingText, limitedTo, type PlanRow, rowsOf, summaryOf } from './plan-rows.ts';
+import { type PlanSum, runsByJob, sumOf } from './plan-sum.ts';
 import { RerunProgress, StopRerun, useRerun } from './progress.tsx';
 import { type Asked, countRepeated, dialog, loadPlan, newRunsOf, type Plan, start, started } from './start.ts';
 
@@ -41,6 +42,12 @@ const usePlan = (asked: Asked, enabled = true) =>
     placeholderData: keepPreviousData,
   });
 
+/** Only a selection from the list of runs that are not done has a sum. Runs that the user has chosen have none. */
+function tally(asked: Asked, whole: Plan | undefined, chosen: Plan | undefined) {
+  if ('runs' in asked || whole === undefined) return { sum: null, counts: undefined };
+  return { sum: sumOf(whole, chosen, asked.others), counts: runsByJob(whole) };
+}
+
 function Choice({ asked }: { readonly asked: Asked }) {
   const [unchecked, setUnchecked] = useState<ReadonlySet<string>>(new Set());
   const [latest, setLatest] = useState(false);
@@ -60,7 +67,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
   const isSummarized = own.length > summarizedJobs || !isListed;
   const details = all === undefined || !isListed ? undefined : detailsOf(asked, all);
   const starting = new Set(plan?.steps.map(({ job }) => job));
-  const following = new Set(plan?.jobs.filter(({ follows }) => follows).map(({ job }) => job));
+  const { sum, counts } = tally(asked, whole.data, plan);
   const submit = async (shown: Plan): Promise<void> => {
     const id = await start(wanted, shown).catch(async (refusal: unknown) => {
       if (codeOf(refusal) !== 'plan_changed') throw refusal;
@@ -78,7 +85,8 @@ function Choice({ asked }: { readonly asked: Asked }) {
       hideOnInteractOutside={false}
       backdrop={<div className="backdrop" />}
     >
-      <DialogHeading>Start {all === undefined && count === 0 ? 'runs' : countText(count, 'run')}?</DialogHeading>
+      <DialogHeading>{titleOf(asked, sum, all === undefined && count === 0 ? null : count)}</DialogHeading>
+      {sum !== null && <p className="quiet">Choose what to rerun. Each run keeps its date and parameters.</p>}
       {!('runs' in asked) && (whole.data !== undefined || whole.isError || latest) && (
         <Extent whole={whole.data} latest={latest} setLatest={setLatest} />
       )}
@@ -107,9 +115,44 @@ function Choice({ asked }: { readonly asked: Asked }) {
                 ? 'Starts anyway, because a blocked job waits for it'
                 : details?.get(job)}
             </span>
+            <span className="number">{counts?.get(job)?.toLocaleString(locale)}</span>
           </li>
         ))}
       </ul>
+      <Followers followers={followers} isListed={isListed} plan={plan} counts={counts} />
+      {plan !== undefined && plan.hidden_runs > 0 && (
+        <p>Followed by {countText(plan.hidden_runs, 'run')} of jobs that you may not see.</p>
+      )}
+      {sum !== null && <Total sum={sum} />}
+      <Notes notes={isSummarized ? [] : (plan?.notes ?? [])} />
+      <Problem error={error ?? current.error?.message ?? null} />
+      <div className="dialog-buttons">
+        <DialogDismiss className="button">Cancel</DialogDismiss>
+        <button
+          className="button main"
+          type="button"
+          disabled={isBusy || plan === undefined || current.isPlaceholderData || count === 0}
+          onClick={() => plan !== undefined && attempt(() => submit(plan))}
+        >
+          {labelOf(sum)}
+        </button>
+      </div>
+    </Dialog>
+  );
+}
+
+interface FollowersProps {
+  readonly followers: readonly PlanRow[];
+  readonly isListed: boolean;
+  readonly plan: Plan | undefined;
+  /** Number of each job's runs that are not done. */
+  readonly counts: ReadonlyMap<string, number> | undefined;
+}
+
+function Followers({ followers, isListed, plan, counts }: FollowersProps) {
+  const following = new Set(plan?.jobs.filter(({ follows }) => follows).map(({ job }) => job));
+  return (
+    <>
       {followers.length > 0 && (
         <h2>{isListed ? 'Jobs that follow' : `Followed by ${countText(followers.length, 'job')}`}</h2>
       )}
@@ -121,26 +164,48 @@ function Choice({ asked }: { readonly asked: Asked }) {
             <span className="quiet">
               {plan !== undefined && following.has(job) ? followingText(plan, job) : "Won't start"}
             </span>
+            <span className="number">{counts?.get(job)?.toLocaleString(locale)}</span>
           </li>
         ))}
       </ul>
-      {plan !== undefined && plan.hidden_runs > 0 && (
-        <p>Followed by {countText(plan.hidden_runs, 'run')} of jobs that you may not see.</p>
-      )}
-      <Notes notes={isSummarized ? [] : (plan?.notes ?? [])} />
-      <Problem error={error ?? current.error?.message ?? null} />
-      <div className="dialog-buttons">
-        <DialogDismiss className="button">Cancel</DialogDismiss>
-        <button
-          className="button main"
-          type="button"
-          disabled={isBusy || plan === undefined || current.isPlaceholderData || count === 0}
-          onClick={() => plan !== undefined && attempt(() => submit(plan))}
-        >
-          Start
-        </button>
-      </div>
-    </Dialog>
+    </>
+  );
+}
+
+/** `count`: the number of runs that start. Null while it isn't known. */
+function titleOf(asked: Asked, sum: PlanSum | null, count: number | null): string {
+  if (sum === null) return `Start ${count === null ? 'runs' : countText(count, 'run')}?`;
+  const isEarlier = !('runs' in asked) && asked.earlier === true;
+  return `${countText(sum.total, isEarlier ? 'earlier run' : 'run')} not done`;
+}
+
+function labelOf(sum: PlanSum | null): string {
+  if (sum === null) return 'Start';
+  const runs = sum.starting + sum.following;
+  if (runs === sum.total) return `Rerun ${countText(runs, 'run')}`;
+  return `Rerun ${runs.toLocaleString(locale)} of ${sum.total.toLocaleString(locale)}`;
+}
+
+function Total({ sum }: { readonly sum: PlanSum }) {
+  const parts = [
+    ['Start after their parents', sum.following],
+    ['Left out', sum.leftOut],
+    ['Not selected', sum.unselected],
+  ] as const;
+  const lines = [
+    ['Start now', sum.starting],
+    ...parts.filter(([, runs]) => runs > 0),
+    ['Runs not done', sum.total],
+  ] as const;
+  return (
+    <dl className="total">
+      {lines.map(([label, runs]) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd>{runs.toLocaleString(locale)}</dd>
+        </div>
+      ))}
+    </dl>
   );
 }
 

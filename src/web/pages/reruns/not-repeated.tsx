@@ -25,10 +25,6 @@ export interface Scope {
   readonly problem?: string;
   /** Only the runs from before a success of their job, or only the others. */
   readonly earlier?: boolean;
-  /** Whether each job has one row, so that one that is due often doesn't hide the others. */
-  readonly by_job?: boolean;
-  /** Whether a blocked job only appears in the row of its cause. */
-  readonly fold?: boolean;
 }
 
 /** Number of runs that are listed at first, and number that each click adds. */
@@ -89,39 +85,25 @@ interface Props {
   readonly className?: string;
   /** False if the page has its own button for these runs. */
   readonly hasButton?: boolean;
-  /** Whether the runs from before a success are listed without a further click. */
-  readonly isWhole?: boolean;
-  /** Shows the runs. By default, each has a row. */
-  readonly List?: (props: Props) => ReactNode;
 }
 
 /** Answers which work is not done, and offers to repeat or dismiss it. Shows nothing if all work was done. */
-export function NotRepeated({ scope, isWhole = false, List = Runs, ...props }: Props) {
-  const [showsEarlier, setShowsEarlier] = useState(isWhole);
+export function NotRepeated({ scope, ...props }: Props) {
   // All runs of a problem belong together.
   const current = scope.problem === undefined ? { ...scope, earlier: false } : scope;
   const { earlier = 0, earlier_with_input: withInput } = useNotRepeated(current).answer?.body ?? {};
   const hasEarlier = earlier > 0 && scope.problem === undefined;
   return (
     <>
-      <List scope={current} {...props} />
-      {hasEarlier && showsEarlier && <List scope={{ ...scope, earlier: true }} {...props} hasButton />}
+      <Runs scope={current} {...props} />
       {hasEarlier && (
-        <p className="quiet">
-          {!showsEarlier && (
-            <>
-              <button className="row-button link" type="button" onClick={() => setShowsEarlier(true)}>
-                {countText(earlier, 'earlier run')}
-              </button>{' '}
-              not done, from before a success.{' '}
-            </>
-          )}
+        <Runs scope={{ ...scope, earlier: true }} {...props} hasButton>
           {withInput === 0 && (
-            <>
+            <p className="quiet">
               If a later run makes earlier ones unnecessary, <Setting job={scope.job} />.
-            </>
+            </p>
           )}
-        </p>
+        </Runs>
       )}
     </>
   );
@@ -139,14 +121,16 @@ const Setting = ({ job }: { readonly job: string | undefined }) =>
 /** Returns the label of the button that repeats these runs. Null if none of them can be repeated. */
 export function rerunLabel(list: {
   readonly runs: readonly NotRepeatedRun[];
+  readonly total: number;
   readonly repeatable: number;
 }): string | null {
-  if (list.repeatable > 0) return `Rerun ${countText(list.repeatable, 'run')}`;
+  // Only the dialog can explain why fewer runs start than are listed.
+  if (list.repeatable > 0) return list.repeatable === list.total ? `Rerun ${countText(list.total, 'run')}` : 'Rerun…';
   // The rerun of a blocked run repeats its parents, whose number only the plan knows.
   return list.runs.some(({ state, actions }) => state === 'blocked' && actions.includes('rerun')) ? 'Rerun…' : null;
 }
 
-function Runs({ scope, className = '', hasButton = true }: Props) {
+function Runs({ scope, className = '', hasButton = true, children }: Props & { readonly children?: ReactNode }) {
   const [limit, setLimit] = useState(fewRuns);
   const { answer } = useNotRepeated(scope, limit);
   const all = useAskedFor(scope);
@@ -185,6 +169,7 @@ function Runs({ scope, className = '', hasButton = true }: Props) {
         ))}
       </ul>
       <MoreRows shown={runs.length} total={total} older={older} setLimit={setLimit} />
+      {children}
     </section>
   );
 }
@@ -197,7 +182,7 @@ interface MoreProps {
   readonly setLimit: (limit: number) => void;
 }
 
-export const MoreRows = ({ shown, total, older, setLimit }: MoreProps) => (
+const MoreRows = ({ shown, total, older, setLimit }: MoreProps) => (
   <>
     {shown < Math.min(total, listedLaunches) && (
       <button

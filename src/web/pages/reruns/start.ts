@@ -29,6 +29,8 @@ export interface Unrepeated {
   readonly latest?: boolean;
   /** Only the runs from before a success of their job, or only the others. */
   readonly earlier?: boolean | undefined;
+  /** Number of runs that the page counts as not done, and that `earlier` leaves out. */
+  readonly others?: number;
 }
 
 export type Asked = Chosen | Unrepeated;

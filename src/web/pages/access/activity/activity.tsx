@@ -1,6 +1,7 @@
 import { useRef, useState } from 'react';
 import { Link, useSearchParams } from 'wouter';
 import { useRefusal } from '../../../api/session.ts';
+import { Crumbs } from '../../../components/crumbs.tsx';
 import { DocLink } from '../../../components/doc-link.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { SearchField } from '../../../components/search-field.tsx';
@@ -50,6 +51,15 @@ export default function ActivityPage() {
   };
   return (
     <>
+      {job !== '' && (
+        <Crumbs
+          above={[
+            ['Jobs', '/jobs'],
+            [job, jobPath(job)],
+          ]}
+          here="Activity"
+        />
+      )}
       <div className="head">
         <h1 className="one-line">
           Activity
@@ -88,7 +98,7 @@ export default function ActivityPage() {
           {error.message}
         </Notice>
       )}
-      <section className="panel">
+      <section className="card">
         <ol className="changes" ref={list} {...listeners}>
           {entries.slice(held).map(([key, entry]) => (
             <EntryRow

@@ -36,9 +36,13 @@ const shownElsewhere =
 
 const maxShortCommandLength = 120;
 
-/** Returns the command if it fits under the job's name. Longer ones are part of the definition. */
-export function shortCommandOf({ executor, executor_config: config }: Job): string | null {
-  const command = executor === 'shell' ? (config?.command ?? '').trim() : '';
+/** Returns the command or script of a shell job. Empty for other jobs. */
+export const commandOf = ({ executor, executor_config: config }: Job): string =>
+  executor === 'shell' ? (config?.command ?? '').trim() : '';
+
+/** Returns the command if it fits under the job's name. Longer ones have their own card. */
+export function shortCommandOf(job: Job): string | null {
+  const command = commandOf(job);
   return command === '' || command.includes('\n') || command.length > maxShortCommandLength ? null : command;
 }
 
@@ -61,18 +65,19 @@ export function Definition({ job }: { readonly job: Job }) {
   const mayRun = useAllows(job.name, 'run');
   const placement = job.placement === 'parent' ? whereParentRan : <RunsOn tags={job.tags} />;
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
+  const { description: _shownAbove, ...metadata } = job.metadata ?? {};
   const facts: readonly Fact[] = [
-    ...main.filter((field) => field !== commandField || shortCommandOf(job) === null).map(factOf),
+    ...main.filter((field) => field !== commandField || commandOf(job) === '').map(factOf),
     ['Run on', mayRun && (job.tags?.[bindingTag] ?? placement)],
     ['Independently', job.per_node === true && 'Each node has its own runs'],
     ...fields.filter((field) => field !== latestOnlyField && !shownElsewhere.test(field.path)).map(factOf),
     ['Needed runs', typeof job.latest_only === 'boolean' && (job.latest_only ? 'Only the latest' : 'Each one')],
     ...useGeneralRecipients(job),
-    ['Metadata', job.metadata && <Tags tags={job.metadata} />],
+    ['Metadata', Object.keys(metadata).length > 0 && <Tags key="metadata" tags={metadata} />],
     ...others.map(([path, value]): Fact => [labelOf(path), value === '{}' ? 'Yes' : <Text key={path} text={value} />]),
   ];
   return (
-    <section>
+    <section className="card">
       <div className="section-head">
         <h2>Definition</h2>
         <span className="push" />

@@ -39,7 +39,7 @@ export function Inbound({ job }: { readonly job: ListedJob }) {
   const title = isHeartbeat ? 'Pings' : 'Webhook';
   const arrivals = answer?.body;
   return (
-    <section className="inbound" aria-label={title}>
+    <section className="card inbound" aria-label={title}>
       <div className="section-head">
         <h2>{title}</h2>
         <span className="push" />

@@ -11,6 +11,7 @@ import { useRefusal } from '../../../api/session.ts';
 import { useTargets } from '../../../api/targets.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Loading } from '../../../components/loading.tsx';
+import { Nothing } from '../../../components/nothing.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { Backfill } from '../../../components/past-times.tsx';
 import { needsValues, RunWith } from '../../../components/run-with.tsx';
@@ -28,6 +29,7 @@ import { Refusal } from '../list/refusal.tsx';
 import { type ActionKind, useJobActions } from '../list/use-job-actions.ts';
 import { Days } from './days/days.tsx';
 import { Definition } from './facts.tsx';
+import { Figures } from './figures.tsx';
 import { JobHead } from './head.tsx';
 import { History } from './history.tsx';
 import { Inbound } from './inbound.tsx';
@@ -43,6 +45,7 @@ import { PastRuns } from './past-runs.tsx';
 import { PlannedRuns } from './planned-runs.tsx';
 import { Rename } from './rename.tsx';
 import { isExecution, isUnrun, isWaiting, lastAttemptsOf, Runs } from './runs.tsx';
+import { Script } from './script.tsx';
 import { Status } from './status.tsx';
 import { Warnings } from './warnings.tsx';
 
@@ -106,18 +109,29 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   });
   return (
     <>
-      <JobHead job={job} start={start} runWith={runWith} backfill={backfill} rename={() => setRenaming(true)} />
+      <JobHead
+        job={job}
+        state={state}
+        hasNodes={hasNodes}
+        start={start}
+        runWith={runWith}
+        backfill={backfill}
+        rename={() => setRenaming(true)}
+      />
       <Refusal refused={refused} start={start} forget={forget} />
       {mayRun && <WithValues job={job} renew={renew} />}
       <Warnings job={job} />
       <NoNode job={job} />
       <Paused job={job} renew={renew} />
-      <Status job={job} state={state} latest={runs[0]} nodes={hasNodes ? nodes : undefined} />
+      <Status job={job} state={state} latest={runs[0]} nodes={hasNodes ? nodes : undefined}>
+        <Figures job={job} runs={runs} />
+      </Status>
       <PastRuns name={name} />
       <div className="columns">
         <div className="stack">
           {(job.heartbeat ?? job.trigger) !== undefined && <Inbound job={job} />}
           {hasNodes ? <OnNodes job={job} unrun={unrun} /> : <OnOneNode job={job} loaded={loaded} isWhole={isWhole} />}
+          <Script job={job} />
         </div>
         {isWhole && (
           <div className="stack">
@@ -167,7 +181,7 @@ function HistoryViews({ job, summary, children }: HistoryProps) {
   const show = (chosen: typeof view): void =>
     setParameters(withParameters(parameters, { history: chosen === 'days' ? chosen : '', day: '' }), { replace: true });
   return (
-    <section aria-label="History">
+    <section className="card" aria-label="History">
       <div className="section-head flows">
         <h2>History</h2>
         <Segments label="History by" options={views} value={view} onSelect={show} />
@@ -203,13 +217,13 @@ function OnOneNode({ job, loaded, isWhole }: OneNodeProps) {
     setParameters(id === runs[0]?.id ? {} : { run: id }, { replace: true });
     pane.current?.scrollIntoView({ block: 'nearest' });
   };
-  // The history comes first, unless there is something to watch. The output doesn't move away when its run ends.
-  const [isOutputFirst, setOutputFirst] = useState(parameters.has('run'));
+  // After a failure, the status has the end of the output, so the history comes first. The output never moves away.
+  const [isOutputFirst, setOutputFirst] = useState(parameters.has('run') || job.verdict === 'fine');
   if (!isOutputFirst && runs[0]?.state === 'running') setOutputFirst(true);
   // The output of a lost run is usually only the reason that the status already gives.
   const hasOutput = run !== undefined && (run.state !== 'lost' || hasSelected || isOutputFirst);
   const output = (
-    <div key="output" ref={pane}>
+    <div key="output" className="output-place" ref={pane}>
       {hasOutput && <OutputPane key={run.id} execution={run} />}
     </div>
   );
@@ -220,10 +234,14 @@ function OnOneNode({ job, loaded, isWhole }: OneNodeProps) {
       {!isLoaded &&
         (error === null ? <Loading className="" /> : <Problem error={`Couldn't load the runs: ${error.message}`} />)}
       {isLoaded && run === undefined && allows(job, 'run') && (
-        <p className="quiet">
-          {job.success_count + job.error_count > 0 ? 'No runs are stored.' : 'No run has started yet.'} The output of a
-          run appears here while it is active.
-        </p>
+        <div className="card flush">
+          <Nothing
+            icon="runs"
+            title={job.success_count + job.error_count > 0 ? 'No runs are stored.' : 'No run has started yet.'}
+          >
+            The output of a run appears here while it is active.
+          </Nothing>
+        </div>
       )}
       {isOutputFirst && output}
       {isWhole && runs.length + unrun.length + waiting.length + job.success_count + job.error_count > 0 && (

@@ -16,7 +16,7 @@ export function Neighbours({ job }: { readonly job: ListedJob }) {
   if (parents.length + children.length === 0) return null;
   const hidden = parents.slice(shownJobs).length + children.slice(shownJobs).length;
   return (
-    <section aria-label="Chain">
+    <section className="card" aria-label="Chain">
       <div className="section-head">
         <h2>Chain</h2>
         <span className="push" />

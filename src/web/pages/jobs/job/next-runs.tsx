@@ -49,16 +49,16 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
   const last = times.at(-1) ?? '';
   const leftOut = (data?.left_out ?? []).filter(({ time }) => Date.parse(time) < Date.parse(last));
   return (
-    <section>
+    <section className="card">
       <div className="section-head">
         <h2>Next</h2>
         <span className="push" />
-        <span className="quiet">
-          <ZoneWords times={times} zone={timezone} />
-        </span>
         {times.length > 0 && next !== null && <SkipNext job={job} next={job.first_due ?? next} renew={renew} />}
       </div>
       {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} />}
+      <p className="quiet small">
+        <ZoneWords times={times} zone={timezone} />
+      </p>
       {times.length > 0 && job.next_until !== undefined && (
         <p className="quiet">These are the times of the first node. Last node: {minuteWords(job.next_until)}</p>
       )}

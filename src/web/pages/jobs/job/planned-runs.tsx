@@ -41,7 +41,7 @@ export function PlannedRuns({ name, hasPast }: Props) {
   const total = waiting.answer?.total ?? 0;
   if (total === 0 && !hasPast && search === '') return null;
   return (
-    <section aria-labelledby="planned-runs">
+    <section className="card" aria-labelledby="planned-runs">
       <div className="section-head flows">
         <h2 id="planned-runs">Planned runs</h2>
         <span className="quiet">{total.toLocaleString(locale)}</span>

@@ -2,6 +2,7 @@ import { Link } from 'wouter';
 import type { Operations, RecentExecution, UnrunLaunch, WaitingExecution } from '../../../../../dist/api-types.d.ts';
 import { shownFailure, UNEXPECTED_STATUS } from '../../../../state/runs/explanations/shown-failure.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
+import { Params } from '../../../components/params.tsx';
 import { State } from '../../../components/state.tsx';
 import { askToStop, StopWaiting } from '../../../components/stop-run.tsx';
 import { useNow } from '../../../components/use-now.ts';
@@ -55,15 +56,17 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
   ].sort((a, b) => b.atMs - a.atMs);
   // Short runs have no measured memory.
   const hasMemory = runs.some((run) => run.memory_bytes !== undefined);
+  const hasParams = runs.some(({ input }) => Object.keys(input?.params ?? {}).length > 0);
   const nodeLength = Math.min(
     maxNodeLength,
     Math.max(4, ...[...runs, ...waiting].map(({ node_name: node = '' }) => node.length)),
   );
   return (
-    <table className="runs">
+    <table className={hasParams ? 'runs with-params' : 'runs'}>
       <colgroup>
         <col className={runs.some((run) => run.started_by?.how === 'done') ? 'runs-marked' : 'runs-result'} />
         <col className="runs-due" />
+        {hasParams && <col className="runs-params" />}
         <col className="runs-took" />
         <col className="only-wide" style={{ width: `calc(${nodeLength}ch + 24px)` }} />
         {hasMemory && <col className="only-broad runs-memory" />}
@@ -73,8 +76,9 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
       <thead>
         <tr>
           <th>Result</th>
-          <th>Scheduled</th>
-          <th>Duration</th>
+          <th>Due</th>
+          {hasParams && <th>Parameters</th>}
+          <th className="runs-took">Duration</th>
           <th className="only-wide">Node</th>
           {hasMemory && <th className="only-broad">Memory</th>}
           <th className="only-wide">Note</th>
@@ -91,11 +95,17 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
               key={`${run.scheduled_at} ${run.run} ${run.attempt} ${run.node_name}`}
               run={run}
               hasMemory={hasMemory}
+              hasParams={hasParams}
             />
           ))}
         {rows.map(({ run, launch }) =>
           run === null ? (
-            <NotStartedRow key={`${launch.state} ${launch.from}`} run={launch} hasMemory={hasMemory} />
+            <NotStartedRow
+              key={`${launch.state} ${launch.from}`}
+              run={launch}
+              hasMemory={hasMemory}
+              hasParams={hasParams}
+            />
           ) : (
             <tr key={run.id} className={run.id === selected ? 'selected' : undefined}>
               <td>
@@ -104,7 +114,12 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
                 </button>
               </td>
               <td>{shownRun(run).due}</td>
-              <td className="quiet">
+              {hasParams && (
+                <td>
+                  <Params params={run.input?.params} />
+                </td>
+              )}
+              <td className="quiet runs-took">
                 <Took run={run} />
               </td>
               <td className="only-wide">{run.node_name}</td>
@@ -142,10 +157,11 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
 interface NotStartedProps {
   readonly run: WaitingExecution | UnrunLaunch;
   readonly hasMemory: boolean;
+  readonly hasParams: boolean;
 }
 
 /** A run that waits, or due times that were missed or skipped. */
-function NotStartedRow({ run, hasMemory }: NotStartedProps) {
+function NotStartedRow({ run, hasMemory, hasParams }: NotStartedProps) {
   const waits = run.state === 'waiting';
   const at = waits ? run.scheduled_at : run.from;
   const reason = waits ? waitingSentence(run) : reasonWords(run);
@@ -158,7 +174,8 @@ function NotStartedRow({ run, hasMemory }: NotStartedProps) {
         </Link>
       </td>
       <td>{whenWords(Date.parse(at))}</td>
-      <td className="quiet">{!waits && run.count !== 1 && countText(run.count, 'run')}</td>
+      {hasParams && <td />}
+      <td className="quiet runs-took">{!waits && run.count !== 1 && countText(run.count, 'run')}</td>
       <td className="only-wide">{waits && run.node_name}</td>
       {hasMemory && <td className="only-broad" />}
       <td className="only-wide quiet" title={reason}>

@@ -1,4 +1,4 @@
-import { useState } from 'react';
+import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { JobNodes, ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { Icon } from '../../../components/icon.tsx';
@@ -13,7 +13,7 @@ import { minuteWords } from '../../../format/time-of-day.ts';
 import { isWebPage } from '../../../format/web-page.ts';
 import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from '../../problems/acknowledge.tsx';
 import { useProblemsOf, useRenewProblems } from '../../problems/count.tsx';
-import { Output } from '../../problems/problem-item.tsx';
+import { Output } from '../../problems/output.tsx';
 import {
   type Cause,
   hasPage,
@@ -26,7 +26,6 @@ import {
 } from '../../problems/words.ts';
 import { NotRepeated, useNotRepeated } from '../../reruns/not-repeated.tsx';
 import { failingWords, RerunFailing } from './nodes/failing-nodes.tsx';
-import { StopNodes } from './nodes/stop-nodes.tsx';
 import { shownNodeStates } from './nodes/use-nodes.ts';
 import { Repair, UndoneWords } from './undone-work.tsx';
 
@@ -36,6 +35,8 @@ interface Props {
   readonly latest: RecentExecution | undefined;
   /** Undefined unless the job runs on all of several nodes. */
   readonly nodes: JobNodes | undefined;
+  /** Shown instead if nothing is wrong. */
+  readonly children: ReactNode;
 }
 
 const tones: Partial<Record<StateName, string>> = {
@@ -49,14 +50,17 @@ const tones: Partial<Record<StateName, string>> = {
   unrepeated: 'warn',
 };
 
-/** The most urgent state of a job, and the one button that repairs it. */
+/** What is wrong with a job, and the one button that repairs it. */
 export function Status(props: Props) {
-  const { job, nodes } = props;
+  const { job, latest, nodes, children } = props;
   const [isListed, setListed] = useState(false);
   const undone = useNotRepeated({ job: job.name, earlier: false }).answer?.body;
   const { state, title, details, cause } = useHeadline(props);
   const hasFailingNodes = nodes !== undefined && nodes.totals.failed > 0;
   const tone = cause?.acknowledged ? '' : (tones[state] ?? '');
+  const isOwed = job.undone_due_time !== undefined || (undone !== undefined && undone.total + undone.earlier > 0);
+  const hasTrouble = cause !== undefined || nodes?.trouble !== undefined || latest?.next_attempt !== undefined;
+  if (tone === '' && !isOwed && !hasTrouble) return children;
   return (
     <>
       <section className={`job-status ${tone}`} aria-label="Status">
@@ -73,13 +77,12 @@ export function Status(props: Props) {
         </div>
         <div className="do">
           {cause && <ProblemActions cause={cause} runbook={job.metadata?.runbook ?? ''} />}
-          {nodes !== undefined && <StopNodes job={job.name} />}
           {hasFailingNodes && <RerunFailing nodes={nodes} hasParents={job.parent_job !== ''} />}
           {!hasFailingNodes && undone && <Repair job={job} undone={undone} />}
         </div>
         {cause?.latest.job === job.name && nodes === undefined && <Output cause={cause} about={job.name} />}
       </section>
-      {isListed && <NotRepeated scope={{ job: job.name }} className="panel" hasButton={hasFailingNodes} isWhole />}
+      {isListed && <NotRepeated scope={{ job: job.name }} className="card" hasButton={hasFailingNodes} />}
     </>
   );
 }

@@ -17,7 +17,7 @@ export function UndoneWords({ undone: { total, earlier = 0 }, isListed, toggle }
   return (
     <>
       <button className="row-button link" type="button" aria-expanded={isListed} onClick={toggle}>
-        {total > 0 ? countText(total, 'run') : countText(earlier, 'earlier run')} not done
+        {total > 0 ? countText(total + earlier, 'run') : countText(earlier, 'earlier run')} not done
       </button>
       {'. '}
     </>
@@ -27,8 +27,8 @@ export function UndoneWords({ undone: { total, earlier = 0 }, isListed, toggle }
 /** Repeats the runs since the job's last success. If there are none, its latest due time may still be open. */
 export function Repair({ job, undone }: { readonly job: ListedJob; readonly undone: Undone }) {
   const { name, undone_due_time: dueTime } = job;
-  const all = useAskedFor({ job: name, earlier: false });
-  const label = rerunLabel(undone);
+  const all = { ...useAskedFor({ job: name, earlier: false }), others: undone.earlier };
+  const label = rerunLabel({ ...undone, total: undone.total + undone.earlier });
   const due = dueTime === undefined ? undefined : { job: name, scheduled_at: dueTime, id: '' };
   const run = label === null ? due : undone.runs[0];
   if (run === undefined) return null;

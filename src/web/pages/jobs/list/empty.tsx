@@ -22,55 +22,67 @@ export function Empty() {
   const create = (work: () => Promise<unknown>): void => attempt(() => work().then(() => client.invalidateQueries()));
   if (!mayCreate) {
     return (
-      <div className="welcome">
-        <h1>No jobs yet</h1>
-        <p className="lead">Jobs appear here when someone has created them.</p>
+      <div className="card flush">
+        <Welcome>Jobs appear here when someone has created them.</Welcome>
       </div>
     );
   }
   return (
-    <div className="welcome">
-      <h1>No jobs yet</h1>
-      <p className="lead">A job runs a command on a schedule. Create one and watch it run within seconds.</p>
+    <>
       {error !== null && (
         <Notice isBad title="Couldn't create the jobs.">
           {error} <DocLink page="README#migrate">How to import jobs</DocLink>
         </Notice>
       )}
-      <div className="ways">
-        <section>
-          <h2>Start with an example</h2>
-          <p className="quiet">
-            Creates <b>hello</b>, which prints a line every 10 seconds. You can change or delete it at any time.
-          </p>
-          <button
-            className="button main"
-            type="button"
-            onClick={() => create(() => request('POST /v1/jobs', { body: hello }))}
-          >
-            <Icon name="plus" />
-            Create hello
-          </button>
-          <p>
-            <FormLink className="link" href="/new">
-              Create a job from scratch
-            </FormLink>
-          </p>
-        </section>
-        <section>
-          <h2>Use the API</h2>
-          <pre>{command}</pre>
-          <CopyButton text={command} />
-        </section>
+      <div className="card flush">
+        <Welcome>A job runs a command on a schedule. Create one and watch it run within seconds.</Welcome>
+        <div className="ways">
+          <section>
+            <h3>Start with an example</h3>
+            <p className="quiet">
+              Creates <b>hello</b>, which prints a line every 10 seconds. You can change or delete it at any time.
+            </p>
+            <button
+              className="button"
+              type="button"
+              onClick={() => create(() => request('POST /v1/jobs', { body: hello }))}
+            >
+              <Icon name="run" />
+              Create hello
+            </button>
+          </section>
+          <section>
+            <h3>Move from cron or Dkron</h3>
+            <div>
+              <p className="quiet">
+                Have a crontab? <code>carillon jobs import crontab.txt</code> converts it to jobs.{' '}
+                <DocLink page="migrate/from-cron">Move from cron</DocLink>
+              </p>
+              {mayImport && <ImportLink create={create} />}
+            </div>
+          </section>
+          <section>
+            <h3>Use the API</h3>
+            <pre>{command}</pre>
+            <CopyButton text={command} />
+          </section>
+        </div>
       </div>
-      <p className="quiet after-ways">
-        Have a crontab? <code>carillon jobs import crontab.txt</code> converts it to jobs.{' '}
-        <DocLink page="migrate/from-cron">Move from cron</DocLink>
-      </p>
-      {mayImport && <ImportLink create={create} />}
-    </div>
+    </>
   );
 }
+
+const Welcome = ({ children }: { readonly children: string }) => (
+  <div className="nothing">
+    <Icon name="jobs" />
+    <h2>No jobs yet</h2>
+    <p>{children}</p>
+    <FormLink className="button main" href="/new">
+      <Icon name="plus" />
+      New job
+    </FormLink>
+  </div>
+);
 
 /** Lets the user restore a backup. `create` runs the import, and displays the error if it fails. */
 const ImportLink = ({ create }: { readonly create: (work: () => Promise<unknown>) => void }) => (

@@ -15,6 +15,8 @@ export interface JobFilter {
   /** Only jobs that are blocked by their parents, or that have runs which weren't repeated. */
   readonly work: (typeof works)[number] | null;
   readonly owner: string;
+  /** Only jobs that may run on this node. Empty for no filter. */
+  readonly node: string;
   /** `key=value`, or empty for no filter. */
   readonly tag: string;
   readonly metadata: string;
@@ -41,6 +43,7 @@ export function readFilter(parameters: URLSearchParams): JobFilter {
     disabled: disabled === null ? null : disabled === 'true',
     work: oneOf(works, parameters.get('work')),
     owner: parameters.get('owner') ?? '',
+    node: parameters.get('node') ?? '',
     tag: parameters.get('tag') ?? '',
     metadata: parameters.get('metadata') ?? '',
     sort: oneOf(sorts, parameters.get('sort')) ?? 'id',
@@ -58,14 +61,18 @@ export const writeFilter = (filter: JobFilter, before: URLSearchParams): URLSear
     disabled: filter.disabled === null ? '' : String(filter.disabled),
     work: filter.work ?? '',
     owner: filter.owner,
+    node: filter.node,
     tag: filter.tag,
     metadata: filter.metadata,
     sort: filter.sort === 'id' ? '' : filter.sort,
     order: filter.descending ? 'desc' : '',
   });
 
-export const isFiltered = ({ search, status, disabled, work, owner, tag, metadata }: JobFilter): boolean =>
-  [search, owner, tag, metadata].some((text) => text !== '') || status !== null || disabled !== null || work !== null;
+export const isFiltered = ({ search, status, disabled, work, owner, node, tag, metadata }: JobFilter): boolean =>
+  [search, owner, node, tag, metadata].some((text) => text !== '') ||
+  status !== null ||
+  disabled !== null ||
+  work !== null;
 
 /** Whether an event may change which jobs the list contains, or their order, even if it is about a job that isn't listed. */
 export function mayChangeList(filter: JobFilter, { topic, type }: Pick<ServerEvent, 'topic' | 'type'>): boolean {
@@ -81,6 +88,7 @@ export const noFilter: Partial<JobFilter> = {
   disabled: null,
   work: null,
   owner: '',
+  node: '',
   tag: '',
   metadata: '',
 };
@@ -95,10 +103,13 @@ export const selectionOf = ({
   disabled,
   work,
   owner,
+  node,
   tag,
   metadata,
 }: JobFilter): JobSelection | null =>
-  search === '' && status === null && disabled === null && work === null ? { ...everyJob, owner, tag, metadata } : null;
+  search === '' && node === '' && status === null && disabled === null && work === null
+    ? { ...everyJob, owner, tag, metadata }
+    : null;
 
 export function queryOf(filter: JobFilter): Query {
   return {
@@ -109,6 +120,7 @@ export function queryOf(filter: JobFilter): Query {
     ...(filter.disabled === null ? {} : { disabled: filter.disabled }),
     ...(filter.work === null ? {} : { [filter.work]: true }),
     ...(filter.owner === '' ? {} : { owner: filter.owner }),
+    ...(filter.node === '' ? {} : { node: filter.node }),
     ...(filter.tag === '' ? {} : { tags: pairOf(filter.tag) }),
     ...(filter.metadata === '' ? {} : { metadata: pairOf(filter.metadata) }),
   };

@@ -9,15 +9,18 @@ import {
 } from 'react';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
-import { useTargetsOf } from '../../../api/targets.ts';
+import { usePlacement, useTargetsOf } from '../../../api/targets.ts';
+import { countText } from '../../../format/formats.ts';
+import { placeOf } from '../../../format/place.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import { isTyping } from '../../../layout/keys.ts';
+import { type Band, bandsOf } from './bands.ts';
 import type { JobFilter, SortField } from './job-filter.ts';
 import { JobRow, type RowActions } from './job-row.tsx';
-import type { ShownJob } from './steady-order.ts';
+import type { GroupSizes, ShownJob } from './steady-order.ts';
 
 /** Row heights in pixels. They must match the style sheet. */
-const rowPixels = { wide: 36, narrow: 63 };
+const rowPixels = { wide: 40, narrow: 63, band: 32 };
 const narrow = matchMedia('(max-width: 720px)');
 
 export interface ListHandle {
@@ -39,6 +42,7 @@ const placeIn = (state: unknown): Place | null =>
 
 interface Props {
   readonly total: number;
+  readonly groups: GroupSizes;
   readonly jobAt: (index: number) => ShownJob | undefined;
   readonly onSeen: (first: number, last: number) => void;
   readonly selected: ReadonlySet<string>;
@@ -54,20 +58,28 @@ interface Props {
 
 /** A table of jobs that only renders the visible rows, so that it can have any length. */
 export function JobList(props: Props) {
-  const { total, jobAt, onSeen, selected, isSelectable, actions, handle } = props;
+  const { total, groups, jobAt, onSeen, selected, isSelectable, actions, handle } = props;
   const box = useRef<HTMLElement>(null);
   const targetsOf = useTargetsOf();
   const pauses = usePauses();
   const isNarrow = useSyncExternalStore(watchWidth, () => narrow.matches);
+  const placement = usePlacement();
+  const bands = bandsOf(groups, total);
   const rows = useVirtualizer({
     count: total,
     getScrollElement: () => box.current,
-    estimateSize: () => (isNarrow ? rowPixels.narrow : rowPixels.wide),
+    estimateSize: (index) => (isNarrow ? rowPixels.narrow : rowPixels.wide) + (bands.has(index) ? rowPixels.band : 0),
     overscan: 3,
     onChange: (list) => {
       const { startIndex = 0, endIndex = 0 } = list.range ?? {};
       onSeen(startIndex, endIndex);
     },
+  });
+  const layout = [isNarrow, ...bands.keys()].join();
+  const measured = useRef(layout);
+  useLayoutEffect(() => {
+    if (measured.current !== layout) rows.measure();
+    measured.current = layout;
   });
   // Index of the row that gets the focus as soon as it is rendered. If the user presses further keys before that, they
   // move the focus from this row.
@@ -107,7 +119,7 @@ export function JobList(props: Props) {
   const after = rows.getTotalSize() - (items.at(-1)?.end ?? 0);
   return (
     <section
-      className="list"
+      className="card flush list"
       ref={box}
       aria-label="Jobs"
       onClickCapture={({ target, currentTarget }) => {
@@ -115,28 +127,31 @@ export function JobList(props: Props) {
         if (row !== null) history.replaceState({ ...history.state, list: { top: currentTarget.scrollTop, row } }, '');
       }}
     >
-      <table className="jobs cards" aria-rowcount={total + 1} style={longest}>
+      <table className="sheet jobs cards" aria-rowcount={total + 1} style={longest}>
         <Columns />
         <Head {...props} />
         <tbody className="spacer" style={{ height: before }} />
         <tbody>
-          {items.map(({ index }) => {
+          {items.flatMap(({ index }) => {
             const job = jobAt(index);
-            if (job === undefined) return <SkeletonRow key={`place ${index}`} index={index} />;
-            return (
+            const band = bands.get(index);
+            const heading = band && <BandRow key={band.label} band={band} />;
+            if (job === undefined) return [heading, <SkeletonRow key={`place ${index}`} index={index} />];
+            const targets = targetsOf?.(job.tags ?? {});
+            return [
+              heading,
               <JobRow
                 key={job.name}
                 job={job}
                 index={index}
                 isSelected={selected.has(job.name)}
                 isSelectable={isSelectable}
-                hasNoNode={
-                  job.tags !== null && targetsOf?.(job.tags).every(({ cordon }) => cordon !== undefined) === true
-                }
+                hasNoNode={job.tags !== null && targets?.every(({ cordon }) => cordon !== undefined) === true}
+                place={placement === null || targets === undefined ? '' : placeOf(job, targets, placement)}
                 pausedUntil={pauseOf(pauses, job)?.until ?? null}
                 actions={actions}
-              />
-            );
+              />,
+            ];
           })}
         </tbody>
         <tbody className="spacer" style={{ height: after }} />
@@ -149,11 +164,11 @@ export function JobList(props: Props) {
  * Sizes in pixels, from which the width of the column for names is estimated. `character` is the width of a character,
  * and `other` the width of everything else in a cell, including its padding.
  */
-const nameSize = { character: 6.7, other: 44 } as const;
+const nameSize = { character: 7.1, other: 48 } as const;
 /** The number of runs that weren't repeated is about as wide as this number of characters. */
-const countLength = 6;
+const countLength = 13;
 /** These sizes in pixels are for the column with schedules. A character counts half, because the text may take two lines. */
-const scheduleSize = { character: 3.1, other: 32, least: 160 } as const;
+const scheduleSize = { character: 3.3, other: 24, least: 160 } as const;
 
 /**
  * Returns the widths that the columns for names and schedules need. They only increase, so that columns don't move back
@@ -163,7 +178,7 @@ function useLongest(jobs: readonly ListedJob[]): CSSProperties {
   const longest = useRef({ name: 0, schedule: 0 });
   for (const job of jobs) {
     const { current } = longest;
-    const name = Math.max(current.name, (job.displayname || job.name).length + (job.not_repeated ? countLength : 0));
+    const name = Math.max(current.name, (job.displayname || job.name).length + (job.runs_not_done ? countLength : 0));
     longest.current = { name, schedule: Math.max(current.schedule, scheduleWords(job).length) };
   }
   const { name, schedule } = longest.current;
@@ -195,26 +210,13 @@ function focusRow(box: HTMLElement | null, index: number): boolean {
   return link !== null && link !== undefined;
 }
 
-/**
- * The columns with their widths in pixels. If a width is undefined, the style sheet determines it. Columns with `true`
- * are only visible on wide screens.
- */
-const columns = [
-  ['pick', 48],
-  ['names', undefined],
-  ['schedule', undefined],
-  ['runs', 120],
-  ['last run', 104],
-  ['took', 88, true],
-  ['next run', 144],
-  ['team', 112, true],
-  ['actions', 124, true],
-] as const;
+/** The style sheet has the widths of the columns, and hides some of them on narrow screens. */
+const columns = ['pick', 'names', 'schedule', 'place', 'strip', 'last', 'next', 'team', 'actions'] as const;
 
 const Columns = () => (
   <colgroup className="only-wide">
-    {columns.map(([name, width, isBroad = false]) => (
-      <col key={name} className={isBroad ? 'only-broad' : name === 'names' ? name : undefined} style={{ width }} />
+    {columns.map((name) => (
+      <col key={name} className={`${name}-column`} />
     ))}
   </colgroup>
 );
@@ -247,10 +249,10 @@ function Head({ isSelectable, isAllSelected, selectAll, filter, sortBy }: Props)
         </th>
         {heading('id', 'Name')}
         {heading('schedule', 'Schedule')}
-        <th>Last 20 runs</th>
+        <th className="only-broad">Runs on</th>
+        <th className="cell-strip">Last 20 runs</th>
         {heading('last_run', 'Last run')}
-        <th className="number only-broad">Duration</th>
-        {heading('next', 'Next run', 'head-next')}
+        {heading('next', 'Next run')}
         <th className="only-broad">Owner</th>
         <th className="only-broad">
           <span className="only-reader">Actions</span>
@@ -259,6 +261,14 @@ function Head({ isSelectable, isAllSelected, selectAll, filter, sortBy }: Props)
     </thead>
   );
 }
+
+const BandRow = ({ band }: { readonly band: Band }) => (
+  <tr className="band">
+    <td colSpan={columns.length}>
+      {band.label} <span className="quiet">{countText(band.jobs, 'job')}</span>
+    </td>
+  </tr>
+);
 
 function SkeletonRow({ index }: { readonly index: number }) {
   return (

@@ -15,7 +15,7 @@ import { useNow } from '../../../components/use-now.ts';
 import { awaitedBy } from '../../../format/after.ts';
 import { roughly } from '../../../format/duration.ts';
 import { countText, locale } from '../../../format/formats.ts';
-import { historyOf, isUnwell, jobState, jobStateWords, nextRun } from '../../../format/job-state.ts';
+import { historyOf, jobState, jobStateWords, nextRun } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
@@ -39,6 +39,8 @@ interface Props {
   readonly isSelectable: boolean;
   /** Whether no online node has the tags that the job requires. */
   readonly hasNoNode: boolean;
+  /** Where the job runs, in words. */
+  readonly place: string;
   /** End of the pause that applies to the job's schedule. Null if it isn't paused. */
   readonly pausedUntil: string | null;
   readonly actions: RowActions;
@@ -67,9 +69,7 @@ export const JobRow = memo(function JobRow(props: Props) {
       <td className="cell-name">
         {isWhole ? <State state={state} label={jobStateWords(state, job)} iconOnly /> : <StateIcon state={state} />}
         <NameLink name={name}>{job.displayname || name}</NameLink>
-        {isWhole && job.not_repeated !== undefined && job.only_earlier !== true && (
-          <Unrepeated job={job} count={job.not_repeated} />
-        )}
+        {isWhole && job.runs_not_done !== undefined && <Unrepeated job={job} count={job.runs_not_done} />}
       </td>
       {isWhole ? (
         <Details {...props} />
@@ -88,17 +88,17 @@ function Unrepeated({ job, count }: { readonly job: ListedJob; readonly count: n
   const { name } = job;
   const mayRun = useRefusal('runner', name) === null && allows(job, 'rerun');
   const words = `${countText(count, 'run')} not done`;
+  const label = `${count.toLocaleString(locale)} not done`;
   return (
     <button
-      className="row-button state unrepeated"
+      className={job.attention === 'open' ? 'badge bad' : 'badge'}
       type="button"
       title={mayRun ? `${words}. Rerun…` : words}
-      aria-label={mayRun ? `${words}: rerun ${name}` : words}
+      aria-label={mayRun ? `${label}: rerun ${name}` : label}
       disabled={!mayRun}
       onClick={() => dialog.ask({ selector: { names: [name] } })}
     >
-      <Icon name="unrepeated" />
-      {count.toLocaleString(locale)}
+      {label}
     </button>
   );
 }
@@ -128,26 +128,29 @@ function NameLink({ name, children }: { readonly name: string; readonly children
   );
 }
 
-function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
+function Details({ job, hasNoNode, place, pausedUntil, actions }: Props) {
   const { name, runs = [], missed_runs: missed = [] } = job;
+  const took = runs[0]?.duration_ms === undefined || runs[0].state === 'lost' ? '' : shownRun(runs[0], roughly).took;
   const history = job.per_node === true ? [] : historyOf(runs, missed, shownRuns);
   return (
     <>
       <td className="cell-words" title={shortSchedule(job.schedule)}>
-        <span className="spec code">{job.parent_job === '' ? shortSchedule(job.schedule) : ''}</span>
         <span className="words">
           {scheduleWords(job)}
           <ZoneLabel job={job} />
         </span>
+      </td>
+      <td className="only-wide only-broad quiet" title={place}>
+        {place.includes('=') ? <span className="tag">{place}</span> : place}
       </td>
       <td className="cell-strip">
         {job.per_node === true && <span className="quiet">On each node</span>}
         {history.length > 0 && <RunStrip entries={history} places={shownRuns} nowMs={Date.now()} />}
       </td>
       <td className="only-wide">
-        <LastRun job={job} isBad={isUnwell(jobState(job))} />
+        <LastRun job={job} />
+        {took && <span className="only-broad quiet"> · {took}</span>}
       </td>
-      <td className="only-wide only-broad number quiet">{runs[0] && shownRun(runs[0], roughly).took}</td>
       <td className="cell-next">
         <NextRun job={job} hasNoNode={hasNoNode} pausedUntil={pausedUntil} />
       </td>
@@ -184,7 +187,7 @@ function Details({ job, hasNoNode, pausedUntil, actions }: Props) {
   );
 }
 
-function LastRun({ job, isBad }: { readonly job: ListedJob; readonly isBad: boolean }) {
+function LastRun({ job }: { readonly job: ListedJob }) {
   const [last] = job.runs ?? [];
   if (last === undefined) {
     // A job with `per_node` has no runs of its own, but knows when its instances last ended.
@@ -194,11 +197,7 @@ function LastRun({ job, isBad }: { readonly job: ListedJob; readonly isBad: bool
   }
   const startedMs = Date.parse(last.started_at);
   if (last.duration_ms === undefined) return <SoFar sinceMs={startedMs} />;
-  return (
-    <span className={isBad ? 'failed' : undefined}>
-      <FromNow at={new Date(startedMs + last.duration_ms).toISOString()} zone={job.timezone} />
-    </span>
-  );
+  return <FromNow at={new Date(startedMs + last.duration_ms).toISOString()} zone={job.timezone} />;
 }
 
 function SoFar({ sinceMs }: { readonly sinceMs: number }) {

@@ -1,4 +1,5 @@
 import { lazy, Suspense, startTransition, useCallback, useMemo, useRef, useState } from 'react';
+import { Link } from 'wouter';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { everyJob, listedOnly, listedPrefix, selectorOf } from '../../../api/job-selection.ts';
 import { bulkChangeNames } from '../../../api/server-limits.ts';
@@ -7,12 +8,13 @@ import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { useTitle } from '../../../components/use-title.ts';
-import { locale } from '../../../format/formats.ts';
+import { countText, locale } from '../../../format/formats.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { ActivityLink } from '../../access/activity/link.tsx';
 import { BrokenChannels } from '../../notifications/undelivered.tsx';
 import { UnheardJobs } from '../../notifications/unheard-jobs.tsx';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
+import { useAttentionCounts } from '../../problems/count.tsx';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
 import { runOrAsk } from '../../reruns/run-now.tsx';
 import { dialog } from '../../reruns/start.ts';
@@ -88,6 +90,7 @@ export function Jobs() {
     return (
       <>
         <div className="head jobs-head">
+          <h1>Jobs</h1>
           <span className="push" />
           <ActivityLink />
         </div>
@@ -109,6 +112,7 @@ export function Jobs() {
           </RerunButton>
         )}
         <ActivityLink />
+        <NotDoneLink owner={filter.owner} />
         <FormLink className="button main" href="/new">
           <Icon name="plus" />
           New job
@@ -128,6 +132,7 @@ export function Jobs() {
       ) : (
         <JobList
           total={total ?? 0}
+          groups={listed.groups}
           jobAt={listed.job}
           onSeen={onSeen}
           selected={selection.names}
@@ -177,6 +182,16 @@ export function Jobs() {
         />
       )}
     </>
+  );
+}
+
+function NotDoneLink({ owner }: { readonly owner: string }) {
+  const runs = useAttentionCounts(owner)?.runs ?? 0;
+  if (runs === 0) return null;
+  return (
+    <Link className="button danger" href="/problems">
+      {countText(runs, 'run')} not done
+    </Link>
   );
 }
 
@@ -252,8 +267,9 @@ interface NothingProps {
 
 function NothingFound({ filter, change }: NothingProps) {
   return (
-    <div className="panel grow">
+    <div className="card flush grow">
       <div className="nothing">
+        <Icon name="search" />
         <p>
           {filter.search === '' ? (
             'No jobs match the filters.'

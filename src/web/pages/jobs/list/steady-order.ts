@@ -11,7 +11,11 @@ export interface ShownJob extends ListedJob {
   readonly isGone?: true;
 }
 
+/** Number of jobs that need attention, and of acknowledged ones. The list begins with these two groups. */
+export type GroupSizes = readonly [open: number, acknowledged: number];
+
 export interface JobPage {
+  readonly groups?: GroupSizes | undefined;
   readonly total: number;
   readonly jobs: readonly ShownJob[];
   /** Number of jobs that have moved or disappeared on the server since the list was sorted. */
@@ -26,7 +30,9 @@ export function inSameOrder(before: JobPage, fresh: JobPage): JobPage {
   const byName = new Map(fresh.jobs.map((job) => [job.name, job]));
   const isSame = before.jobs.length === fresh.jobs.length && before.jobs.every(({ name }) => byName.has(name));
   const moved = fresh.jobs.filter(({ name }, place) => before.jobs[place]?.name !== name).length;
-  if (moved === 0 && isSame) return fresh;
+  // A new group would move the rows too, because it has a heading.
+  if (moved === 0 && isSame)
+    return String(before.groups) === String(fresh.groups) ? fresh : { ...fresh, groups: before.groups, moved: 1 };
   // If all jobs fit on this page, a job that is missing from it has left the list. Otherwise, the job may be on another
   // page now.
   const isWholeList = fresh.jobs.length === fresh.total;
@@ -38,6 +44,7 @@ export function inSameOrder(before: JobPage, fresh: JobPage): JobPage {
   );
   const jobs = [...kept, ...added];
   return {
+    groups: before.groups,
     total: fresh.total + jobs.length - fresh.jobs.length,
     jobs,
     moved: Math.max(moved, before.jobs.length - fresh.jobs.length),
@@ -57,5 +64,9 @@ export const isExactly = (
 /** Removes jobs that the user has deleted. */
 export function without(page: JobPage, names: ReadonlySet<string>): JobPage {
   const jobs = page.jobs.filter(({ name }) => !names.has(name));
-  return { ...page, jobs, total: page.total + jobs.length - page.jobs.length };
+  const removed = page.jobs.filter(({ name }) => names.has(name));
+  const left = (size: number, group: string): number =>
+    size - removed.filter(({ attention }) => attention === group).length;
+  const groups = page.groups && ([left(page.groups[0], 'open'), left(page.groups[1], 'acknowledged')] as const);
+  return { ...page, groups, jobs, total: page.total + jobs.length - page.jobs.length };
 }

@@ -1,9 +1,10 @@
 import { type QueryClient, useQueries, useQueryClient } from '@tanstack/react-query';
 import { useCallback, useEffect, useRef, useState } from 'react';
 import { request } from '../../../api/client.ts';
-import { useEvents, useRenewal } from '../../../api/live.ts';
+import { type ServerEvent, useEvents, useRenewal } from '../../../api/live.ts';
+import { useAttentionCounts } from '../../problems/count.tsx';
 import { type JobFilter, mayChangeList, queryOf } from './job-filter.ts';
-import { inSameOrder, type JobPage, LISTED, pageSize, type ShownJob } from './steady-order.ts';
+import { type GroupSizes, inSameOrder, type JobPage, LISTED, pageSize, type ShownJob } from './steady-order.ts';
 
 export const shownRuns = 20;
 export const pageOf = (index: number): number => Math.floor(index / pageSize);
@@ -21,6 +22,7 @@ const keptMs = 30_000;
 export interface Listed {
   /** Number of matching jobs. Null while loading. */
   readonly total: number | null;
+  readonly groups: GroupSizes;
   readonly error: Error | null;
   /** Whether the list still shows the jobs of the previous filter, because the response hasn't arrived yet. */
   readonly isPrevious: boolean;
@@ -50,8 +52,10 @@ export function useListedJobs(filter: JobFilter, { first, last }: Pages, isHeld:
       queryKey: keyOf(filter, page),
       queryFn: async ({ signal }: { readonly signal: AbortSignal }): Promise<JobPage> => {
         const slice = { _start: page * pageSize, _end: (page + 1) * pageSize, runs: shownRuns };
-        const { body, total } = await request('GET /v1/jobs', { query: { ...queryOf(filter), ...slice }, signal });
-        const fresh: JobPage = { total, jobs: body, moved: 0 };
+        const query = { ...queryOf(filter), ...slice, attention: true };
+        const { body, total, headers } = await request('GET /v1/jobs', { query, signal });
+        const [open = 0, acknowledged = 0] = (headers.get('Carillon-Attention') ?? '').split(',').map(Number);
+        const fresh: JobPage = { groups: [open, acknowledged], total, jobs: body, moved: 0 };
         const before = client.getQueryData<JobPage>(keyOf(filter, page));
         return before !== undefined && isHeld() ? inSameOrder(before, fresh) : fresh;
       },
@@ -69,12 +73,15 @@ export function useListedJobs(filter: JobFilter, { first, last }: Pages, isHeld:
   const [known, setKnown] = useState<number | null>(null);
   const total = results.find(({ data }) => data !== undefined)?.data?.total ?? known;
   if (total !== known) setKnown(total);
+  const groups = useRef<GroupSizes>([0, 0]);
+  groups.current = results.find(({ data }) => data !== undefined)?.data?.groups ?? groups.current;
   const latest = useRef(results);
   latest.current = results;
   const loaded = useCallback(() => latest.current.flatMap(({ data }) => data?.jobs ?? []), []);
   const byPage = new Map(pages.map((page, index) => [page, results[index]?.data]));
   return {
     total,
+    groups: groups.current,
     error: results.find(({ error }) => error !== null)?.error ?? null,
     isPrevious: results.some(({ isPlaceholderData }) => isPlaceholderData),
     job: (index) => {
@@ -106,15 +113,26 @@ function useFollowedPages(client: QueryClient, filter: JobFilter, pages: readonl
       lastShown.current = null;
     };
   }, [renewal, shown]);
+  // No event reports acknowledgements, or problems that the leader finds by itself. But the counts are polled.
+  const counts = JSON.stringify(useAttentionCounts(filter.owner)?.groups);
+  const lastCounts = useRef(counts);
+  useEffect(() => {
+    if (lastCounts.current !== undefined && lastCounts.current !== counts) renewal.dataChanged(refetchMs);
+    lastCounts.current = counts;
+  }, [renewal, counts]);
   useEvents(({ events, missed }) => {
     const loaded = pages.map((page) => client.getQueryData<JobPage>(keyOf(filter, page)));
     const names = new Set(loaded.flatMap((page) => page?.jobs ?? []).map(({ name }) => name));
     // While a page is loading for the first time, its jobs aren't known, so any event may be about one of them.
     const mayBeShown = loaded.includes(undefined) || events.some(({ job = '' }) => names.has(job));
     if (missed || mayBeShown) renewal.dataChanged(refetchMs);
-    else if (events.some((event) => mayChangeList(filter, event))) renewal.dataChanged(refetchForOthersMs);
+    else if (events.some((event) => mayChangeList(filter, event) || mayChangeGroups(event)))
+      renewal.dataChanged(refetchForOthersMs);
   });
 }
+
+/** Any job can begin or stop to need attention when one of its runs ends, or is missed. */
+const mayChangeGroups = ({ topic, type }: ServerEvent): boolean => topic === 'launch' && type !== 'began';
 
 const range = (first: number, last: number): readonly number[] =>
   Array.from({ length: last - first + 1 }, (_, index) => first + index);

@@ -73,7 +73,7 @@ function between(names: readonly string[], from: string, to: string): readonly s
 async function allNames(filter: JobFilter, total: number): Promise<readonly string[]> {
   const names: string[] = [];
   for (let start = 0; start < total; start += nameSlice) {
-    const query = { ...queryOf(filter), _start: start, _end: start + nameSlice };
+    const query = { ...queryOf(filter), attention: true, _start: start, _end: start + nameSlice };
     const { body } = await request('GET /v1/jobs', { query });
     names.push(...body.map(({ name }) => name));
   }

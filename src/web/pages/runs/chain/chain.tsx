@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, Redirect, useSearchParams } from 'wouter';
 import type { ApiError } from '../../../api/client.ts';
 import { useEvents, useLiveQuery, useRenewal } from '../../../api/live.ts';
+import { Crumbs } from '../../../components/crumbs.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
@@ -76,6 +77,13 @@ function Chain({ name }: { readonly name: string }) {
     );
   return (
     <>
+      <Crumbs
+        above={[
+          ['Jobs', '/jobs'],
+          [name, jobPath(name)],
+        ]}
+        here="Chain"
+      />
       <div className="job-head">
         <div>
           <h1>
@@ -99,7 +107,8 @@ function Chain({ name }: { readonly name: string }) {
           New job
         </FormLink>
       </div>
-      <div className="panel chain-answer">
+      <div className={failed.length > 0 ? 'notice bad chain-answer' : 'panel chain-answer'}>
+        {failed.length > 0 && <Icon name="failed" />}
         <p>{chain?.answer ?? 'No run of this chain is stored.'}</p>
         {problem !== undefined && (
           <Link className="button" href={problemPath(problem.id)}>
@@ -127,7 +136,7 @@ function OtherCycles({ jobs, shown }: { readonly jobs: Graph['jobs']; readonly s
   if (total <= shown) return null;
   const names = affected.map(({ name }) => name);
   return (
-    <section className="panel chain-answer" aria-label="Not done">
+    <section className="notice chain-answer" aria-label="Not done">
       <StateIcon state="unrepeated" />
       <p>In all, {countText(total, 'run of this chain was', 'runs of this chain were')} not done.</p>
       <RerunButton asked={{ selector: { names } }} job={names[0]} className="button">

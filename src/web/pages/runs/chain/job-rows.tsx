@@ -38,7 +38,7 @@ export function JobRows(props: Props) {
     runsOf(job).length > 0 && runsOf(job).every(({ state, critical }) => state === 'succeeded' && !critical);
   const shown = isWhole || names.length <= fewJobs ? names : names.filter((job) => !isPlain(job));
   return (
-    <section className="panel chain-run" aria-label="Jobs of the chain">
+    <section className="card chain-run" aria-label="Jobs of the chain">
       {chain !== undefined && (
         <div className="chain-axis">
           <TimeAxis fromMs={Date.parse(chain.from)} toMs={Math.max(Date.parse(chain.to), Date.parse(chain.from) + 1)} />

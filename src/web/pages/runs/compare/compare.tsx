@@ -4,6 +4,7 @@ import type { Comparison } from '../../../../../dist/api-types.d.ts';
 import { type ApiError, request } from '../../../api/client.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
+import { Crumbs } from '../../../components/crumbs.tsx';
 import { settingsTitle } from '../../../components/diff.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -49,6 +50,14 @@ export default function ComparePage() {
 
   return (
     <>
+      <Crumbs
+        above={[
+          ['Runs', '/runs'],
+          [name, jobPath(name)],
+          [shownRun(run).due, runPath(name, run.id)],
+        ]}
+        here="Compare"
+      />
       <div className="job-head">
         <div>
           <h1>

@@ -48,7 +48,7 @@ export function Facts({ comparison: { good, run, settings, output } }: { readonl
   if (settings.length === 0) equal.push('job definition');
   const lines = [linesOf(output, 'good'), linesOf(output, 'run')] as const;
   return (
-    <section className="panel">
+    <section className="card">
       <table className="versus">
         <thead>
           <tr>

@@ -29,7 +29,7 @@ export function OutputPair({ lines, withTimes, setWithTimes }: Props) {
     next?.scrollIntoView({ block: 'center' });
   };
   return (
-    <section className="panel">
+    <section className="card">
       <div className="section-head">
         <h2>Output</h2>
         {lastEqual !== undefined && (

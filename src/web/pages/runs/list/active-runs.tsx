@@ -2,6 +2,7 @@ import { Link } from 'wouter';
 import type { RecentExecution, WaitingExecution } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
+import { Nothing } from '../../../components/nothing.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
 import { askToStop, StopWaiting } from '../../../components/stop-run.tsx';
@@ -17,6 +18,8 @@ import { RunTable } from './run-table.tsx';
 interface Props {
   readonly state: 'running' | 'waiting';
   readonly team: string;
+  /** Empty for all jobs. */
+  readonly job: string;
   readonly page: number;
   readonly show: (page: number) => void;
 }
@@ -25,7 +28,7 @@ interface Props {
  * Lists the running executions, or the waiting ones and the reasons why they wait. Running executions are sorted by
  * their start, oldest first, because old ones may be stuck.
  */
-export function ActiveRuns({ state, team, page, show }: Props) {
+export function ActiveRuns({ state, team, job: only, page, show }: Props) {
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/executions',
     {
@@ -34,13 +37,14 @@ export function ActiveRuns({ state, team, page, show }: Props) {
       _end: (page + 1) * pageLength,
       ...(state === 'running' ? { _order: 'ASC' } : {}),
       ...(team === '' ? {} : { owner: team }),
+      ...(only === '' ? {} : { job: only }),
     },
     { concerns: ({ topic }) => topic === 'execution' || topic === 'launch' || topic === 'job' },
   );
   const rows = answer?.body ?? [];
   const total = answer?.total ?? 0;
   return (
-    <section className="panel" id="runs" aria-labelledby="runs-title">
+    <section className="card flush" id="runs" aria-labelledby="runs-title">
       <div className="section-head">
         <h2 id="runs-title">{state === 'running' ? 'Running' : 'Waiting'}</h2>
         <span className="quiet">{total.toLocaleString(locale)}</span>
@@ -51,7 +55,7 @@ export function ActiveRuns({ state, team, page, show }: Props) {
         </Notice>
       )}
       {answer !== undefined && total === 0 && (
-        <p className="quiet nothing">{state === 'running' ? 'No active runs' : 'No waiting runs'}</p>
+        <Nothing icon="runs" title={state === 'running' ? 'No active runs' : 'No waiting runs'} />
       )}
       {rows.length > 0 && (
         <RunTable sort={null}>
@@ -73,18 +77,19 @@ function RunningRow({ run }: { readonly run: RecentExecution }) {
   const ranMs = Math.max(1_000, useNow(1_000) - Date.parse(startedAt));
   return (
     <tr data-row>
-      <td>
-        <State state="running" />
-      </td>
-      <td className="name one-line">
+      <td className="cell-job name one-line">
         <Link href={runPath(job, id)}>{job}</Link>
       </td>
-      <td className="quiet only-desk one-line">{owner}</td>
-      <td>{timeOfDay(at)}</td>
-      <td className="quiet only-desk">{roughly(Math.floor(ranMs / 1_000) * 1_000)}</td>
+      <td className="cell-result">
+        <State state="running" />
+      </td>
+      <td className="cell-time">{timeOfDay(at)}</td>
+      <td className="quiet only-broad">{run.node_name}</td>
+      <td className="quiet number only-desk">{roughly(Math.floor(ranMs / 1_000) * 1_000)}</td>
       <td className="one-line why" title={run.waiting_for}>
         {run.waiting_for ?? (usualMs === null ? '' : progressWords(ranMs / Math.max(usualMs, 1)))}
       </td>
+      <td className="quiet only-desk one-line">{owner}</td>
       <td className="only-wide number">
         {run.stop === undefined && (
           <ActionButton needs="runner" job={job} className="row-button link" onClick={() => askToStop(run)}>
@@ -105,18 +110,19 @@ function WaitingRow({ run }: { readonly run: WaitingExecution }) {
   const why = `${waitingSentence(run)}${later}`;
   return (
     <tr data-row>
-      <td>
-        <State state="waiting" />
-      </td>
-      <td className="name one-line">
+      <td className="cell-job name one-line">
         <Link href={whyPath(job, at)}>{job}</Link>
       </td>
-      <td className="quiet only-desk one-line">{owner}</td>
-      <td>{timeOfDay(at)}</td>
-      <td className="quiet only-desk">–</td>
+      <td className="cell-result">
+        <State state="waiting" />
+      </td>
+      <td className="cell-time">{timeOfDay(at)}</td>
+      <td className="quiet only-broad">{run.node_name}</td>
+      <td className="quiet number only-desk">–</td>
       <td className="one-line why" title={why}>
         {why}
       </td>
+      <td className="quiet only-desk one-line">{owner}</td>
       <td className="only-wide number">
         <StopWaiting run={run} className="row-button link" />
       </td>

@@ -1,9 +1,11 @@
 import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
 import { type FocusEvent, useState } from 'react';
+import { useJobNames } from '../../../api/job-names.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { Segments } from '../../../components/segments.tsx';
 import { State } from '../../../components/state.tsx';
 import { TeamFilter } from '../../../components/team-filter.tsx';
+import { TextChip } from '../../../components/text-chip.tsx';
 import type { Period } from '../../../components/time-axis.tsx';
 import type { StateName } from '../../../format/states.ts';
 import { fieldTime } from '../../../format/time-of-day.ts';
@@ -22,8 +24,9 @@ const ranges = [
 ] as const;
 
 const resultNames: readonly (readonly [result: Result, state: StateName, name: string])[] = [
+  ['succeeded', 'succeeded', 'Succeeded'],
   ['failed', 'failed', 'Failed'],
-  ['recovered', 'succeeded', 'Repeated'],
+  ['recovered', 'repaired', 'Repeated'],
   ['stopped', 'stopped', 'Stopped'],
   ['missed', 'missed', 'Missed'],
   ['skipped', 'skipped', 'Skipped'],
@@ -46,6 +49,13 @@ export function Filters({ view, change }: Props) {
       {kind === 'custom' && !isActive && (
         <CustomRange key={`${period.fromMs} ${period.toMs}`} period={period} onChange={(range) => change({ range })} />
       )}
+      <TextChip
+        label="Job"
+        hint="backup"
+        value={view.job}
+        set={(job) => change({ job })}
+        useSuggestions={useJobNames}
+      />
       <TeamFilter />
       <MenuProvider>
         <MenuButton className={result === 'all' ? 'chip' : 'chip set'}>

@@ -46,10 +46,11 @@ interface Props {
   readonly text: string;
   readonly period: Period;
   readonly team: string;
+  readonly job: string;
 }
 
 /** The runs whose output contains a text, newest first. */
-export function FoundOutputs({ text, period, team }: Props) {
+export function FoundOutputs({ text, period, team, job }: Props) {
   const to = new Date(period.toMs).toISOString();
   /**
    * The results are loaded in parts, starting with the latest runs. For each part, this list contains the time at which
@@ -57,7 +58,7 @@ export function FoundOutputs({ text, period, team }: Props) {
    */
   const [parts, setParts] = useState<readonly string[]>([to]);
   return (
-    <section className="panel" id="outputs" aria-labelledby="outputs-title">
+    <section className="card" id="outputs" aria-labelledby="outputs-title">
       <div className="section-head">
         <h2 id="outputs-title">Outputs with “{text}”</h2>
       </div>
@@ -68,6 +69,7 @@ export function FoundOutputs({ text, period, team }: Props) {
           from={new Date(period.fromMs).toISOString()}
           before={before}
           team={team}
+          job={job}
           {...(at === parts.length - 1 ? { searchOn: (reached) => setParts([...parts, reached]) } : {})}
         />
       ))}
@@ -80,14 +82,15 @@ interface PartProps {
   readonly from: string;
   readonly before: string;
   readonly team: string;
+  readonly job: string;
   /** Continues the search with earlier outputs. Undefined if their results are already displayed. */
   readonly searchOn?: (reached: string) => void;
 }
 
-function Part({ text, from, before, team, searchOn }: PartProps) {
+function Part({ text, from, before, team, job: only, searchOn }: PartProps) {
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/executions/matches',
-    { text, from, before, ...(team === '' ? {} : { owner: team }) },
+    { text, from, before, ...(team === '' ? {} : { owner: team }), ...(only === '' ? {} : { job: only }) },
     { concerns: () => false },
   );
   if (answer === undefined && error !== null)
@@ -103,7 +106,7 @@ function Part({ text, from, before, team, searchOn }: PartProps) {
     <>
       <ul>
         {matches.map(({ job, owner, execution, started_at: at, state, lines, line, text: found }) => (
-          <li className="problem" key={execution} data-row>
+          <li className="item" key={execution} data-row>
             <State state={state} iconOnly />
             <div>
               <h3>
@@ -123,7 +126,7 @@ function Part({ text, from, before, team, searchOn }: PartProps) {
         <Notice title="Incomplete:">{describeDeletedOutputs(incomplete)}.</Notice>
       )}
       {searchOn !== undefined && (
-        <p className="quiet nothing">
+        <p className="quiet foot inline-foot">
           {matches.length === 0 && 'No matches. '}
           Searched {countText(searched, 'output')}
           {end}. Of long outputs, only the stored end is searched.

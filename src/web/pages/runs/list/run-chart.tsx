@@ -34,7 +34,7 @@ export function RunChart({ summary, selected, onSelect }: Props) {
   const shown = dragged ?? selected;
   const scale = chartScale(steps);
   return (
-    <section className="panel" aria-labelledby="runs-per-step">
+    <section className="run-chart" aria-labelledby="runs-per-step">
       <div className="section-head">
         <h2 id="runs-per-step">{titleOf(seconds)}</h2>
         <span className="quiet" role="status">

@@ -1,18 +1,21 @@
-import { memo, useDeferredValue, useEffect, useMemo, useRef } from 'react';
+import { memo, useDeferredValue, useEffect, useRef } from 'react';
 import { Link } from 'wouter';
 import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
+import { Nothing } from '../../../components/nothing.tsx';
+import { Params } from '../../../components/params.tsx';
 import type { Period } from '../../../components/time-axis.tsx';
 import { roughly } from '../../../format/duration.ts';
 import { repetitionWords } from '../../../format/follow-up.ts';
 import { locale } from '../../../format/formats.ts';
 import { runPath, whyPath } from '../../../format/job-state.ts';
 import { shownRun } from '../../../format/shown-run.ts';
+import { minuteWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
 import { Pages, pageLength } from './pages.tsx';
 import { RunState, reasonOf } from './run-result.tsx';
 import { RunTable } from './run-table.tsx';
-import { type RunSummary, sumOf, timeFormatOf } from './summary.ts';
+import { type RunSummary, sumOf } from './summary.ts';
 import type { View, ViewChange } from './view.ts';
 
 type Run = Operations['GET /v1/runs']['answer'][number];
@@ -35,10 +38,11 @@ const statusesOf = (result: View['result']): readonly Status[] => {
 /** Words that follow the number of runs, as in "12 runs missed". */
 const shownWords = {
   all: '',
-  failed: ' that failed, and are not done',
+  succeeded: ' succeeded',
+  failed: ' that failed, and were not repeated',
   recovered: ' that were repeated',
   stopped: ' stopped',
-  missed: ' that were missed or blocked, and are not done',
+  missed: ' that were missed or blocked, and were not repeated',
   skipped: ' skipped',
   running: '',
   waiting: '',
@@ -68,6 +72,7 @@ export function RunList({ summary, view, change, team }: Props) {
       _end: (page + 1) * pageLength,
       ...(statuses.length === 0 ? {} : { status: statuses.join(',') }),
       ...(team === '' ? {} : { owner: team }),
+      ...(view.job === '' ? {} : { job: view.job }),
     },
     {
       concerns: ({ topic, type }) => (topic === 'execution' || topic === 'launch') && type !== 'started',
@@ -84,11 +89,11 @@ export function RunList({ summary, view, change, team }: Props) {
   // After a click on a filter or a heading, the rows are replaced when the click has been painted.
   const answer = useDeferredValue(latest);
   const rows = answer?.body ?? [];
-  const time = useMemo(() => timeFormatOf(summary), [summary]);
+  const hasParams = rows.some(({ params = {} }) => Object.keys(params).length > 0);
   const total = answer?.total ?? 0;
   const all = countAll(summary, selected);
   return (
-    <section className="panel" id="runs" aria-labelledby="runs-title">
+    <section className="card flush" id="runs" aria-labelledby="runs-title">
       <div className="section-head">
         <h2 id="runs-title">Runs</h2>
         {answer !== undefined && (
@@ -112,17 +117,17 @@ export function RunList({ summary, view, change, team }: Props) {
         )}
       </div>
       {error !== null && (
-        <p className="failed" role="alert">
+        <p className="card-foot failed" role="alert">
           {error.message}
         </p>
       )}
       {answer !== undefined && total === 0 && (
-        <p className="quiet nothing">{all === 0 ? 'No runs in this range' : 'No such runs'}</p>
+        <Nothing icon="runs" title={all === 0 ? 'No runs in this range' : 'No such runs'} />
       )}
       {rows.length > 0 && (
-        <RunTable sort={sort} isDescending={isDescending} sortBy={(one) => change({ sort: one })}>
+        <RunTable hasParams={hasParams} sort={sort} isDescending={isDescending} sortBy={(one) => change({ sort: one })}>
           {rows.map((run) => (
-            <Row key={`${run.job} ${run.scheduled_at} ${run.execution ?? ''}`} run={run} time={time} />
+            <Row key={`${run.job} ${run.scheduled_at} ${run.execution ?? ''}`} run={run} hasParams={hasParams} />
           ))}
         </RunTable>
       )}
@@ -142,29 +147,34 @@ function countAll({ steps, step_seconds: seconds, from }: RunSummary, selected: 
 
 interface RowProps {
   readonly run: Run;
-  readonly time: ReturnType<typeof timeFormatOf>;
+  readonly hasParams: boolean;
 }
 
-const Row = memo(function Row({ run, time }: RowProps) {
+const Row = memo(function Row({ run, hasParams }: RowProps) {
   const { job, owner, scheduled_at: at, execution } = run;
   const reason = [run.started_by ? triggerWords(run) : '', reasonOf(run)].filter((part) => part !== '').join(': ');
   const repetition = repetitionWords(run);
   const why = [reason, repetition].filter((text) => text !== '').join('. ');
   return (
     <tr data-row>
-      <td>
-        <RunState run={run} />
-      </td>
-      <td className="name one-line">
+      <td className="cell-job name one-line">
         <Link href={execution === undefined ? whyPath(job, at) : runPath(job, execution)}>{job}</Link>
       </td>
-      <td className="quiet only-desk one-line">{owner}</td>
-      <td>{time(at)}</td>
-      <td className="quiet only-desk">{shownRun({ ...run, state: run.result }, roughly).took || '–'}</td>
+      <td className="cell-result">
+        <RunState run={run} />
+      </td>
+      <td className="cell-time">{minuteWords(at)}</td>
+      {hasParams && (
+        <td className="cell-params">
+          <Params params={run.params} />
+        </td>
+      )}
+      <td className="quiet only-broad">{run.node}</td>
+      <td className="quiet number only-desk">{shownRun({ ...run, state: run.result }, roughly).took || '–'}</td>
       <td className="one-line why" title={why}>
         {why}
       </td>
-      <td className="only-wide" />
+      <td className="quiet only-desk one-line">{owner}</td>
     </tr>
   );
 });

@@ -8,10 +8,11 @@ import { useRowKeys } from '../../../components/use-row-keys.ts';
 import { useTeam } from '../../../components/use-team.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
-import { whenWords } from '../../../format/time-of-day.ts';
+import { minuteWords, whenWords } from '../../../format/time-of-day.ts';
 import { ActivityLink } from '../../access/activity/link.tsx';
 import { ActiveRuns } from './active-runs.tsx';
 import { CopyLink } from './copy-link.tsx';
+import { Figures } from './figures.tsx';
 import { Filters } from './filters.tsx';
 import { FoundOutputs } from './output-search.tsx';
 import { Queues } from './queues.tsx';
@@ -19,7 +20,6 @@ import { RunChart } from './run-chart.tsx';
 import { RunList } from './run-list.tsx';
 import type { RunSummary } from './summary.ts';
 import { Teams } from './teams.tsx';
-import { Verdict } from './verdict.tsx';
 import { activeStateOf, useView } from './view.ts';
 
 /** Minimum time between a response and the next request for the summary, in ms. */
@@ -36,7 +36,12 @@ export default function RunsPage() {
   const { period } = view;
   const active = activeStateOf(view);
   const isSearch = view.find !== '';
-  const query = { from: timeOf(period.fromMs), to: timeOf(period.toMs), ...(team === '' ? {} : { owner: team }) };
+  const query = {
+    from: timeOf(period.fromMs),
+    to: timeOf(period.toMs),
+    ...(team === '' ? {} : { owner: team }),
+    ...(view.job === '' ? {} : { job: view.job }),
+  };
   const summary = useLiveQuery('GET /v1/runs/summary', query, {
     concerns: ({ topic, type }) => (topic === 'execution' || topic === 'launch') && type !== 'started',
     restMs,
@@ -54,6 +59,11 @@ export default function RunsPage() {
     <>
       <div className="head">
         <h1>Runs</h1>
+        {active === null && (
+          <span className="quiet">
+            {minuteWords(period.fromMs)} to {minuteWords(period.toMs).replace('Today', 'today')}
+          </span>
+        )}
         <span className="push" />
         <ActivityLink />
         <CopyLink view={view} />
@@ -62,13 +72,14 @@ export default function RunsPage() {
       <Queues team={team} />
       {isSearch ? (
         <FoundOutputs
-          key={JSON.stringify([view.find, view.selected ?? period, team])}
+          key={JSON.stringify([view.find, view.selected ?? period, team, view.job])}
           text={view.find}
           period={view.selected ?? period}
           team={team}
+          job={view.job}
         />
       ) : active !== null ? (
-        <ActiveRuns state={active} team={team} page={view.page} show={(page) => change({ page })} />
+        <ActiveRuns state={active} team={team} job={view.job} page={view.page} show={(page) => change({ page })} />
       ) : (
         <>
           {error !== null && (
@@ -77,7 +88,9 @@ export default function RunsPage() {
             </Notice>
           )}
           {answer === undefined && error === null && <Loading />}
-          {answer !== undefined && <Report summary={answer.body} view={view} change={change} team={team} />}
+          {answer !== undefined && error?.status !== 404 && (
+            <Report summary={answer.body} view={view} change={change} team={team} />
+          )}
         </>
       )}
     </>
@@ -85,13 +98,15 @@ export default function RunsPage() {
 }
 
 function Report({ summary, view, change, team }: ComponentProps<typeof RunList>) {
-  // The tables take longest to render, so the verdict and the chart appear before them.
+  // The tables take longest to render, so the figures and the chart appear before them.
   const isWhole = useDeferredValue(true, false);
   return (
     <>
       <Gaps summary={summary} />
-      <Verdict summary={summary} team={team} />
-      <RunChart summary={summary} selected={view.selected} onSelect={(selected) => change({ selected })} />
+      <div className="card flush">
+        <Figures summary={summary} />
+        <RunChart summary={summary} selected={view.selected} onSelect={(selected) => change({ selected })} />
+      </div>
       {isWhole && (
         <>
           <RunList summary={summary} view={view} change={change} team={team} />

@@ -8,7 +8,7 @@ import { ViewLink } from './view-link.tsx';
 export const Teams = memo(function Teams({ teams }: { readonly teams: RunSummary['teams'] }) {
   if (teams.length === 0) return null;
   return (
-    <section className="panel" aria-labelledby="teams">
+    <section className="card" aria-labelledby="teams">
       <div className="section-head">
         <h2 id="teams">By owner</h2>
       </div>

@@ -9,7 +9,17 @@ type RangeKind = 'night' | 'day' | 'custom';
  * Which runs the list contains. By default, these are the ones that did not succeed. `running` and `waiting` select all
  * active runs, regardless of the period.
  */
-export const results = ['all', 'failed', 'recovered', 'stopped', 'missed', 'skipped', 'running', 'waiting'] as const;
+export const results = [
+  'all',
+  'succeeded',
+  'failed',
+  'recovered',
+  'stopped',
+  'missed',
+  'skipped',
+  'running',
+  'waiting',
+] as const;
 export type Result = (typeof results)[number];
 
 export const sorts = ['scheduled_at', 'job', 'owner'] as const;
@@ -24,6 +34,8 @@ export interface View {
   /** The part of the period that is selected on the chart. Null for the whole period. */
   readonly selected: Period | null;
   readonly result: Result | null;
+  /** Only the runs of this job. Empty for all jobs. */
+  readonly job: string;
   /** The text to search for in outputs. Empty if there is none. */
   readonly find: string;
   readonly sort: Sort;
@@ -47,6 +59,7 @@ export interface ViewChange {
   readonly range?: RangeKind | Period;
   readonly selected?: Period | null;
   readonly result?: Result | null;
+  readonly job?: string;
   readonly find?: string;
   readonly sort?: Sort;
   readonly page?: number;
@@ -100,6 +113,7 @@ export function readView(parameters: URLSearchParams, nowMs: number, usual: stri
     period,
     selected: isInside ? selected : null,
     result: oneOf(results, parameters.get('result')),
+    job: parameters.get('job') ?? '',
     find: parameters.get('find') ?? '',
     sort: oneOf(sorts, sort.replace('-', '')) ?? 'scheduled_at',
     isReversed: sort.startsWith('-'),
@@ -110,13 +124,14 @@ export function readView(parameters: URLSearchParams, nowMs: number, usual: stri
 /** Applies a change to the query parameters of the URL. Parameters that don't belong to the view remain unchanged. */
 export function changeView(before: URLSearchParams, change: ViewChange): URLSearchParams {
   const values: Record<string, string> = {};
-  const { range, selected, result, find, sort, page } = change;
+  const { range, selected, result, job, find, sort, page } = change;
   if (range !== undefined) {
     values.range = typeof range === 'object' ? periodText(range) : range;
     values.selected = '';
   }
   if (selected !== undefined) values.selected = selected === null ? '' : periodText(selected);
   if (result !== undefined) values.result = result ?? '';
+  if (job !== undefined) values.job = job;
   if (find !== undefined) values.find = find;
   if (sort !== undefined) {
     const current = before.get('sort') ?? 'scheduled_at';

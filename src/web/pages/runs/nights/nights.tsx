@@ -1,6 +1,7 @@
 import { useSyncExternalStore } from 'react';
 import { Link, useSearchParams } from 'wouter';
 import { useLiveQuery } from '../../../api/live.ts';
+import { Crumbs } from '../../../components/crumbs.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { usePathNames } from '../../../components/use-path-names.ts';
@@ -63,6 +64,13 @@ export default function NightsPage() {
   );
   return (
     <>
+      <Crumbs
+        above={[
+          ['Jobs', '/jobs'],
+          [name, jobPath(name)],
+        ]}
+        here="Nights"
+      />
       <div className="job-head">
         <div>
           <h1>
@@ -76,7 +84,7 @@ export default function NightsPage() {
         <ChainViews job={name} current="nights" />
       </div>
       <div className="columns">
-        <section aria-label="Nights">
+        <section className="card" aria-label="Nights">
           <div className="section-head">
             <h2>{monthsOf(nights) || 'No run of this chain is stored.'}</h2>
             <span className="push" />

@@ -44,7 +44,7 @@ export function SelectedStep({ jobs, night, step, onAction, renew }: Props) {
     return input === undefined || !isDone(input);
   });
   return (
-    <section className="selected-step" aria-label="Selected step">
+    <section className="card selected-step" aria-label="Selected step">
       <div>
         <h2>
           <Link href={jobPath(job)}>{job}</Link> <span className="quiet">{stepWords(step)}</span>

@@ -26,7 +26,7 @@ export function Attempts({ run, runs }: RunProps) {
   const found = sorted.filter(({ node_name: node }) => node.toLowerCase().includes(search.trim().toLowerCase()));
   const shown = isLong ? found.slice(0, listedAttempts) : attempts;
   return (
-    <section>
+    <section className="card">
       <h2>{hasRetries ? 'Attempts' : 'Nodes'}</h2>
       {isLong && (
         <>

@@ -4,6 +4,7 @@ import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { maxRetentionCount } from '../../../api/server-limits.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
+import { Crumbs } from '../../../components/crumbs.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
@@ -64,6 +65,13 @@ function Run({ run, runs }: RunProps) {
   const at = runs.indexOf(run);
   return (
     <div className="run-page">
+      <Crumbs
+        above={[
+          ['Runs', '/runs'],
+          [job, jobPath(job)],
+        ]}
+        here={shownRun(run).due}
+      />
       <div className="job-head">
         <div>
           <h1>

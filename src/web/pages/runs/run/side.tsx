@@ -2,13 +2,14 @@ import { Link } from 'wouter';
 import type { Job, JobChange, RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
+import { Params } from '../../../components/params.tsx';
 import { Progress } from '../../../components/progress.tsx';
 import { State } from '../../../components/state.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { bytes, memory } from '../../../format/bytes.ts';
 import { duration } from '../../../format/duration.ts';
 import { placeWords } from '../../../format/elsewhere.ts';
-import { capital, locale, pairTexts, percent } from '../../../format/formats.ts';
+import { capital, locale, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
 import { activityPath, jobChainPath, jobPath, runPath, whyPath } from '../../../format/job-state.ts';
 import { shownRun } from '../../../format/shown-run.ts';
@@ -51,7 +52,7 @@ function HowFar({ run: { started_at: started, usual_ms: usualMs = null } }: Pick
   const share = (nowMs - startedMs) / Math.max(usualMs, 1);
   const words = share > 1 ? 'Longer than usual' : `Ends around ${timeOfDay(startedMs + usualMs)}`;
   return (
-    <section>
+    <section className="card">
       <div className="section-head">
         <h2>Progress</h2>
         <span className="push" />
@@ -67,7 +68,7 @@ const isLinked = ({ parent_job: parent, dependent_jobs: children }: Job): boolea
   parent !== '' || (children ?? []).length > 0;
 
 const ChainLink = ({ job, run }: { readonly job: string; readonly run: string }) => (
-  <section>
+  <section className="card">
     <div className="section-head">
       <h2>Chain</h2>
       <span className="push" />
@@ -93,7 +94,7 @@ function Response({ run, status, job }: ResponseProps) {
     ['Size', run.response_bytes !== undefined && bytes(run.response_bytes)],
   ];
   return (
-    <section>
+    <section className="card">
       <h2>Response</h2>
       <Facts facts={facts} />
     </section>
@@ -103,7 +104,7 @@ function Response({ run, status, job }: ResponseProps) {
 /** The pod in which a Kubernetes job has run. */
 function Pod({ pod }: { readonly pod: NonNullable<RecentExecution['pod']> }) {
   return (
-    <section>
+    <section className="card">
       <h2>Pod</h2>
       <Facts
         facts={[
@@ -164,10 +165,7 @@ function Details({ run, job, changes }: DetailsProps) {
     ['Request', job?.executor === 'http' && <code className="command">{`${method} ${url}`}</code>],
     ['CPU time', run.cpu_ms !== undefined && duration(run.cpu_ms)],
     ['Memory', run.memory_bytes !== undefined && `${memory(run.memory_bytes)} at most`],
-    [
-      'Parameters',
-      input?.params !== undefined && <code className="command">{pairTexts(input.params).join('\n')}</code>,
-    ],
+    ['Parameters', input?.params !== undefined && <Params key="params" params={input.params} />],
     ['Environment', input?.env !== undefined && <code className="command">{input.env}</code>],
     [
       'Secrets',
@@ -188,7 +186,7 @@ function Details({ run, job, changes }: DetailsProps) {
     ],
   ];
   return (
-    <section>
+    <section className="card">
       <h2>Details</h2>
       <Facts facts={facts} />
     </section>
@@ -211,7 +209,7 @@ function Followers({ names, job }: { readonly names: readonly string[]; readonly
   if (names.length === 0) return null;
   const shown = names.slice(0, shownFollowers);
   return (
-    <section>
+    <section className="card">
       <h2>Next in chain</h2>
       <ul>
         {shown.map((name) => (
@@ -237,7 +235,7 @@ function LastGood({ run, runs }: RunProps) {
   const good = lastGood(run, runs);
   if (run.state === 'succeeded' || run.state === 'running' || good === undefined) return null;
   return (
-    <section>
+    <section className="card">
       <h2>Last successful run</h2>
       <p>
         <Link className="link" href={runPath(good.job_name, good.id)}>

@@ -16,7 +16,7 @@ export function StoredOutput({ job, execution }: Props) {
     window.open(body.url, '_blank', 'noopener');
   };
   return (
-    <section>
+    <section className="card">
       <div className="section-head">
         <h2>Whole output</h2>
         <span className="push" />

@@ -27,7 +27,7 @@ export function NodeHistory({ job, node }: Props) {
   const attempt = attempts.find(({ id }) => id === selected) ?? attempts[0];
   return (
     <>
-      <section aria-label={`History on ${node}`}>
+      <section className="card" aria-label={`History on ${node}`}>
         <div className="section-head flows">
           <h2>History on {node}</h2>
           <span className="push" />
@@ -49,7 +49,11 @@ export function NodeHistory({ job, node }: Props) {
         <Problem error={error?.message ?? null} />
       </section>
       {attempt !== undefined && <OutputPane key={attempt.id} execution={attempt} />}
-      {attempt !== undefined && <Runs runs={attempts} unrun={[]} waiting={[]} selected={attempt.id} select={select} />}
+      {attempt !== undefined && (
+        <div className="card">
+          <Runs runs={attempts} unrun={[]} waiting={[]} selected={attempt.id} select={select} />
+        </div>
+      )}
     </>
   );
 }

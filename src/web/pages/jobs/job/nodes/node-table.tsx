@@ -38,7 +38,7 @@ export function NodeTable({ job }: { readonly job: string }) {
   const query = queryOf(filter, search.trim());
   const { answer, error } = useJobNodes(job, { ...query, _end: 0 });
   return (
-    <section aria-label="Nodes">
+    <section className="card" aria-label="Nodes">
       <div className="section-head flows">
         <h2>Nodes</h2>
         <span className="push" />

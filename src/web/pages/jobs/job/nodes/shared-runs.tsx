@@ -82,7 +82,7 @@ export function SharedRunTable({ job, runs, unrun }: Props & { readonly unrun: r
   ].sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
   if (rows.length === 0) return null;
   return (
-    <section aria-label="Runs">
+    <section className="card" aria-label="Runs">
       <div className="section-head">
         <h2>Runs</h2>
         <span className="push" />

@@ -1,0 +1,96 @@
+import type { ReactNode } from 'react';
+import type { ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { pauseOf, usePauses } from '../../../api/pauses.ts';
+import { usePlacement, useTargets } from '../../../api/targets.ts';
+import { FromNow } from '../../../components/times.tsx';
+import { roughly } from '../../../format/duration.ts';
+import { countText } from '../../../format/formats.ts';
+import { nextRun } from '../../../format/job-state.ts';
+import { placeOf } from '../../../format/place.ts';
+import { shownRun } from '../../../format/shown-run.ts';
+import { minuteWords } from '../../../format/time-of-day.ts';
+
+interface Props {
+  readonly job: ListedJob;
+  /** Latest first. */
+  readonly runs: readonly RecentExecution[];
+}
+
+/** The four figures at the top of the page of a job with which nothing is wrong. */
+export function Figures({ job, runs }: Props) {
+  return (
+    <section className="card flush figures" aria-label="Summary">
+      <LastRun job={job} runs={runs} />
+      <NextRun job={job} />
+      <UsualDuration runs={runs} />
+      <Place job={job} />
+    </section>
+  );
+}
+
+const Figure = ({
+  label,
+  value,
+  children,
+}: {
+  readonly label: string;
+  readonly value: string;
+  readonly children?: ReactNode;
+}) => (
+  <div>
+    {label}
+    <b className="one-line">{value}</b>
+    <small>{children}</small>
+  </div>
+);
+
+function LastRun({ job, runs: [latest] }: Props) {
+  // A job with `per_node` has no runs of its own.
+  const at = latest?.started_at ?? job.last_success;
+  if (at === null) return <Figure label="Last run" value="–" />;
+  const took = latest === undefined || latest.state === 'running' ? '' : shownRun(latest).took;
+  return (
+    <Figure label="Last run" value={minuteWords(at)}>
+      {took && `Took ${took}`}
+    </Figure>
+  );
+}
+
+function NextRun({ job }: Pick<Props, 'job'>) {
+  const next = nextRun(job);
+  const pause = pauseOf(usePauses(), job);
+  if (pause !== undefined && !job.disabled) return <Figure label="Next run" value="After the pause" />;
+  if (job.parent_job !== '' && !job.disabled) return <Figure label="Next run" value="After its parents" />;
+  if (next.type !== 'due' || job.disabled) return <Figure label="Next run" value="–" />;
+  return (
+    <Figure label="Next run" value={minuteWords(next.at)}>
+      {job.skips_next === true ? 'Will be skipped' : <FromNow at={next.at} zone={job.timezone} isDue />}
+    </Figure>
+  );
+}
+
+function UsualDuration({ runs }: Pick<Props, 'runs'>) {
+  const durations = runs
+    .filter(({ state, started_by: starter }) => state === 'succeeded' && starter?.how !== 'done')
+    .map(({ started_at: start, finished_at: end }) => Date.parse(end) - Date.parse(start))
+    .sort((a, b) => a - b);
+  const medianMs = durations[Math.floor(durations.length / 2)];
+  if (medianMs === undefined) return <Figure label="Usual duration" value="–" />;
+  return (
+    <Figure label="Usual duration" value={roughly(medianMs)}>
+      Median of {countText(durations.length, 'run')}
+    </Figure>
+  );
+}
+
+function Place({ job }: Pick<Props, 'job'>) {
+  const placement = usePlacement();
+  const targets = useTargets(job.tags ?? {});
+  if (placement === null || targets === null) return <Figure label="Runs on" value="–" />;
+  const hasChoice = targets.length > 1 && job.heartbeat === undefined && job.placement !== 'parent';
+  return (
+    <Figure label="Runs on" value={placeOf(job, targets, placement)}>
+      {hasChoice && `${countText(targets.length, 'node')} online`}
+    </Figure>
+  );
+}
