@@ -30,10 +30,10 @@ const eventsPerRun = 4;
 /** Every tenth of the jobs that don't run has this status. */
 const failure = { status: 'failed', error_count: 1, last_error: '2026-01-01T00:00:00Z' } as const;
 
-/** Creates the jobs. Jobs that run are at the top of the list, so that each run changes visible rows. */
+/** Creates the jobs. Those that run also fail, so they lead the list, and each run changes visible rows. */
 async function fill(node: NodeProcess, { jobs, eventsPerSecond }: Plan): Promise<void> {
   const busy = Math.max(1, Math.round(eventsPerSecond / eventsPerRun));
-  const config = { executor: 'shell', executor_config: { command: 'true' } };
+  const config = { executor: 'shell', executor_config: { command: 'false' } };
   const all = Array.from({ length: jobs }, (_, index) => {
     const number = String(index < busy ? index : index - busy).padStart(index < busy ? 3 : 6, '0');
     const owner = `team-${index % 50}`;
