@@ -562,7 +562,11 @@ describe('the job form', needsBrowser, () => {
     });
     expect(await get('/v1/jobs/typed-by-keys')).toMatchObject({
       schedule: '0 30 4 * * *',
-      executor_config: { command: '#!/bin/sh -e\ndate', env: 'B=', env_json: '{"STAGE":"a,b"}' },
+      executor_config: {
+        command: '#!/usr/bin/env bash\nset -eo pipefail\n\ndate',
+        env: 'B=',
+        env_json: '{"STAGE":"a,b"}',
+      },
     });
   });
 

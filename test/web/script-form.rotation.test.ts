@@ -23,10 +23,10 @@ describe('scripts in the job form', needsBrowser, () => {
   };
   const nameIn = (page: Page) => page.getByLabel('Name', { exact: true });
 
-  it('starts with #!/bin/sh -e in a box that grows, below the name', async () => {
+  it('starts with bash and pipefail in a box that grows, below the name', async () => {
     await visit('/ui/new', async (page) => {
-      await page.getByText('Runs with /bin/sh -e').waitFor();
-      expect(await commandIn(page).inputValue()).toBe('#!/bin/sh -e\n');
+      await page.getByText('Runs with /usr/bin/env bash').waitFor();
+      expect(await commandIn(page).inputValue()).toBe('#!/usr/bin/env bash\nset -eo pipefail\n\n');
       const [name, before] = [await nameIn(page).boundingBox(), await commandIn(page).boundingBox()];
       expect(name?.y).toBeLessThan(before?.y ?? 0);
       await takePicture(page, 'script-new');

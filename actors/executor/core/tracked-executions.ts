@@ -26,6 +26,7 @@ import type {
   WrittenOutput,
 } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { StopReason } from '../../../src/state/runs/records.ts';
+import { pipefailNote } from './pipefail-notes.ts';
 import type { JournalEntry, WorkEnd, WorkerOptions } from './types.ts';
 
 export const limits = {
@@ -181,18 +182,20 @@ function endingOf(job: string, result: ExecutionResult, stop: StopCause): Ending
   if (success) return exitCode ? plainEnding(way) : undefined;
   const ending = explainEnding(way, { job, error, output: quotableOutput(output, result.printedPasswords), remark });
   const line = noteOf(result, stop);
-  // The problem is named after the shutdown, not after its signal or the last words of the job.
-  if (line !== '' && stop !== null) return { ...plainEnding(way, ending.error), line, cause: line, key: line };
+  // The problem is named after the shutdown or the broken pipe, not after the signal or the last words of the job.
+  const isCause = stop !== null || line === pipefailNote(result);
+  if (line !== '' && isCause) return { ...plainEnding(way, ending.error), line, cause: line, key: line };
   return line !== '' && ending.cause === '' ? { ...ending, line, context: [] } : ending;
 }
 
 /** Explains a failure whose exit status doesn't show its cause. Empty if there is nothing to add. */
-function noteOf({ success, error, way }: ExecutionResult, stop: StopCause): string {
+function noteOf(result: ExecutionResult, stop: StopCause): string {
+  const { success, error, way } = result;
   if (success || (way !== undefined && way.code !== 'signal')) return '';
   if (stop === 'node' || stop === 'keeper') return shutdownLines[stop];
   // A shell exits with 137 if its command was killed.
   const isKilled = way?.value === 'killed' || error === 'exit status 137';
-  return isKilled ? 'killed, but not by Carillon: the host may have run out of memory' : '';
+  return isKilled ? 'killed, but not by Carillon: the host may have run out of memory' : pipefailNote(result);
 }
 
 /**

@@ -15,3 +15,9 @@ it.each([
   const own = `${how.error}\ncopying\n`;
   expect([text.slice(0, own.length), text.slice(own.length)]).toEqual([own, expect.stringMatching(added)]);
 });
+
+it('a broken pipe is the cause of the failure, whatever the job has printed last', () => {
+  const output = Buffer.from('report-1.csv\n');
+  const result = { success: false, error: 'exit status 141', exitCode: 141, output, droppedBytes: 0 };
+  expect(createWorkEnd('backup', result, null, 1_000).ending?.cause).toContain('wrote to a pipe');
+});

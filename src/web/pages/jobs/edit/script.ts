@@ -2,16 +2,25 @@ import { interpreterOf } from '../../../../state/jobs/definition/script-config.t
 import { SHELL, shellWordsOf } from '../../../../state/jobs/definition/shell-config.ts';
 import { type Draft, textAt } from './draft.ts';
 
-/** A new script stops at the first error, and users can see and change that. */
-export const scriptStart = `#!${SHELL} -e\n`;
+const strictLine = 'set -eo pipefail';
 
-/** If a script is pasted below the proposed first line, its own `#!` line would only be a comment. */
+/**
+ * A new script stops at the first error, and users can see and change that. Without `pipefail`, `pg_dump | gzip` would
+ * succeed with an empty file if the dump fails. Not every `/bin/sh` has this option.
+ */
+export const scriptStart = `#!/usr/bin/env bash\n${strictLine}\n\n`;
+
+/** If a script is pasted below the proposed first lines, its own `#!` line would only be a comment. */
 export function withoutSecondStart(script: string): string {
   const rest = script.slice(scriptStart.length).trimStart();
   return script.startsWith(scriptStart) && rest.startsWith('#!') ? rest : script;
 }
 
-export const hasCommands = (script: string): boolean => script.replace(/^\uFEFF?#!.*/, '').trim() !== '';
+/** Whether a script has more than the proposed first lines. */
+export function hasCommands(script: string): boolean {
+  const rest = script.replace(/^\uFEFF?#!.*/, '').trim();
+  return rest !== '' && rest !== strictLine;
+}
 
 /** Says which program runs the command of a job. */
 export function interpreterWords(draft: Draft): string {
