@@ -8,6 +8,7 @@ import { hashKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
 import { conditionStart, falseConditionCode, guardedCondition } from '../../state/crontabs/line-conditions.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import { copiedCommandNotes } from '../../state/jobs/spelling/command-notes.ts';
+import { hiddenFailureOf } from '../../state/jobs/spelling/pipe-notes.ts';
 import { hasSetE } from '../../state/jobs/spelling/script-lists.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import { DEFAULT } from '../../state/notifications/job-recipients.ts';
@@ -128,7 +129,7 @@ export function jobOf(
   // Anacron and BusyBox give `%` no special meaning.
   const work =
     isAnacron(line) || cron.kind === 'busybox' ? { command: written, input: null } : splitAtPercent(written, cron.kind);
-  const notes = [...percentNotes(work), ...copiedCommandNotes(work.command)];
+  const notes = [...percentNotes(work), ...copiedCommandNotes(work.command), ...pipeNotes(work.command)];
   for (const note of notes) line.note(`${source}, line ${place.number}: ${note}`);
   const comments = textsIn(line.at('comments'));
   const what = line.at('anacron', 'name').text() || cronJobName({ command: readable(work.command), source, comments });
@@ -166,6 +167,14 @@ function percentNotes({ command, input }: ReturnType<typeof splitAtPercent>): re
   if (!isInArgument && !isInQuotes) return [];
   return [
     'cron ends the command at its first %, and so does the job. If the rest belongs to the command, write \\% in the crontab, and import it again',
+  ];
+}
+
+function pipeNotes(command: string): readonly string[] {
+  const fault = hiddenFailureOf({ command, shell: 'true' });
+  if (fault === null) return [];
+  return [
+    `${fault}, as in cron. To let the job fail, set SHELL=/bin/bash, and begin the command with set -o pipefail;`,
   ];
 }
 

@@ -6,6 +6,7 @@ import { isForWindows, SHELL, shellWordsOf, withoutQuotedText } from '../definit
 import { importKeys } from '../import-keys.ts';
 import { copiedCommandNotes } from './command-notes.ts';
 import { hasInterpreterLine } from './implied-settings.ts';
+import { pipeNote } from './pipe-notes.ts';
 import { hasSetE } from './script-lists.ts';
 import { findBashSyntax, usesOfOwnPath } from './shell-idioms.ts';
 
@@ -34,6 +35,7 @@ export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
     isWindows || isImported ? null : (misplacedLineNote(config) ?? errorNote(config)),
     ...(isWindows || isImported ? [] : [bashNote(config), ...ownPathNotes(config)]),
     remoteNote(job, config),
+    isWindows ? null : pipeNote(config),
     ...(isWindows ? [] : copiedCommandNotes(config.command ?? '')),
   ];
   return [

@@ -7,7 +7,7 @@ const bashSyntax =
 
 export const hasBashSyntax = (script: string): boolean => bashSyntax.test(script);
 
-const withoutComments = (script: string): string => script.replace(/(?<=^|\s)#.*$/gm, '');
+export const withoutComments = (script: string): string => script.replace(/(?<=^|\s)#.*$/gm, '');
 
 /** Returns the first piece of syntax that only bash knows. Quoted text is often meant for another program. */
 export const findBashSyntax = (script: string): string | undefined =>

@@ -43,6 +43,7 @@ describe('apply', () => {
     [{ command: 'backup\u00a0--full' }, /no-break space/],
     [{ command: 'cd /srv && curl -s http://app/task' }, /add -f/],
     [{ command: 'docker exec -u www -it app task' }, /no terminal/],
+    [{ command: 'pg_dump shop | gzip > shop.gz' }, /before "\| gzip" fails.*pipefail/],
   ])('prints a note about %j, which passes --strict', async (keys, note) => {
     expect(await applied(keys)).toMatchObject({ exitCode: 0, error: expect.stringMatching(note) });
   });

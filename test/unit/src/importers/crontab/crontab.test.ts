@@ -194,3 +194,8 @@ describe('carillon jobs import', () => {
     folder.remove();
   });
 });
+
+it('a line whose pipe hides a failure gets a note', async () => {
+  const { error } = await imported('0 3 * * * pg_dump shop | gzip > shop.gz\n');
+  expect(error).toMatch(/line 1: if a command before "\| gzip" fails.*pipefail/);
+});
