@@ -7,7 +7,7 @@ import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { askedLook, needsBrowser, showAs } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { addChip, commandIn, fillCron, open, select, summaryOf } from './support/job-form.ts';
+import { addChip, commandIn, fillCron, open, select, summaryOf, textIn, yamlIn } from './support/job-form.ts';
 import { takeAllLooks } from './support/pictures.ts';
 
 describe('the job form', needsBrowser, () => {
@@ -244,10 +244,10 @@ describe('the job form', needsBrowser, () => {
       await restore(page);
       expect(await page.getByLabel('URL', { exact: true }).inputValue()).toBe('http://127.0.0.1:9/');
       await select(page, 'Run a command');
-      expect(await commandIn(page).inputValue()).toBe('make coffee');
+      expect(await textIn(commandIn(page))).toBe('make coffee');
       await select(page, 'YAML');
-      const json = page.getByRole('textbox', { name: 'Job definition as YAML' });
-      const unfinished = `${(await json.inputValue()).replace('coffee', 'coffee && date')}metadata: {`;
+      const json = yamlIn(page);
+      const unfinished = `${(await textIn(json)).replace('coffee', 'coffee && date')}metadata: {`;
       await json.fill(unfinished);
 
       const context = page.context();
@@ -257,8 +257,8 @@ describe('the job form', needsBrowser, () => {
       const tab = await context.newPage();
       await tab.goto('/ui/jobs/drafted/edit');
       await restore(tab);
-      const restored = tab.getByRole('textbox', { name: 'Job definition as YAML' });
-      expect(await restored.inputValue()).toBe(unfinished);
+      const restored = yamlIn(tab);
+      expect(await textIn(restored)).toBe(unfinished);
       await restored.fill(`${unfinished.replace('owner: Data', 'owner: Search')}}`);
       await save(tab);
       await tab.waitForURL('**/ui/jobs/drafted');
@@ -279,10 +279,10 @@ describe('the job form', needsBrowser, () => {
       await commandIn(page).fill('sync --token=abc123 --all');
       await page.reload();
       await page.getByRole('button', { name: 'Restore' }).click();
-      expect(await commandIn(page).inputValue()).toBe('sync --token=••• --all');
+      expect(await textIn(commandIn(page))).toBe('sync --token=••• --all');
       expect(await page.evaluate('JSON.stringify({ ...localStorage, ...sessionStorage })')).not.toContain('abc123');
       await save(page);
-      await page.locator('[data-path="executor_config.command"]:focus').waitFor();
+      await page.locator('[data-path="executor_config.command"]:focus-within').waitFor();
       await page.getByText('Replace ••• with the secret. Secrets are not stored in the browser').first().waitFor();
       await commandIn(page).fill('sync --token=abc123 --all');
       await save(page);
@@ -309,7 +309,7 @@ describe('the job form', needsBrowser, () => {
   it('moves to the first error when the job is saved', async () => {
     await create({ name: 'wrong', retry: { interval: '5m' }, retries: 1 });
     await visit('/ui/jobs/wrong/edit', async (page) => {
-      const focused = (path: string): Promise<void> => page.locator(`[data-path="${path}"]:focus`).waitFor();
+      const focused = (path: string): Promise<void> => page.locator(`[data-path="${path}"]:focus-within`).waitFor();
       await open(page, 'Failures');
       await page.getByLabel('Retry interval').fill('soon');
       for (const section of ['Failures', 'More settings']) await summaryOf(page, section).click();
@@ -410,7 +410,7 @@ describe('the job form', needsBrowser, () => {
   it('keeps working if the YAML contains values of the wrong type', async () => {
     await create({ name: 'mistyped' });
     await visit('/ui/jobs/mistyped/edit', async (page) => {
-      const json = page.getByRole('textbox', { name: 'Job definition as YAML' });
+      const json = yamlIn(page);
       const keys = [
         'schedule',
         'tags',
@@ -466,10 +466,10 @@ describe('the job form', needsBrowser, () => {
     await visit('/ui/jobs/edited/edit', async (page) => {
       await page.getByLabel('Retries', { exact: true }).fill('3');
       await select(page, 'YAML');
-      const json = page.getByRole('textbox', { name: 'Job definition as YAML' });
-      const job = parse(await json.inputValue());
+      const json = yamlIn(page);
+      const job = parse(await textIn(json));
       expect(job).toMatchObject({ retries: 3, owner: 'Data' });
-      expect(await page.locator('.yaml .new').count()).toBe(1);
+      expect(await page.locator('.changed-line').count()).toBe(1);
       await json.fill('{ "name": "edited",');
       await page.getByRole('alert').waitFor();
       await json.fill(JSON.stringify({ ...job, retries: 4, owner: undefined }));
@@ -500,7 +500,7 @@ describe('the job form', needsBrowser, () => {
       await select(page, 'Run a container');
       await page.getByLabel('Image').fill('alpine:3');
       await select(page, 'Run a command');
-      expect(await commandIn(page).inputValue()).toBe('make coffee');
+      expect(await textIn(commandIn(page))).toBe('make coffee');
       await select(page, 'On a schedule');
       await page.getByLabel('Time', { exact: true }).fill('05:00');
       await select(page, 'Manually');
@@ -520,7 +520,7 @@ describe('the job form', needsBrowser, () => {
         await question.waitFor({ state: 'detached' });
         expect(new URL(page.url()).pathname).toBe('/ui/jobs/typed/edit');
       }
-      expect(await commandIn(page).inputValue()).toBe('make coffee');
+      expect(await textIn(commandIn(page))).toBe('make coffee');
       await page.evaluate('history.back()');
       await question.getByRole('button', { name: 'Discard and leave' }).click();
       await page.waitForURL('**/ui/jobs/typed');
@@ -539,7 +539,7 @@ describe('the job form', needsBrowser, () => {
       const reach = async (path: string): Promise<void> => {
         for (let step = 0; step < 20; step += 1) {
           await page.keyboard.press('Tab');
-          if ((await page.evaluate('document.activeElement.dataset.path')) === path) return;
+          if ((await page.evaluate('document.activeElement.closest("[data-path]")?.dataset.path')) === path) return;
         }
         throw new Error(`no field ${path}`);
       };

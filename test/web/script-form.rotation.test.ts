@@ -6,7 +6,7 @@ import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { addChip, commandIn, open, pasteScript, saveAndRun, select } from './support/job-form.ts';
+import { addChip, commandIn, open, pasteScript, saveAndRun, select, textIn, yamlIn } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
 
 describe('scripts in the job form', needsBrowser, () => {
@@ -25,21 +25,68 @@ describe('scripts in the job form', needsBrowser, () => {
 
   it('starts with bash and pipefail in a box that grows, below the name', async () => {
     await visit('/ui/new', async (page) => {
-      await page.getByText('Runs with /usr/bin/env bash').waitFor();
-      expect(await commandIn(page).inputValue()).toBe('#!/usr/bin/env bash\nset -eo pipefail\n\n');
+      await page.getByText('Stops at the first error, also in a pipe').waitFor();
+      expect(await textIn(commandIn(page))).toBe('#!/usr/bin/env bash\nset -eo pipefail\n\n');
       const [name, before] = [await nameIn(page).boundingBox(), await commandIn(page).boundingBox()];
       expect(name?.y).toBeLessThan(before?.y ?? 0);
       await takePicture(page, 'script-new');
       const script = `#!/usr/bin/env python3\n${'print("ding")\n'.repeat(20)}`;
       await pasteScript(page, script);
-      await page.getByText('Runs with /usr/bin/env python3').waitFor();
-      expect(await commandIn(page).inputValue()).toBe(script);
+      await page.getByText('python3', { exact: true }).waitFor();
+      expect(await textIn(commandIn(page))).toBe(script);
       expect((await commandIn(page).boundingBox())?.height).toBeGreaterThan(400);
       expect(await page.getByLabel('Retry interval').isVisible()).toBe(false);
       await commandIn(page).fill('cp a b\necho done');
       await page.getByText('begin it with the line #!/bin/sh -e').waitFor();
       await takePicture(page, 'script-note');
       expect(await barriersOf(page, 'script')).toEqual([]);
+    });
+  });
+
+  it('the editor highlights, indents and undoes, and leaves Tab and shortcuts to the page', async () => {
+    await visit('/ui/new', async (page) => {
+      await pasteScript(page, 'if true; then\n  echo a');
+      await commandIn(page).locator('span').getByText('then', { exact: true }).waitFor();
+      await page.keyboard.press('Enter');
+      await page.keyboard.type('gj?n');
+      expect(await textIn(commandIn(page))).toMatch(/\n {2}echo a\n {2}gj\?n$/);
+      await page.keyboard.press('Control+]');
+      expect(await textIn(commandIn(page))).toMatch(/\n {4}gj\?n$/);
+      await page.keyboard.press('Control+z');
+      expect(await textIn(commandIn(page))).toMatch(/\n {2}gj\?n$/);
+      expect(await page.getByRole('dialog').count()).toBe(0);
+      await page.keyboard.press('Tab');
+      await page.locator('input:focus').waitFor();
+      await page.keyboard.press('Shift+Tab');
+      await page.keyboard.press('Shift+Tab');
+      await page.locator('input[type="radio"]:focus').waitFor();
+    });
+  });
+
+  it('a note stands below its line, in the script and in the YAML view', async () => {
+    await visit('/ui/new', async (page) => {
+      const noted = page.locator('.cm-line:has(+ .line-note)');
+      await commandIn(page).fill('#!/bin/sh -e\ncd /srv\npg_dump shop | gzip > shop.gz\necho done');
+      await page.getByText('the pipe still succeeds').waitFor();
+      expect(await noted.textContent()).toBe('pg_dump shop | gzip > shop.gz');
+      await takePicture(page, 'script-pipe');
+      await select(page, 'YAML');
+      await yamlIn(page).getByText('the pipe still succeeds').waitFor();
+      expect(await noted.textContent()).toBe('  pg_dump shop | gzip > shop.gz');
+    });
+  });
+
+  it('the editor is only loaded with the form', async () => {
+    await create({ name: 'listed-only' });
+    await visit('/ui/jobs', async (page) => {
+      const hasEditor = `Promise.all(performance.getEntriesByType('resource')
+        .filter(({ name }) => name.endsWith('.js'))
+        .map(async ({ name }) => (await (await fetch(name)).text()).includes('cm-scroller')))`;
+      await page.getByRole('link', { name: 'listed-only' }).waitFor();
+      expect(await page.evaluate(hasEditor)).not.toContain(true);
+      await page.keyboard.press('n');
+      await commandIn(page).waitFor();
+      expect(await page.evaluate(hasEditor)).toContain(true);
     });
   });
 
@@ -85,10 +132,10 @@ describe('scripts in the job form', needsBrowser, () => {
       await page.getByText('The line #!/bin/bash -e is ignored').waitFor();
       await takePicture(page, 'script-ignored');
       await page.getByRole('button', { name: 'Edit job' }).click();
-      await page.getByText('Runs with /bin/sh', { exact: true }).waitFor();
+      await page.locator('.code-editor b').getByText('sh', { exact: true }).waitFor();
       await select(page, 'YAML');
-      const yaml = page.getByRole('textbox', { name: 'Job definition as YAML' });
-      await yaml.fill(`${await yaml.inputValue()}owner: Data\n`);
+      const yaml = yamlIn(page);
+      await yaml.fill(`${await textIn(yaml)}owner: Data\n`);
       await takePicture(page, 'script-yaml');
       await select(page, 'Form');
       await save(page, 'stored');
@@ -106,7 +153,7 @@ describe('scripts in the job form', needsBrowser, () => {
   it('the YAML view reads lists and values as a file does', async () => {
     await visit('/ui/new', async (page) => {
       await select(page, 'YAML');
-      const yaml = page.getByRole('textbox', { name: 'Job definition as YAML' });
+      const yaml = yamlIn(page);
       await yaml.fill('name: listed\nnice: 19');
       await page.getByRole('alert').getByText('command: nice -n 19').waitFor();
       await yaml.fill('name: listed\ncommand: [echo, a, b]\ntrigger: {when: {deleted: false}}');

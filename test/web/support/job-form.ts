@@ -1,4 +1,4 @@
-import type { Page } from 'playwright-core';
+import type { Locator, Page } from 'playwright-core';
 
 export const summaryOf = (page: Page, section: string) =>
   page.locator('summary', { has: page.getByText(section, { exact: true }) });
@@ -26,6 +26,15 @@ export async function addChip(page: Page, label: string, text: string): Promise<
 }
 
 export const commandIn = (page: Page) => page.getByRole('textbox', { name: 'Command' });
+
+export const yamlIn = (page: Page) => page.getByRole('textbox', { name: 'Job definition as YAML' });
+
+/** Returns the text of an editor, without its notes. Lines far outside of the window aren't rendered. */
+export async function textIn(editor: Locator): Promise<string> {
+  await editor.waitFor();
+  const lines = await editor.locator('.cm-line').allTextContents();
+  return lines.join('\n');
+}
 
 /** Inserts text at the caret of the script box, as pasting does. */
 export async function pasteScript(page: Page, text: string): Promise<void> {

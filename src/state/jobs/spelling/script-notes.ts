@@ -115,7 +115,7 @@ function ownPathNotes(config: StringMap): readonly string[] {
   return notes;
 }
 
-const stopsAtErrors = /\bset\s+(?:-[a-z]+\s+)*(?:-[a-z]*e|-o\s+errexit)/;
+export const stopsAtErrors = /\bset\s+(?:-[a-z]+\s+)*(?:-[a-z]*e|-o\s+errexit)/;
 
 function errorNote(config: StringMap): string | null {
   const { command = '', shell = '' } = config;

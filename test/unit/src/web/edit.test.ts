@@ -23,7 +23,7 @@ import { gapsIn } from '../../../../src/web/pages/jobs/edit/gaps.ts';
 import { readYaml, writeYaml } from '../../../../src/web/pages/jobs/edit/job-yaml.ts';
 import { newChild } from '../../../../src/web/pages/jobs/edit/new-job.ts';
 import { withValidOffsets } from '../../../../src/web/pages/jobs/edit/parents.ts';
-import { interpreterWords } from '../../../../src/web/pages/jobs/edit/script.ts';
+import { describeScript } from '../../../../src/web/pages/jobs/edit/script.ts';
 import { fieldOf, isErrorOf, plainSentence } from '../../../../src/web/pages/jobs/edit/server-errors.ts';
 import { textWithoutSecrets } from '../../../../src/web/pages/jobs/edit/typed-secrets.ts';
 import { ApiHarness, header, textOf } from '../../../support/api/api-harness.ts';
@@ -241,18 +241,18 @@ describe('the job form', () => {
   });
 
   it.each([
-    ['date', 'Runs without a shell'],
-    ['echo "$PARAM_X"', 'Runs with /bin/sh'],
-    ['tar cf backup-$(date +%F) .', 'Runs with /bin/sh'],
-    ['#!/bin/bash -e\nfalse', 'Runs with /bin/bash -e'],
-    ['#!/usr/bin/env python3\nprint(1)', 'Runs with /usr/bin/env python3'],
-  ])('the script %j means the same as in a file, whatever stood there before', (script, words) => {
+    ['date', ''],
+    ['echo "$PARAM_X"', 'sh'],
+    ['tar cf backup-$(date +%F) .', 'sh'],
+    ['#!/bin/bash -e\nfalse', 'bash'],
+    ['#!/usr/bin/env python3\nprint(1)', 'python3'],
+  ])('the script %j means the same as in a file, whatever stood there before', (script, program) => {
     const [inFile = {}] = jobsInText(JSON.stringify({ script, cwd: '/srv' }), true);
     for (const before of ['ls', 'ls *', '#!/usr/bin/perl\n1']) {
       const [draft = {}] = jobsInText(JSON.stringify({ script: before, cwd: '/srv' }), true);
       expect(withScript(draft, script, chosenShellOf(draft)).job).toEqual(inFile);
     }
-    expect(interpreterWords(inFile)).toBe(words);
+    expect(describeScript(inFile).program).toBe(program);
   });
 
   it.each(['true', 'false', 'bash'])('editing a script keeps the chosen shell %s', (shell) => {

@@ -1,6 +1,7 @@
 import { afterAll, expect, it } from 'vitest';
 import { createClosingLines } from '../../../../actors/executor/core/tracked-executions.ts';
-import { hasCommands, scriptStart, withoutSecondStart } from '../../../../src/web/pages/jobs/edit/script.ts';
+import { readJob } from '../../../../src/state/jobs/spelling/read-job.ts';
+import { describeScript, hasCommands, scriptStart, withoutSecondStart } from '../../../../src/web/pages/jobs/edit/script.ts';
 import { ShellJobs, scriptConfig } from '../../../support/processes/shell-jobs.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
@@ -40,4 +41,15 @@ it('the proposed lines alone are not a command', () => {
 
 it('a pasted script with a #! line replaces the proposed lines', () => {
   expect(withoutSecondStart(`${scriptStart}#!/bin/zsh\ndate`)).toBe('#!/bin/zsh\ndate');
+});
+
+it.each([
+  [`${scriptStart}dump | gzip`, 'Stops at the first error, also in a pipe', false],
+  ['#!/bin/sh -e\ndump | gzip', 'Stops at the first error, but not in a pipe', true],
+  ['#!/bin/sh -e\ndump || echo "a | b"', 'Stops at the first error, but not in a pipe', false],
+  ['#!/bin/bash\n# set -e\ndump\nupload', 'Only the last command decides the result', true],
+  ['echo "$HOME"', 'Only the last command decides the result', false],
+  ['date', 'Runs without a shell', false],
+])('the line below the script %j says: %s', (script, words, isRisky) => {
+  expect(describeScript(readJob({ script }).job)).toMatchObject({ words, isRisky });
 });

@@ -56,7 +56,7 @@ export function ActionFields({ form, children }: { readonly form: JobForm; reado
           The job requests a secret URL whenever it runs. You get this URL after saving. A missing ping is a failure.
         </p>
       )}
-      <div className={executor === 'shell' ? 'fields sole' : 'fields'}>
+      <div className="fields">
         {(mainFieldsOf(form.draft) ?? otherFields).map((field) =>
           field === commandField ? (
             <ScriptField key={field.path} form={form} />

@@ -101,7 +101,6 @@ function Control({ field, form, attributes }: ControlProps) {
     case 'area':
       return (
         <textarea
-          ref={moveCaretToEnd}
           className="input code growing"
           rows={Math.max(3, value.split('\n').length)}
           autoCapitalize="off"
@@ -161,10 +160,6 @@ function Control({ field, form, attributes }: ControlProps) {
       );
   }
 }
-
-/** Otherwise, text that is typed after the Tab key would stand before the `#!` line. */
-const moveCaretToEnd: RefCallback<HTMLTextAreaElement> = (area) =>
-  area?.setSelectionRange(area.value.length, area.value.length);
 
 /** Converts a time to the browser's time zone, in the format of `datetime-local`. */
 function localTime(text: string): string {

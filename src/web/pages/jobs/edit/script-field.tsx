@@ -1,17 +1,47 @@
+import { Icon } from '../../../components/icon.tsx';
+import { capital } from '../../../format/formats.ts';
+import { CodeEditor } from './code/code-editor.tsx';
+import type { LineMark } from './code/marks.ts';
 import { textAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import { commandField, shellField } from './fields.ts';
-import { interpreterWords, withoutSecondStart } from './script.ts';
+import { lineOfNote } from './note-lines.ts';
+import { FieldError } from './parts.tsx';
+import { describeScript, withoutSecondStart } from './script.ts';
 import type { JobForm } from './use-form.ts';
+import { WarningList } from './warnings.tsx';
 
-/** The box for the command or script of a job. Below it stands the program that will run it. */
+/** The editor for the command or script of a job. Its last line says what runs the script, and how it treats errors. */
 export function ScriptField({ form }: { readonly form: JobForm }) {
-  const set = (_: string, script: unknown): void => form.setScript(withoutSecondStart(String(script)), form.shell);
-  const isEmpty = textAt(form.draft, commandField.path) === '';
+  const { path, label } = commandField;
+  const { draft, notes = [], warnings } = form;
+  const { program, language, words, isRisky } = describeScript(draft);
+  const marks = notes
+    .filter(({ field }) => field === path)
+    .map((note): LineMark => ({ type: 'note', line: lineOfNote(note, draft, 'form'), text: capital(note.text) }));
+  const error = form.errorAt(path);
   return (
-    <FieldView field={commandField} form={{ ...form, set }}>
-      {!isEmpty && <p className="one-line">{interpreterWords(form.draft)}</p>}
-    </FieldView>
+    <div className="field whole script">
+      {draft.executor !== 'shell' && <span className="label">{label}</span>}
+      <CodeEditor
+        label={label}
+        path={path}
+        language={language}
+        value={textAt(draft, path)}
+        onChange={(script) => form.setScript(withoutSecondStart(script), form.shell)}
+        onBlur={() => form.leave(path)}
+        marks={marks}
+        error={error}
+      >
+        {program !== '' && <b>{program}</b>}
+        <span className={isRisky ? 'state late wraps' : undefined}>
+          {isRisky && <Icon name="warning" />}
+          {words}
+        </span>
+      </CodeEditor>
+      <FieldError>{error}</FieldError>
+      <WarningList list={warnings.filter((warning) => warning.path === path)} />
+    </div>
   );
 }
 

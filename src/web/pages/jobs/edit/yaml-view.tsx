@@ -1,7 +1,11 @@
 import { useState } from 'react';
 import { scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { Icon } from '../../../components/icon.tsx';
-import { capital } from '../../../format/formats.ts';
+import { capital, countText } from '../../../format/formats.ts';
+import { CodeEditor } from './code/code-editor.tsx';
+import type { LineMark } from './code/marks.ts';
+import { yamlLineOfNote } from './note-lines.ts';
+import { Line } from './parts.tsx';
 import type { Draft } from './draft.ts';
 import type { Warning } from './form-state.ts';
 import { readYaml, writeYaml } from './job-yaml.ts';
@@ -41,43 +45,38 @@ export default function YamlView({ base, draft, warnings, replace, broken, setBr
     setTyped({ text: next, draft: job });
     replace(job);
   };
+  const notes = scriptNotes(read.job, 'file').map(
+    (note): LineMark => ({ type: 'note', line: yamlLineOfNote(note, read.job, text), text: capital(note.text) }),
+  );
+  const marks = [...changedLines(text, base), ...errorLines(read.problems), ...notes];
   return (
-    <div className="field">
-      <div className="yaml">
-        <ol aria-hidden="true">
-          {linesOf(text, base).map(({ number, isChanged }) => (
-            <li key={number} className={isChanged ? 'new' : ''} />
-          ))}
-        </ol>
-        <textarea
-          className="input code"
-          aria-label="Job definition as YAML"
-          aria-invalid={error !== null || undefined}
-          spellCheck={false}
-          rows={Math.max(16, text.split('\n').length + 1)}
-          value={text}
-          onChange={({ target }) => change(target.value)}
-        />
+    <Line label="Definition">
+      <div className="field">
+        <CodeEditor label="Job definition as YAML" language="yaml" value={text} onChange={change} marks={marks} error={error}>
+          <b>YAML</b>
+          {error === null ? 'The same keys as in a job file' : countText(read.problems.length, 'error')}
+        </CodeEditor>
+        {error !== null && (
+          <p className="error lines" role="alert">
+            <Icon name="failed" />
+            <span>{error}</span>
+          </p>
+        )}
+        <WarningList list={[...new Map(allWarnings.map((one) => [one.message, one])).values()]} />
+        <NoteList texts={read.notes} />
       </div>
-      {error !== null && (
-        <p className="error lines" role="alert">
-          <Icon name="failed" />
-          <span>{error}</span>
-        </p>
-      )}
-      <WarningList list={[...new Map(allWarnings.map((one) => [one.message, one])).values()]} />
-      <NoteList texts={[...read.notes, ...scriptNotes(read.job, 'file').map((note) => note.text)]} />
-      <p className="quiet">The text means the same as in a job file. Changes are also applied to the form.</p>
-    </div>
+    </Line>
   );
 }
 
-interface Line {
-  readonly number: number;
-  readonly isChanged: boolean;
+function changedLines(text: string, base: Draft | null): readonly LineMark[] {
+  if (base === null) return [];
+  const saved = new Set(writeYaml(base).split('\n'));
+  return text.split('\n').flatMap((line, at) => (saved.has(line) ? [] : { type: 'changed', line: at + 1 }));
 }
 
-function linesOf(text: string, base: Draft | null): readonly Line[] {
-  const saved = base === null ? null : new Set(writeYaml(base).split('\n'));
-  return text.split('\n').map((line, at) => ({ number: at + 1, isChanged: saved !== null && !saved.has(line) }));
-}
+const errorLines = (problems: readonly string[]): readonly LineMark[] =>
+  problems.flatMap((problem) => {
+    const line = /^Line (\d+):/.exec(problem)?.[1];
+    return line === undefined ? [] : { type: 'error', line: Number(line) };
+  });

@@ -1,0 +1,111 @@
+import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
+import { indentOnInput, StreamLanguage } from '@codemirror/language';
+import { python } from '@codemirror/legacy-modes/mode/python';
+import { shell } from '@codemirror/legacy-modes/mode/shell';
+import { yaml } from '@codemirror/legacy-modes/mode/yaml';
+import { Annotation, Compartment, type Extension } from '@codemirror/state';
+import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
+import { type KeyboardEvent, type ReactNode, useEffectEvent, useLayoutEffect, useRef } from 'react';
+import { type LineMark, lineMarks, setMarks } from './marks.ts';
+import { theme } from './theme.ts';
+
+const languages = {
+  shell: StreamLanguage.define(shell),
+  python: StreamLanguage.define(python),
+  yaml: StreamLanguage.define(yaml),
+  other: [],
+} as const;
+
+export type Language = keyof typeof languages;
+
+interface Props {
+  readonly label: string;
+  readonly language: Language;
+  readonly value: string;
+  readonly onChange: (text: string) => void;
+  readonly onBlur?: () => void;
+  readonly marks: readonly LineMark[];
+  readonly error: string | null;
+  /** Path of the setting in the job's JSON, by which the form finds the field of an error. */
+  readonly path?: string;
+  /** The line below the text. */
+  readonly children: ReactNode;
+}
+
+/** Ctrl Enter submits the form. Tab has no binding, so it always moves to the next field. */
+const keys = keymap.of([...defaultKeymap.filter(({ key }) => key !== 'Mod-Enter'), ...historyKeymap]);
+
+const basics = [lineNumbers(), highlightSpecialChars(), history(), indentOnInput(), keys, lineMarks, theme];
+
+/** The extensions that depend on the props. */
+const configurable = new Compartment();
+
+/** Marks a change that the form has made, so that it isn't reported back. */
+const fromForm = Annotation.define<true>();
+
+function extensionsFor({ label, language, marks, error }: Props): Extension {
+  const notes = marks.flatMap((mark) => (mark.type === 'note' ? `Line ${mark.line}: ${mark.text}` : []));
+  const attributes = {
+    'aria-label': label,
+    // An ID in aria-describedby can't refer to an element outside of the shadow root.
+    'aria-description': [error ?? [], notes].flat().join('. '),
+    ...(error === null ? {} : { 'aria-invalid': 'true' }),
+    tabindex: '0',
+  };
+  return [languages[language], EditorView.contentAttributes.of(attributes)];
+}
+
+/** Outside of the shadow root, a letter doesn't seem to be typed into a field, and would act as a shortcut. */
+function keepLetters(event: KeyboardEvent): void {
+  if (!event.ctrlKey && !event.metaKey) event.stopPropagation();
+}
+
+/** An editor for scripts and YAML. */
+export function CodeEditor(props: Props) {
+  const { value, onChange, onBlur, marks, error, path, children } = props;
+  const host = useRef<HTMLDivElement>(null);
+  const editor = useRef<EditorView>(null);
+  const report = useEffectEvent(onChange);
+  const create = useEffectEvent((root: ShadowRoot): EditorView => {
+    const listener = EditorView.updateListener.of(({ docChanged, transactions, state }) => {
+      if (docChanged && !transactions.some((one) => one.annotation(fromForm))) report(state.doc.toString());
+    });
+    const view = new EditorView({ doc: value, extensions: [basics, configurable.of([]), listener], parent: root, root });
+    // Otherwise, text that is typed after the Tab key would stand before the `#!` line.
+    view.dispatch({ selection: { anchor: view.state.doc.length } });
+    return view;
+  });
+  useLayoutEffect(() => {
+    if (host.current === null) return;
+    // In a document, CodeMirror adds a <style> element, which the Content-Security-Policy forbids. In a shadow root, it
+    // uses a constructed style sheet.
+    const view = create(host.current.shadowRoot ?? host.current.attachShadow({ mode: 'open' }));
+    editor.current = view;
+    return () => view.destroy();
+  }, []);
+  useLayoutEffect(() => {
+    const view = editor.current;
+    if (view === null) return;
+    const text = view.state.toText(value);
+    const replacement = { changes: { from: 0, to: view.state.doc.length, insert: text }, selection: { anchor: text.length } };
+    view.dispatch({
+      ...(text.eq(view.state.doc) ? {} : replacement),
+      effects: [setMarks.of(marks), configurable.reconfigure(extensionsFor(props))],
+      annotations: fromForm.of(true),
+    });
+  });
+  return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: these events come from the text box inside of it.
+    <div
+      className={error === null ? 'code-editor' : 'code-editor invalid'}
+      data-path={path}
+      tabIndex={-1}
+      onFocus={({ target, currentTarget }) => target === currentTarget && editor.current?.focus()}
+      onBlur={({ target, currentTarget }) => target !== currentTarget && onBlur?.()}
+      onKeyDown={keepLetters}
+    >
+      <div ref={host} />
+      <p>{children}</p>
+    </div>
+  );
+}
