@@ -121,7 +121,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
   it('the failure of a job from the form arrives, and its pages show who is notified', async () => {
     await visit('/ui/jobs', async (page) => {
       await createJob(page, 'export', 'echo "error: disk full"; exit 3');
-      await page.getByPlaceholder('the default recipients: Channel ops').scrollIntoViewIfNeeded();
+      await page.getByText('Default: Channel ops').scrollIntoViewIfNeeded();
       await takePicture(page, 'alerts-form');
       await saveAndRun(page, 'export');
       await arrival(/^\*export\* failed on n0 .*disk full/);
@@ -137,7 +137,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
   it('a missing ping arrives', async () => {
     await visit('/ui/new', async (page) => {
       await page.getByLabel('Name', { exact: true }).fill('nas');
-      await select(page, 'Watch something that runs elsewhere');
+      await select(page, 'Watch a job elsewhere');
       await page.getByLabel('Grace time').fill('2 s');
       await fillCron(page, '*/5 * * * * *');
       await page.getByRole('button', { name: 'Create job' }).click();

@@ -7,7 +7,7 @@ import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { askedLook, needsBrowser, showAs } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { addChip, commandIn, fillCron, open, select, summaryOf, textIn, yamlIn } from './support/job-form.ts';
+import { addChip, addRecipient, addRow, commandIn, fillCron, open, select, summaryOf, textIn, yamlIn } from './support/job-form.ts';
 import { takeAllLooks } from './support/pictures.ts';
 
 describe('the job form', needsBrowser, () => {
@@ -43,7 +43,7 @@ describe('the job form', needsBrowser, () => {
       await page.getByLabel('Time zone').selectOption('Asia/Tokyo');
       await addChip(page, 'Add calendar', 'holidays');
       await page.getByText('Weekly on Thu and Fri at 08:15 and 17:15').waitFor();
-      await page.getByText('Cron expression 15 8,17 * * 4,5').waitFor();
+      expect(await page.getByLabel('Cron expression').inputValue()).toBe('15 8,17 * * 4,5');
       await commandIn(page).fill('true');
       await save(page);
       await page.waitForURL('**/ui/jobs/weekly-report');
@@ -59,9 +59,8 @@ describe('the job form', needsBrowser, () => {
     await create({ name: 'careful', retries: 2 });
     await visit('/ui/new', async (page) => {
       await page.getByText('Where?').waitFor();
-      const rows = page.locator('.form > .line > .label, .form summary > b').filter({ visible: true });
+      const rows = page.locator('.form h2').filter({ visible: true });
       expect(await rows.allTextContents()).toEqual([
-        'Name',
         'What should happen?',
         'When?',
         'Where?',
@@ -74,10 +73,9 @@ describe('the job form', needsBrowser, () => {
       expect(await page.getByLabel('Image').inputValue()).toBe('alpine:3');
       await page.goto('/ui/jobs/careful/edit');
       await page.getByLabel('Retries', { exact: true }).waitFor();
-      expect(await page.getByLabel('If the previous run is active').isVisible()).toBe(false);
-      await open(page, 'Limits');
+      expect(await page.getByLabel('Pool').isVisible()).toBe(false);
       expect(await page.getByLabel('Queue limit').count()).toBe(0);
-      await page.getByLabel('If the previous run is active').selectOption('Queue the new run');
+      await page.getByLabel('Overlap').selectOption('Queue the new run');
       await page.getByLabel('Queue limit').waitFor();
     });
   });
@@ -90,8 +88,9 @@ describe('the job form', needsBrowser, () => {
       await page.getByRole('radio', { name: 'Minutes', checked: true }).waitFor();
       await page.getByLabel('Every', { exact: true }).selectOption('15 minutes');
       await page.getByLabel('Name', { exact: true }).fill('pinged');
+      await open(page, 'History and labels');
       await page.getByLabel("Owner's email").fill('ops@example.com');
-      await open(page, 'Further alerts');
+      await open(page, 'Deadlines');
       await page.getByLabel('A run takes longer than').pressSequentially('10 min');
       await page.getByLabel('No success for').fill('1 day 2 h');
       await open(page, 'Parameters');
@@ -160,8 +159,8 @@ describe('the job form', needsBrowser, () => {
   it('creates jobs that run on one node by default', async () => {
     await visit('/ui/new', async (page) => {
       await page.getByLabel('Name', { exact: true }).fill('placed');
-      await page.getByText('2 nodes match').click();
-      await page.getByText('agent-1, n0', { exact: true }).waitFor();
+      await page.getByText('Matches 2 of 2 nodes').waitFor();
+      expect(await page.locator('.matching-nodes > span').allTextContents()).toEqual(['agent-1', 'n0']);
       await select(page, 'Manually');
       await commandIn(page).fill('true');
       await save(page);
@@ -170,15 +169,15 @@ describe('the job form', needsBrowser, () => {
       expect((await runOn('placed')).length).toBe(1);
 
       await page.goto('/ui/jobs/placed/edit');
-      await select(page, 'Every matching node');
+      await select(page, 'On all, together');
       await save(page);
       await page.waitForURL('**/ui/jobs/placed');
       await page.getByText('Every matching node').waitFor();
       expect(await runOn('placed')).toEqual(['agent-1', 'n0']);
 
       await page.goto('/ui/jobs/placed/edit');
-      await addChip(page, 'Add tag', 'role=gpu');
-      await page.getByText('1 node matches').waitFor();
+      await addRow(page, 'Add condition', 'role', 'gpu');
+      await page.getByText('Matches 1 of 2 nodes').waitFor();
       await save(page);
       await page.waitForURL('**/ui/jobs/placed');
       await page.getByText('role=gpu').waitFor();
@@ -193,8 +192,8 @@ describe('the job form', needsBrowser, () => {
       expect((await node().request({ method: 'PUT', path: '/v1/settings', body })).status).toBe(200);
     };
     for (const [rule, words, nodes] of [
-      ['all', 'Every matching node', 2],
-      ['one', 'One node', 1],
+      ['all', 'On all, together', 2],
+      ['one', 'On one node', 1],
     ] as const) {
       await set(rule);
       await visit('/ui/jobs/untagged/edit', async (page) => {
@@ -209,7 +208,7 @@ describe('the job form', needsBrowser, () => {
     await visit('/ui/new', async (page) => {
       await page.getByLabel('Name', { exact: true }).fill('incomplete');
       for (const [action, missing] of [
-        ['Run a command', 'Enter a command'],
+        ['Run a script', 'Enter a command'],
         ['Call a URL', 'Enter a URL'],
         ['Run a container', 'Enter an image'],
       ] as const) {
@@ -243,7 +242,7 @@ describe('the job form', needsBrowser, () => {
       await page.reload();
       await restore(page);
       expect(await page.getByLabel('URL', { exact: true }).inputValue()).toBe('http://127.0.0.1:9/');
-      await select(page, 'Run a command');
+      await select(page, 'Run a script');
       expect(await textIn(commandIn(page))).toBe('make coffee');
       await select(page, 'YAML');
       const json = yamlIn(page);
@@ -312,7 +311,7 @@ describe('the job form', needsBrowser, () => {
       const focused = (path: string): Promise<void> => page.locator(`[data-path="${path}"]:focus-within`).waitFor();
       await open(page, 'Failures');
       await page.getByLabel('Retry interval').fill('soon');
-      for (const section of ['Failures', 'More settings']) await summaryOf(page, section).click();
+      await summaryOf(page, 'Failures').click();
       await commandIn(page).fill('');
       await select(page, 'On a schedule');
       await select(page, 'Weekly');
@@ -366,6 +365,7 @@ describe('the job form', needsBrowser, () => {
       await page.getByLabel('Time', { exact: true }).fill('3am');
       await select(page, 'Call a URL');
       await page.getByText('Enter a time such as 09:00').first().waitFor();
+      await page.getByRole('button', { name: 'Add header' }).click();
       await page.locator(`datalist option[value="Bearer \${secret.shop-token}"]`).waitFor({ state: 'attached' });
       expect(await page.getByText(/not a valid/).count()).toBe(0);
       await page.getByLabel('Time', { exact: true }).fill('03:00');
@@ -375,6 +375,41 @@ describe('the job form', needsBrowser, () => {
       await page.waitForURL('**/ui/jobs/nightly-backup');
     });
     expect(await get('/v1/jobs/nightly-backup')).toMatchObject({ displayname: 'Nightly Backup' });
+  });
+
+  it('Enter completes the name of a parent if only one job matches', async () => {
+    await create({ name: 'db-backup' }, { name: 'db-check' }, { name: 'follower' });
+    await visit('/ui/jobs/follower/edit', async (page) => {
+      await select(page, 'After other jobs');
+      await addChip(page, 'Add job', 'db-');
+      await page.getByRole('button', { name: 'Remove db-', exact: true }).click();
+      await addChip(page, 'Add job', 'db-b');
+      await page.getByRole('button', { name: 'Remove db-backup' }).waitFor();
+      await save(page);
+      await page.waitForURL('**/ui/jobs/follower');
+    });
+    expect(await get('/v1/jobs/follower')).toMatchObject({ parent_job: 'db-backup' });
+  });
+
+  it('a description, another event and a number of nodes are added to the settings that the job has', async () => {
+    await create({ name: 'described', metadata: { ticket: '42' }, tags: { role: 'gpu:1' }, run_timeout: '1h' });
+    await visit('/ui/jobs/described/edit', async (page) => {
+      await page.getByLabel('Description').fill('Trains the model');
+      expect(await page.getByLabel('Metadata').inputValue()).toBe('ticket=42');
+      await page.getByLabel('Metadata').fill('ticket=43');
+      await page.getByLabel('A run starts more than 10 s late').check();
+      await select(page, 'On several');
+      await page.getByLabel('Number of nodes').clear();
+      await page.keyboard.type('12');
+      await save(page);
+      await page.waitForURL('**/ui/jobs/described');
+    });
+    expect(await get('/v1/jobs/described')).toMatchObject({
+      metadata: { description: 'Trains the model', ticket: '43' },
+      notify: { on: expect.arrayContaining(['failure', 'recovery', 'late']) },
+      tags: { role: 'gpu:12' },
+      run_timeout: '1h',
+    });
   });
 
   it('the job form is submitted with Ctrl Enter', async () => {
@@ -427,7 +462,7 @@ describe('the job form', needsBrowser, () => {
         const values = Object.fromEntries(keys.map((key) => [key, wrong]));
         await json.fill(JSON.stringify({ name: 'mistyped', executor: 'shell', ...values }));
         await select(page, 'Form');
-        await page.getByRole('radio', { name: 'One node' }).waitFor();
+        await page.getByRole('radio', { name: 'On one node' }).waitFor();
       }
     });
   });
@@ -441,11 +476,11 @@ describe('the job form', needsBrowser, () => {
       await page.getByText('Limit: 3 concurrent attempts across all jobs in this pool').waitFor();
       await page.getByLabel('Node selection').selectOption('Same node while it is up');
       await page.getByLabel('Retry on another node').check();
-      await page.getByLabel('Recipients, one per line').fill('nobody');
+      await addRecipient(page, 'nobody');
       await page.getByRole('group', { name: 'Alert when' }).getByLabel('the job succeeds again').check();
-      await page.getByLabel('Recipients, one per line').blur();
       await page.getByText(/^"Recipients": /).waitFor();
-      await page.getByLabel('Recipients, one per line').fill('me@example.com\nwebhook:http://127.0.0.1:9/a,b\n');
+      await addRecipient(page, 'me@example.com webhook:http://127.0.0.1:9/a,b');
+      await page.getByRole('button', { name: 'Remove nobody' }).click();
       await page.getByText(/^"Recipients": /).waitFor({ state: 'detached' });
       await page.keyboard.press('Control+Enter');
       await page.waitForURL('**/ui/jobs/copies');
@@ -499,7 +534,7 @@ describe('the job form', needsBrowser, () => {
       await page.getByLabel('URL', { exact: true }).fill('http://127.0.0.1:9/');
       await select(page, 'Run a container');
       await page.getByLabel('Image').fill('alpine:3');
-      await select(page, 'Run a command');
+      await select(page, 'Run a script');
       expect(await textIn(commandIn(page))).toBe('make coffee');
       await select(page, 'On a schedule');
       await page.getByLabel('Time', { exact: true }).fill('05:00');
@@ -552,11 +587,8 @@ describe('the job form', needsBrowser, () => {
       await page.waitForURL('**/ui/jobs/typed-by-keys');
 
       await page.goto('/ui/jobs/typed-by-keys/edit');
-      await open(page, 'Environment');
-      await page.getByLabel('Variables, name 1').fill('STAGE');
-      await page.getByLabel('Variables, value 1').fill('a,b');
-      await page.getByLabel('Variables, name 2').fill('B');
-      await page.getByText('2 variables').last().waitFor();
+      await addRow(page, 'Add variable', 'STAGE', 'a,b');
+      await addRow(page, 'Add variable', 'B', '');
       await page.keyboard.press('Control+Enter');
       await page.waitForURL('**/ui/jobs/typed-by-keys');
     });

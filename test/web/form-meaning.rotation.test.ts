@@ -21,7 +21,7 @@ describe('a job means the same in the form as in a file', needsBrowser, () => {
       ['stored', '60s'],
     ] as const)
       await visit(`/ui/jobs/${job}/edit`, async (page) => {
-        await open(page, 'Dates, outages');
+        await open(page, 'Dates and outages');
         await page.getByText('"default" is half the time to the next run').waitFor();
         await page.getByLabel('Runs missed during an outage').selectOption('once');
         expect((await save(page, job)).catchup).toMatchObject({ policy: 'once', window });

@@ -30,11 +30,11 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
     async () => {
       await visit('/ui/new', async (page) => {
         await page.getByLabel('Retries', { exact: true }).fill('2');
-        await select(page, 'Watch something that runs elsewhere');
-        await select(page, 'Run a command');
+        await select(page, 'Watch a job elsewhere');
+        await select(page, 'Run a script');
         expect(await page.getByLabel('Retries', { exact: true }).inputValue()).toBe('2');
         await select(page, 'Manually');
-        await select(page, 'Watch something that runs elsewhere');
+        await select(page, 'Watch a job elsewhere');
         await page.getByLabel('Grace time').fill('5 min');
         await page.getByLabel('Only accept POST').check();
         await page.getByLabel('Name', { exact: true }).fill('nas');

@@ -61,7 +61,7 @@ describe('the table of nodes', needsBrowser, () => {
     writeFileSync(flag(), '');
     await create({ name: 'own', ...failing() });
     await visit('/ui/jobs/own/edit', async (page) => {
-      await page.getByLabel('On each node, independently').check();
+      await page.getByRole('radio', { name: 'On each, independently' }).press('Space');
       await page.getByRole('button', { name: 'Save changes' }).click();
       await page.getByRole('button', { name: 'No result yet' }).waitFor();
       await expect.poll(() => totalsOf('own')).toMatchObject({ nodes: 2 });

@@ -72,7 +72,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await page.getByLabel('Owner', { exact: true }).fill('Ann');
     expect((await asAdmin('DELETE', '/v1/tokens/ann')).status).toBe(200);
     // The next request shows the login. The preview of the change may have sent one already, which blocks real clicks.
-    await page.getByText('Save changes').dispatchEvent('click');
+    await page.locator('.save-bar [type=submit]').dispatchEvent('click');
     await logIn(await tokenFor('ann2', 'operator'));
     await login.waitFor({ state: 'detached' });
     expect(await page.getByLabel('Owner', { exact: true }).inputValue()).toBe('Ann');

@@ -6,7 +6,7 @@ import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { addChip, commandIn, open, pasteScript, saveAndRun, select, textIn, yamlIn } from './support/job-form.ts';
+import { addRow, commandIn, pasteScript, saveAndRun, select, textIn, yamlIn } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
 
 describe('scripts in the job form', needsBrowser, () => {
@@ -96,11 +96,11 @@ describe('scripts in the job form', needsBrowser, () => {
     await visit('/ui/new', async (page) => {
       await nameIn(page).fill('live');
       await commandIn(page).fill(`echo "length \${#PROD_DB}"; until [ -e ${gate} ]; do sleep 0.1; done`);
-      await page.getByText('On n0, the only node').waitFor();
-      await page.getByRole('button', { name: 'Choose nodes…' }).click();
-      await page.getByLabel('Node', { exact: true }).selectOption('n0');
-      await open(page, 'Environment');
-      await page.getByLabel('Add a secret').selectOption('prod-db');
+      await addRow(page, 'Add condition', 'node', 'n0');
+      await page.getByText('Matches 1 of 1 node').waitFor();
+      await addRow(page, 'Add secret', '', 'prod-db');
+      for (const value of ['n0', 'prod-db'])
+        await page.locator(`datalist option[value="${value}"]`).waitFor({ state: 'attached' });
       await takePicture(page, 'script-secrets');
       await saveAndRun(page, 'live');
       await page.getByText('length 13', { exact: true }).waitFor();
@@ -108,20 +108,19 @@ describe('scripts in the job form', needsBrowser, () => {
       writeFileSync(gate, '');
       await page.getByRole('heading').getByText('Succeeded').waitFor();
     });
-    expect(await get('/v1/jobs/live')).toMatchObject({ tags: { node: 'n0' }, env_secrets: { PROD_DB: 'prod-db' } });
+    expect(await get('/v1/jobs/live')).toMatchObject({ tags: { node: 'n0:1' }, env_secrets: { PROD_DB: 'prod-db' } });
   });
 
   it('Save and run says why a saved job was not run, and a typed name selects a host', async () => {
     await visit('/ui/new', async (page) => {
       await nameIn(page).fill('nowhere');
       await commandIn(page).fill('date');
-      await page.getByRole('button', { name: 'Choose nodes…' }).click();
-      await addChip(page, 'Add tag', 'web1');
+      await addRow(page, 'Add condition', 'node', 'web1');
       await page.getByRole('button', { name: 'Save and run' }).click();
       await page.getByRole('alert').getByText('Saved, but not run.').waitFor();
       await takePicture(page, 'script-not-run');
     });
-    expect((await get('/v1/jobs/nowhere')).tags).toEqual({ node: 'web1' });
+    expect((await get('/v1/jobs/nowhere')).tags).toEqual({ node: 'web1:1' });
   });
 
   it('a stored #! line is ignored until the script is edited, and the page of the job says so', async () => {
@@ -206,7 +205,7 @@ describe('scripts in the job form', needsBrowser, () => {
     await visit('/ui/new?from=chatty', async (page) => {
       await save(page, 'chatty-copy');
       await page.goto('/ui/jobs/chatty-copy/edit');
-      await page.getByLabel('Recipients, one per line').fill('slack:http://127.0.0.1:9/***');
+      await page.getByRole('button', { name: /^Remove Slack/ }).first().click();
       await page.getByRole('button', { name: 'Save changes' }).click();
       await page.getByText('several stored ones look the same. Enter the value itself.').first().waitFor();
     });

@@ -147,7 +147,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
   walk('a heartbeat and its form', 'new', async (page, look) => {
     await select(page, 'By a webhook');
     await look('new webhook');
-    await select(page, 'Watch something that runs elsewhere');
+    await select(page, 'Watch a job elsewhere');
     await look('new heartbeat');
     await page.getByLabel('Name', { exact: true }).fill('nas-backup');
     await page.getByRole('button', { name: 'Create job' }).click();
@@ -268,7 +268,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
       await select(page, kind);
       await look(`new ${kind}`);
     }
-    for (const kind of ['Run a container', 'Other', 'Run a command', 'Call a URL']) {
+    for (const kind of ['Run a container', 'Other', 'Run a script', 'Call a URL']) {
       await select(page, kind);
       const closed = page.locator('details:not([open]) > summary');
       while ((await closed.count()) > 0) await closed.first().click();

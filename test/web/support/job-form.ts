@@ -5,8 +5,8 @@ export const summaryOf = (page: Page, section: string) =>
 
 /** Opens a section under "More settings", unless it is already open. */
 export async function open(page: Page, section: string): Promise<void> {
-  for (const summary of [summaryOf(page, 'More settings'), summaryOf(page, section)])
-    if ((await summary.locator('..').getAttribute('open')) === null) await summary.click();
+  const summary = summaryOf(page, section);
+  if ((await summary.locator('..').getAttribute('open')) === null) await summary.click();
 }
 
 /** Selects one of several options that are next to each other, such as "Weekly". */
@@ -18,10 +18,23 @@ export async function fillCron(page: Page, text: string): Promise<void> {
   await page.getByRole('textbox', { name: 'Cron expression' }).fill(text);
 }
 
-/** Adds a value to a list of chips, for example with "Add tag". */
+/** Adds a value to a list of chips, for example with "Add job". */
 export async function addChip(page: Page, label: string, text: string): Promise<void> {
   await page.getByRole('button', { name: label }).click();
   await page.getByLabel(label).fill(text);
+  await page.keyboard.press('Enter');
+}
+
+/** Adds a row to the variables, the secrets, the headers or the conditions. An empty name is left untouched. */
+export async function addRow(page: Page, button: string, name: string, value: string): Promise<void> {
+  await page.getByRole('button', { name: button }).click();
+  await page.keyboard.type(name);
+  await page.keyboard.press('Tab');
+  await page.keyboard.type(value);
+}
+
+export async function addRecipient(page: Page, text: string): Promise<void> {
+  await page.getByRole('combobox', { name: /^(?:Default r|R)ecipients$/ }).fill(text);
   await page.keyboard.press('Enter');
 }
 

@@ -173,12 +173,12 @@ describe('the job form', () => {
   });
 
   it.each([
-    ['Environment', { executor_config: { shell: 'bash', cwd: '/srv', su: 'jobs' } }, 'With bash, in /srv, as jobs'],
+    ['Process', { executor_config: { shell: 'bash', su: 'jobs' } }, 'With bash, as jobs'],
     ['Failures', { retry: { interval: '10m' }, on_lost: 'rerun' }, '10m apart, rerun if the node fails'],
-    ['Limits', { concurrency: 'forbid' }, 'No overlapping runs'],
+    ['Overlap', { concurrency: 'forbid' }, 'No overlapping runs'],
     ['Parameters', { params: [{ name: 'since' }, { name: 'model' }] }, 'since, model'],
-    ['Environment', { executor_config: { env: 'A=1,B=2' }, env_secrets: { C: 'c' } }, '2 variables, 1 secret'],
-    ['Output, labels', { metadata: { a: 'b' } }, 'a=b'],
+    ['Variables and secrets', { executor_config: { env: 'A=1,B=2' }, env_secrets: { C: 'c' } }, '2 variables, 1 secret'],
+    ['History and labels', { metadata: { a: 'b' } }, 'a=b'],
   ])('summarises the section %s: %j', (title, draft, words) => {
     const section = sectionsFor({ executor: 'shell' }).find((one) => one.title === title);
     expect(section && valuesIn(section, draft)).toBe(words);

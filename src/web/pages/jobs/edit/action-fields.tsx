@@ -65,7 +65,7 @@ export function ActionFields({ form, children }: { readonly form: JobForm; reado
           ),
         )}
       </div>
-      <div className="fields">{children}</div>
+      {children}
     </Line>
   );
 }

@@ -20,7 +20,7 @@ const hasExecutor =
 const other: Action = { id: 'other', label: 'Other', initial: {}, isFor: () => true };
 
 export const actions: readonly Action[] = [
-  { id: 'shell', label: 'Run a command', initial: readJob({ script: scriptStart }).job, isFor: hasExecutor('shell') },
+  { id: 'shell', label: 'Run a script', initial: readJob({ script: scriptStart }).job, isFor: hasExecutor('shell') },
   {
     id: 'http',
     label: 'Call a URL',
@@ -36,7 +36,7 @@ export const actions: readonly Action[] = [
   },
   {
     id: 'heartbeat',
-    label: 'Watch something that runs elsewhere',
+    label: 'Watch a job elsewhere',
     initial: withPartDefaults({ heartbeat: {} }),
     isFor: isHeartbeat,
   },

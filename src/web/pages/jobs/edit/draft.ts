@@ -165,6 +165,16 @@ export function withEvents(draft: Draft, before: Draft, isNew: boolean): Draft {
   return isAdded && valueAt(draft, 'notify.on') === undefined ? withValue(draft, 'notify.on', usualEvents) : draft;
 }
 
+/** Returns the events about which the job's recipients are notified, even if `notify.on` doesn't list them. */
+export function eventsOf(draft: Draft): readonly unknown[] {
+  const listed = valueAt(draft, 'notify.on');
+  if (Array.isArray(listed) && String(listed) !== 'failure') return listed;
+  const recipients = [valueAt(draft, 'notify.to') ?? []].flat();
+  const hasDefaults = recipients.length === 0 ? draft.owner_email === undefined : recipients.includes(DEFAULT);
+  if (hasDefaults) return ['failure', 'recovery', 'not_run'];
+  return draft.notify === undefined ? [] : ['failure'];
+}
+
 /** Returns the draft as a request body. Its values may have wrong types, because the server checks them. */
 export const bodyOf = (draft: Draft): SubmittedJob => ({ name: '', ...draft });
 

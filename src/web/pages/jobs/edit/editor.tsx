@@ -1,6 +1,7 @@
 import { lazy, Suspense, useState } from 'react';
 import { useLocation } from 'wouter';
 import { ActionButton } from '../../../components/action-button.tsx';
+import { Crumbs } from '../../../components/crumbs.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Segments } from '../../../components/segments.tsx';
 import { useTitle } from '../../../components/use-title.ts';
@@ -61,7 +62,7 @@ export function Editor({ before, start, original }: Props) {
 
   return (
     <form
-      className="editor"
+      className="job-form"
       noValidate
       onSubmit={(event) => {
         event.preventDefault();
@@ -71,17 +72,9 @@ export function Editor({ before, start, original }: Props) {
         if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) submit();
       }}
     >
+      <Crumbs above={isNew ? [['Jobs', '/jobs']] : [['Jobs', '/jobs'], [name, back]]} here={isNew ? 'New job' : 'Edit'} />
       <div className="head">
-        <h1 className="one-line">
-          {isNew ? (
-            'New job'
-          ) : (
-            <>
-              <span className="only-wide">Edit </span>
-              {name}
-            </>
-          )}
-        </h1>
+        <h1>{isNew ? 'New job' : 'Edit job'}</h1>
         <span className="push" />
         <Segments label="View" options={views} value={view} onSelect={setView} disabled={isBroken} />
       </div>
@@ -126,10 +119,10 @@ export function Editor({ before, start, original }: Props) {
         ) : (
           <FormView form={form} isNew={isNew} changed={list} />
         )}
-        <div className="stack">
+        <div className="stack beside">
           <NextRuns draft={draft} />
           {!isNew && list.length > 0 && <Effects draft={draft} />}
-          {!isNew && <Changes list={list} />}
+          {!isNew && list.length > 0 && <Changes list={list} />}
         </div>
       </div>
       {questioned !== null && <ConfirmMoreRuns rehearsal={questioned} onConfirm={() => save(draft)} onClose={close} />}
@@ -137,7 +130,7 @@ export function Editor({ before, start, original }: Props) {
       <div className="save-bar">
         <Verdict form={form} mistakes={mistakes} isBroken={isBroken} problem={problem} />
         <span className="push" />
-        <button className="button" type="button" onClick={() => navigate(back)}>
+        <button className="button plain" type="button" onClick={() => navigate(back)}>
           Cancel
         </button>
         {!isHeartbeat(draft) && (
@@ -152,7 +145,8 @@ export function Editor({ before, start, original }: Props) {
           title="Save (Ctrl Enter)"
           disabled={isSaving || (!isNew && list.length === 0)}
         >
-          {isNew ? 'Create job' : 'Save changes'}
+          {isNew ? 'Create job' : 'Save'}
+          {!isNew && <span className="only-reader"> changes</span>}
         </ActionButton>
       </div>
     </form>
@@ -182,7 +176,7 @@ function Verdict({ form, mistakes, isBroken, problem }: VerdictProps) {
       <button
         className="row-button state late"
         type="button"
-        onClick={() => reveal(document.querySelector<HTMLElement>('.editor .warning'))}
+        onClick={() => reveal(document.querySelector<HTMLElement>('.job-form .warning'))}
       >
         <Icon name="warning" />
         {countText(form.warnings.length, 'warning')}

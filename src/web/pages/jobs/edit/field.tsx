@@ -2,6 +2,7 @@ import { type ReactNode, type RefCallback, useId, useState } from 'react';
 import { readValue } from '../../../../state/jobs/spelling/edit-job.ts';
 import { Select, Suggestions } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
+import { capital } from '../../../format/formats.ts';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { readLines, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
 import type { Field } from './fields.ts';
@@ -16,6 +17,8 @@ interface Props {
   readonly form: FormState;
   /** ID of the field, if its label is displayed elsewhere. */
   readonly id?: string;
+  /** Replaces the visible label of a field that consists of rows. */
+  readonly title?: string;
   /** Whether the field has the focus when the form is opened. */
   readonly isFirst?: boolean;
   /** Suggestions for completion. Other values are allowed, too. */
@@ -28,7 +31,7 @@ interface Props {
 }
 
 /** A form field with its label and error message. */
-export function FieldView({ field, form, id: labelledId, suggestions, isFirst = false, children }: Props) {
+export function FieldView({ field, form, id: labelledId, title, suggestions, isFirst = false, children }: Props) {
   const ownId = useId();
   const id = labelledId ?? ownId;
   const { path, label, example, hint = example && `For example ${example}`, width, kind = 'text' } = field;
@@ -39,7 +42,7 @@ export function FieldView({ field, form, id: labelledId, suggestions, isFirst = 
   const isRows = kind === 'environment' || kind === 'headers' || kind === 'params';
   return (
     <div className={className}>
-      {isRows && <span className="label">{label}</span>}
+      {isRows && <span className="label">{title ?? label}</span>}
       {!isRows && labelledId === undefined && <label htmlFor={id}>{label}</label>}
       <Control
         field={field}
@@ -204,7 +207,7 @@ function Choices({ field, form, className }: Omit<Props, 'children'> & { readonl
   const value = valueAt(form.draft, path);
   const selected: readonly unknown[] = Array.isArray(value) ? value : [];
   return (
-    <fieldset className={className}>
+    <fieldset className={`${className} checks`}>
       <legend>{label}</legend>
       {options.map(([option, words]) => {
         const isOn = selected.includes(option);
@@ -216,7 +219,7 @@ function Choices({ field, form, className }: Omit<Props, 'children'> & { readonl
               checked={isOn}
               onChange={() => form.set(path, isOn ? selected.filter((one) => one !== option) : [...selected, option])}
             />
-            <span>{words}</span>
+            <span>{capital(words)}</span>
           </label>
         );
       })}

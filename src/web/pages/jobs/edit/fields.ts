@@ -61,7 +61,7 @@ export interface Section {
   /** Replaces `none` for a heartbeat. */
   readonly noneIfWatched?: string;
   /** The question of the form that these fields answer. Without it, they are under "More settings". So are those of `when` if the job has a schedule. */
-  readonly question?: 'what' | 'when' | 'who';
+  readonly question?: 'what' | 'variables' | 'when' | 'overlap' | 'who';
   /** Whether the section ends with the processors, which have their own component. */
   readonly hasProcessors?: true;
   /** The executors for which this section is shown. If undefined, the section is shown for all jobs. */
@@ -122,8 +122,7 @@ export const exceptField: Field = { path: 'calendars.except', label: 'Skip days 
 export const ownerField: Field = {
   path: 'owner',
   label: 'Owner',
-  width: 'half',
-  hint: 'The team or person that owns the job',
+  empty: 'A person or a team',
   words: (name) => name,
 };
 
@@ -238,7 +237,7 @@ export function mainFieldsOf(draft: Draft): readonly Field[] | undefined {
 /** Executors that run programs. */
 const programs = ['shell', 'container', 'kubernetes'] as const;
 
-const environmentField: Field = { path: 'executor_config.env', label: 'Variables', kind: 'environment', width: 'full' };
+export const environmentField: Field = { path: 'executor_config.env', label: 'Variables', kind: 'environment', width: 'full' };
 
 export const secretsField: Field = {
   path: 'env_secrets',
@@ -246,6 +245,7 @@ export const secretsField: Field = {
   kind: 'pairs',
   width: 'full',
   example: 'PGPASSWORD=prod-db',
+  executor: ['shell', 'kubernetes'],
   words: (names) => countWords(String(Object.keys(readPairs(names)).length), 'secret'),
 };
 
@@ -253,7 +253,6 @@ const folderField = (empty: string): Field => ({
   path: 'executor_config.cwd',
   label: 'Working directory',
   kind: 'code',
-  width: 'half',
   empty,
   words: (folder) => `in ${folder}`,
 });
@@ -269,8 +268,49 @@ const userField = (path: string, empty: string): Field => ({
 
 const ofImage = "the image's default";
 
-const hasRecipients = (draft: Draft): boolean =>
-  valueAt(draft, 'notify') !== undefined || textAt(draft, 'owner_email') !== '';
+export const overlapField: Field = {
+        path: 'concurrency',
+        label: 'If the previous run is active',
+        kind: 'choice',
+        options: [
+          ['', 'Run in parallel'],
+          ['forbid', 'Skip the new run'],
+          ['replace', 'Stop the previous run'],
+          ['queue', 'Queue the new run'],
+        ],
+        words: (rule) =>
+          ({ forbid: 'no overlapping runs', replace: 'new runs stop the previous one', queue: 'new runs wait' })[
+            rule
+          ] ?? rule,
+      };
+
+export const queueLimitField: Field = {
+        path: 'queue_limit',
+        label: 'Queue limit',
+        kind: 'number',
+        empty: '1',
+        applies: ({ concurrency }) => concurrency === 'queue',
+      };
+
+export const eventsField: Field = {
+        path: 'notify.on',
+        label: 'Alert when',
+        kind: 'choices',
+        width: 'full',
+        options: [
+          ['failure', 'a run fails after all retries'],
+          ['recovery', 'the job succeeds again'],
+          ['recovery_for_people', 'it recovers (only emails and chats)'],
+          ['not_run', 'a run is missed, or no node is available'],
+          ['missed', 'a run is missed or skipped for any reason'],
+          ['late', 'a run starts more than 10 s late'],
+          ['stopped', 'a run is stopped or replaced'],
+        ],
+      };
+
+export const descriptionField: Field = { path: 'metadata.description', label: 'Description', width: 'wide', empty: 'Optional' };
+
+export const metadataField: Field = { path: 'metadata', label: 'Metadata', kind: 'pairs', width: 'full', example: 'runbook=https://…, ticket=42' };
 
 const hasTrigger = ({ trigger }: Draft): boolean => isMap(trigger);
 
@@ -298,6 +338,7 @@ const sections: readonly Section[] = [
     none: 'No retries',
     question: 'what',
     fields: [
+      { ...folderField("the node's directory"), executor: 'shell' },
       {
         path: 'executor_config.timeout',
         label: 'Timeout',
@@ -322,6 +363,18 @@ const sections: readonly Section[] = [
         words: (count) => (count === '1' ? '1 retry' : `${count} retries`),
       },
     ],
+  },
+  {
+    title: 'Variables and secrets',
+    none: 'No variables or secrets',
+    question: 'variables',
+    executor: programs,
+    fields: [environmentField, secretsField],
+  },
+  {
+    title: 'Parameters',
+    none: 'None',
+    fields: [{ path: 'params', label: 'Parameters that can be set for each run', kind: 'params', width: 'full' }],
   },
   {
     title: 'Failures',
@@ -355,11 +408,12 @@ const sections: readonly Section[] = [
         words: (count) => `pause after ${count} failures`,
       },
       { path: 'retry.elsewhere', label: 'Retry on another node', kind: 'flag', width: 'full' },
+      latestOnlyField,
     ],
   },
   {
-    title: 'Further alerts',
-    none: 'None. They are sent to the recipients above',
+    title: 'Deadlines',
+    none: 'None',
     fields: [
       {
         path: 'notify.slow_after',
@@ -389,12 +443,10 @@ const sections: readonly Section[] = [
     ],
   },
   {
-    title: 'Environment',
-    none: 'No variables or secrets',
+    title: 'Process',
+    none: 'Exit code 0 is a success',
     executor: 'shell',
     fields: [
-      environmentField,
-      secretsField,
       {
         path: 'executor_config.env_file',
         label: 'Environment file',
@@ -403,17 +455,15 @@ const sections: readonly Section[] = [
         example: '/srv/shop/.env',
       },
       shellField,
-      folderField("the node's directory"),
       userField('executor_config.su', "the node's user"),
       ...exitCodes,
     ],
   },
   {
-    title: 'Environment',
+    title: 'Container',
     none: 'Defined by the image',
     executor: 'container',
     fields: [
-      environmentField,
       { path: 'executor_config.mounts', label: 'Mounts', kind: 'code', width: 'wide', example: '/srv/data:/data:ro' },
       { path: 'executor_config.network', label: 'Network', kind: 'code', empty: "the engine's default" },
       shellField,
@@ -441,12 +491,10 @@ const sections: readonly Section[] = [
     ],
   },
   {
-    title: 'Environment',
+    title: 'Container',
     none: 'Default cluster and namespace',
     executor: 'kubernetes',
     fields: [
-      environmentField,
-      secretsField,
       {
         path: 'executor_config.namespace',
         label: 'Namespace',
@@ -515,16 +563,6 @@ const sections: readonly Section[] = [
     ],
   },
   {
-    title: 'Parameters',
-    none: 'No parameters',
-    fields: [{ path: 'params', label: 'Parameters that can be set for each run', kind: 'params', width: 'full' }],
-  },
-  {
-    title: 'Earlier runs',
-    none: 'Not decided whether a later run makes them unnecessary',
-    fields: [latestOnlyField],
-  },
-  {
     title: 'Webhook',
     none: 'No webhook starts the job',
     question: 'when',
@@ -573,32 +611,11 @@ const sections: readonly Section[] = [
       },
     ],
   },
+  { title: 'Overlap', none: 'Runs may overlap', question: 'overlap', fields: [overlapField, queueLimitField] },
   {
     title: 'Limits',
-    none: 'Runs may overlap',
+    none: 'None',
     fields: [
-      {
-        path: 'concurrency',
-        label: 'If the previous run is active',
-        kind: 'choice',
-        options: [
-          ['', 'Run in parallel'],
-          ['forbid', 'Skip the new run'],
-          ['replace', 'Stop the previous run'],
-          ['queue', 'Queue the new run'],
-        ],
-        words: (rule) =>
-          ({ forbid: 'no overlapping runs', replace: 'new runs stop the previous one', queue: 'new runs wait' })[
-            rule
-          ] ?? rule,
-      },
-      {
-        path: 'queue_limit',
-        label: 'Queue limit',
-        kind: 'number',
-        empty: '1',
-        applies: ({ concurrency }) => concurrency === 'queue',
-      },
       { path: 'max_executions', label: 'Concurrency limit', kind: 'number', empty: 'no limit' },
       poolField,
       priorityField,
@@ -639,7 +656,7 @@ const sections: readonly Section[] = [
     ],
   },
   {
-    title: 'Dates, outages',
+    title: 'Dates and outages',
     none: 'No end date; late runs start within the default window',
     noneIfWatched: 'No end date',
     fields: [
@@ -674,13 +691,14 @@ const sections: readonly Section[] = [
     ],
   },
   {
-    title: 'Output, labels',
+    title: 'History and labels',
     none: `The last ${executionsPerJob} runs are stored`,
     fields: [
       { path: 'retention.count', label: 'Stored runs', kind: 'number', empty: `${executionsPerJob}` },
       { path: 'retention.age', label: 'Stored for', kind: 'duration', empty: 'no limit', example: '30 days' },
+      { path: 'owner_email', label: "Owner's email", words: (address) => address },
       { path: 'displayname', label: 'Display name', empty: "the job's name" },
-      { path: 'metadata', label: 'Metadata', kind: 'pairs', width: 'full', example: 'runbook=https://…, ticket=42' },
+      metadataField,
     ],
     hasProcessors: true,
   },
@@ -690,24 +708,8 @@ const sections: readonly Section[] = [
     question: 'who',
     fields: [
       ownerField,
-      { path: 'owner_email', label: "Owner's email", width: 'half', words: (address) => address },
       recipientsField,
-      {
-        path: 'notify.on',
-        label: 'Alert when',
-        kind: 'choices',
-        width: 'full',
-        applies: hasRecipients,
-        options: [
-          ['failure', 'a run fails after all retries'],
-          ['recovery', 'the job succeeds again'],
-          ['recovery_for_people', 'it recovers (only emails and chats)'],
-          ['not_run', 'a run is missed, or no node is available'],
-          ['missed', 'a run is missed or skipped for any reason'],
-          ['late', 'a run starts more than 10 s late'],
-          ['stopped', 'a run is stopped or replaced'],
-        ],
-      },
+      eventsField,
     ],
   },
 ];

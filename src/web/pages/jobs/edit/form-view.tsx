@@ -1,8 +1,11 @@
-import { useId } from 'react';
+import { AboutFields } from './about-fields.tsx';
 import { ActionFields } from './action-fields.tsx';
-import { type Change, isHeartbeat, textAt, valueAt, withValue } from './draft.ts';
+import { type Change, isHeartbeat, isMap, valueAt, withValue } from './draft.ts';
 import { FieldView } from './field.tsx';
 import {
+  descriptionField,
+  eventsField,
+  metadataField,
   type Field,
   isShown,
   ownerField,
@@ -20,11 +23,11 @@ import { Folded } from './folded.tsx';
 import { OwnerName, PoolName } from './job-names.tsx';
 import { Line } from './parts.tsx';
 import { ProcessorFields } from './processor-fields.tsx';
-import { Recipients } from './recipients.tsx';
+import { AlertEvents, Recipients } from './recipients.tsx';
 import { RunOnFields } from './run-on-fields.tsx';
 import { ScheduleFields } from './schedule-fields.tsx';
 import { ShellField } from './script-field.tsx';
-import { SecretName, SecretVariables } from './secret-fields.tsx';
+import { SecretName, Variables } from './secret-fields.tsx';
 import type { JobForm } from './use-form.ts';
 import { WindowField } from './window-field.tsx';
 
@@ -34,30 +37,12 @@ interface Props {
   readonly changed: readonly Change[];
 }
 
-const nameField: Field = { path: 'name', label: 'Name', width: 'full', hint: 'Lower-case letters, digits, - and _' };
-
-/** A name such as "Nightly Backup" becomes the display name when the user leaves the field, and the job gets `nightly-backup`. */
-const withDerivedName = (form: JobForm): JobForm => ({
-  ...form,
-  leave: (path) => {
-    const typed = textAt(form.draft, path).trim();
-    const derived = typed
-      .toLowerCase()
-      .replace(/[^\p{Ll}0-9_-]+/gu, ' ')
-      .trim()
-      .replaceAll(' ', '-');
-    if (derived !== '') form.set(path, derived);
-    if (derived !== '' && derived !== typed && textAt(form.draft, 'displayname') === '') form.set('displayname', typed);
-    form.leave(path);
-  },
-});
-
-/** Asks what should happen, when, where, and who is notified. All other settings are under one heading. */
+/** Asks what should happen, when, where, and who is notified. All other settings are in folds. */
 export function FormView({ form, isNew, changed }: Props) {
-  const nameId = useId();
   // Settings that the first fields already show don't open a section.
   const placed = withValue(form.draft, 'placement', form.draft.placement === 'parent' ? '' : form.draft.placement);
-  const chosen = withValue(placed, shellField.path, form.shell);
+  const undescribed = withValue(placed, descriptionField.path, undefined);
+  const chosen = withValue(undescribed, shellField.path, form.shell);
   const isWatched = isHeartbeat(form.draft);
   const sections = sectionsFor(form.draft);
   const fieldsOf = (question: Section['question']) =>
@@ -77,46 +62,43 @@ export function FormView({ form, isNew, changed }: Props) {
     [valuesIn(section, chosen), ...(section.hasProcessors ? Object.keys(valueAt(form.draft, 'processors') ?? {}) : [])]
       .filter((words) => words !== '')
       .join(', ');
-  const summary = more.map(wordsOf).filter((words) => words !== '');
+  const variables = sections.find(({ question }) => question === 'variables');
   return (
-    <div className="form">
-      {isNew && (
-        <Line label="Name" field={nameId}>
-          <FieldView id={nameId} field={nameField} form={withDerivedName(form)} isFirst />
-        </Line>
-      )}
-      <ActionFields form={form}>{fieldsOf('what')}</ActionFields>
+    <div className="form stack">
+      <AboutFields form={form} isNew={isNew} />
+      <ActionFields form={form}>
+        <div className="fields">{fieldsOf('what')}</div>
+        {variables !== undefined && <Variables form={form} hasSecrets={variables.fields.includes(secretsField)} />}
+      </ActionFields>
       <ScheduleFields form={form}>{fieldsOf('when')}</ScheduleFields>
       {!isWatched && <RunOnFields form={form} />}
       <Line label="Who gets alerts?">
         <div className="fields">{fieldsOf('who')}</div>
       </Line>
-      <div className="folds">
-        <Folded
-          title="More settings"
-          words={
-            summary.join('. ') ||
-            (isWatched ? 'Further alerts, dates, labels' : 'Further alerts, secrets, parameters, limits')
-          }
-          {...stateOf(more.flatMap(pathsOf))}
-        >
-          {more.map((section) => (
-            <Folded
-              key={section.title}
-              title={section.title}
-              words={wordsOf(section) || section.none}
-              {...stateOf(pathsOf(section))}
-            >
-              <div className="fields">
-                <Fields section={section} form={form} />
-                {section.hasProcessors && <ProcessorFields form={form} />}
-              </div>
-            </Folded>
-          ))}
-        </Folded>
-      </div>
+      <section className="card flush folds">
+        <div className="section-head">
+          <h2>More settings</h2>
+        </div>
+        {more.map((section) => (
+          <Folded key={section.title} title={section.title} words={wordsOf(section) || section.none} {...stateOf(pathsOf(section))}>
+            <div className="fields">
+              <Fields section={section} form={form} />
+              {section.hasProcessors && <ProcessorFields form={form} />}
+            </div>
+          </Folded>
+        ))}
+      </section>
     </div>
   );
+}
+
+/** The description is part of the metadata, but has a separate field. */
+function OtherMetadata({ form }: { readonly form: JobForm }) {
+  const description = valueAt(form.draft, descriptionField.path);
+  const draft = withValue(form.draft, descriptionField.path, undefined);
+  const set = (path: string, others: unknown): void =>
+    form.set(path, { ...(description === undefined ? {} : { description }), ...(isMap(others) ? others : {}) });
+  return <FieldView field={metadataField} form={{ ...form, draft, set }} />;
 }
 
 const pathsOf = ({ fields, hasProcessors }: Section): readonly string[] => [
@@ -136,7 +118,8 @@ function PickedField({ field, form }: { readonly field: Field; readonly form: Jo
   if (field === recipientsField) return <Recipients form={form} />;
   if (field === windowField) return <WindowField form={form} />;
   if (field === shellField) return <ShellField form={form} />;
-  if (field === secretsField) return <SecretVariables form={form} />;
+  if (field === eventsField) return <AlertEvents form={form} />;
+  if (field === metadataField) return <OtherMetadata form={form} />;
   if (field.kind === 'secret') return <SecretName field={field} form={form} />;
   return <FieldView field={field} form={form} />;
 }

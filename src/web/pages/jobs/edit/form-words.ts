@@ -28,7 +28,7 @@ export const inWordsOfForm = (sentence: string): string =>
     .replace(/\bset "(\w+)": "([^"]*)"/g, settingWords)
     .replace(/\badd \{"name": "(\w+)", "default": (".*?")\} to params/g, parameterWords)
     .replace(/\badd "offsets: \{(\S+): (\S+)\}"(?: to after)?/g, 'add $1=$2 to "Offsets"')
-    .replace(/\bWith per_node: true\b/, 'With "On each node, independently"')
+    .replace(/\bWith per_node: true\b/, 'With "On each, independently"')
     .replace(/, or export the job with GET \S+?(?=\.?$)/, '')
     .replace(/\b(To create it|To set a size): carillon .*$/, '$1, open Settings')
     .replace(/\b[a-z]+(?:[._][a-z]+)+\b/gi, (key) => {

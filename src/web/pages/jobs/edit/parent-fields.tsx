@@ -1,4 +1,5 @@
 import { useId, useState } from 'react';
+import { request } from '../../../api/client.ts';
 import { useJobNames } from '../../../api/job-names.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { type Draft, textAt, valueAt } from './draft.ts';
@@ -6,7 +7,7 @@ import { FieldView } from './field.tsx';
 import type { Field } from './fields.ts';
 import type { FormState } from './form-state.ts';
 import { parentsIn, withValidOffsets } from './parents.ts';
-import { Chips, FieldError, Row } from './parts.tsx';
+import { Chips, FieldError, onlyMatch, Row } from './parts.tsx';
 import { useDebounced } from './use-form.ts';
 
 const offsetsField: Field = {
@@ -23,6 +24,16 @@ const results = [
   ['failure', 'failed'],
   ['end', 'finished'],
 ] as const;
+
+/** Maximum number of jobs that are compared with a typed name. */
+const maxCandidates = 100;
+
+/** The suggestions follow the typed text with a delay, so they may be outdated when the user presses Enter. */
+async function completeJobName(typed: string): Promise<string> {
+  const answer = await request('GET /v1/jobs', { query: { q: typed, _start: 0, _end: maxCandidates } }).catch(() => null);
+  const names = answer?.body.map(({ name }) => name) ?? [];
+  return names.length < maxCandidates ? onlyMatch(typed, names) : typed;
+}
 
 /**
  * Fields that define which other jobs trigger this one, and whether they do so after a success, a failure, or both. If
@@ -60,6 +71,7 @@ export function ParentFields({ form }: { readonly form: FormState }) {
           placeholder="Name of a job"
           suggestions={suggestions}
           onType={setSearch}
+          complete={completeJobName}
           onAdd={(name) => set([...new Set([...names, name])], {})}
           error={error}
         />

@@ -3,32 +3,13 @@ import { flushSync } from 'react-dom';
 import { Suggestions } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 
-interface LineProps {
-  readonly label: string;
-  /** ID of the field. Undefined if the line contains several fields. */
-  readonly field?: string;
-  readonly children: ReactNode;
-}
-
-/** A part of the form that is always visible, with its title on the left. */
-export function Line({ label, field, children }: LineProps) {
+/** The card for one question of the form. */
+export function Line({ label, children }: { readonly label: string; readonly children: ReactNode }) {
   const id = useId();
-  if (field !== undefined) {
-    return (
-      <div className="line">
-        <label className="label" htmlFor={field}>
-          {label}
-        </label>
-        <div>{children}</div>
-      </div>
-    );
-  }
   return (
-    <fieldset className="line" aria-labelledby={id}>
-      <span className="label" id={id}>
-        {label}
-      </span>
-      <div>{children}</div>
+    <fieldset className="card line" aria-labelledby={id}>
+      <h2 id={id}>{label}</h2>
+      {children}
     </fieldset>
   );
 }
@@ -58,6 +39,8 @@ interface ChipsProps {
   readonly placeholder?: string;
   readonly suggestions: readonly string[];
   readonly onType?: (text: string) => void;
+  /** Returns the value that is added if the user presses Enter after this text. Default: its only suggestion. */
+  readonly complete?: (text: string) => Promise<string>;
   /**
    * Path of the setting in the job's JSON. It is used to find the field and move the focus to it if the setting has an
    * error.
@@ -98,7 +81,7 @@ export function Chips(props: ChipsProps) {
       ) : (
         <button
           ref={button}
-          className="chip"
+          className="button plain add"
           type="button"
           data-path={path}
           aria-invalid={error !== null || undefined}
@@ -115,16 +98,22 @@ export function Chips(props: ChipsProps) {
 /** A `ref` for a field that gets the focus when it is added to the page. */
 export const focusNow: RefCallback<HTMLElement> = (field) => field?.focus();
 
+/** Returns the only name that contains the typed text. If there are several or none, returns the text. */
+export function onlyMatch(typed: string, names: readonly string[]): string {
+  const matches = names.filter((name) => name.includes(typed));
+  return typed !== '' && matches.length === 1 ? (matches[0] ?? typed) : typed;
+}
+
 function NewChip(props: ChipsProps & { readonly close: (hasFocus: boolean) => void }) {
-  const { items, label, onAdd, placeholder, suggestions, onType, path, close } = props;
+  const { items, label, onAdd, placeholder, suggestions, onType, complete, path, close } = props;
   const id = useId();
   const [text, setText] = useState('');
   const isDone = useRef(false);
-  const finish = (hasFocus: boolean, isWanted = true): void => {
+  const finish = (hasFocus: boolean, value: string): void => {
     // When the field is removed from the page, it loses the focus, which calls this function a second time.
     if (isDone.current) return;
     isDone.current = true;
-    if (isWanted && text.trim() !== '') onAdd(text.trim());
+    if (value !== '') onAdd(value);
     onType?.('');
     close(hasFocus);
   };
@@ -144,13 +133,15 @@ function NewChip(props: ChipsProps & { readonly close: (hasFocus: boolean) => vo
           setText(target.value);
           onType?.(target.value);
         }}
-        onBlur={() => finish(false)}
+        onBlur={() => finish(false, text.trim())}
         onKeyDown={(event) => {
           if (event.key !== 'Enter' && event.key !== 'Escape') return;
           // Without this, Enter would also submit the form.
           event.preventDefault();
           event.stopPropagation();
-          finish(true, event.key === 'Enter');
+          const typed = event.key === 'Enter' ? text.trim() : '';
+          if (typed === '' || complete === undefined) finish(true, onlyMatch(typed, suggestions));
+          else void complete(typed).then((value) => finish(true, value));
         }}
       />
       <Suggestions id={id} values={suggestions.filter((one) => !items.includes(one))} />

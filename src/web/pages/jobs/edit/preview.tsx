@@ -16,7 +16,7 @@ import { type Change, type Draft, textAt } from './draft.ts';
 import { followerIn, parentsIn } from './parents.ts';
 import { useDebounced, usePreview } from './use-form.ts';
 
-const previewed = 7;
+const previewed = 5;
 const shownChildren = 5;
 
 /** Shows when the job will run if the current input is saved. */
@@ -24,7 +24,7 @@ export function NextRuns({ draft }: { readonly draft: Draft }) {
   const preview = usePreview(draft, previewed);
   const zone = textAt(draft, 'timezone');
   return (
-    <section className="next-runs">
+    <section className="card next-runs">
       <div className="section-head">
         <h2>Next runs</h2>
         <span className="push" />
@@ -168,14 +168,12 @@ interface ChangesProps {
 
 export function Changes({ list }: ChangesProps) {
   return (
-    <section>
+    <section className="card">
       <div className="section-head">
         <h2>Changes</h2>
-        <span className="quiet">{list.length === 0 ? 'None' : list.length}</span>
+        <span className="quiet">{list.length}</span>
       </div>
-      {list.length > 0 && (
-        <Diff settings={list.map(({ path, before = null, after = null }) => ({ key: path, before, after }))} />
-      )}
+      <Diff settings={list.map(({ path, before = null, after = null }) => ({ key: path, before, after }))} />
     </section>
   );
 }

@@ -1,56 +1,60 @@
 import { withoutUrlPath } from '../../../../state/notifications/channels.ts';
 import { DEFAULT, NOBODY } from '../../../../state/notifications/job-recipients.ts';
 import { DocLink } from '../../../components/doc-link.tsx';
-import { useChannels, useDefaultRecipients } from '../../notifications/channels.ts';
+import { useDefaultRecipients } from '../../notifications/channels.ts';
+import { RecipientPicker } from '../../notifications/recipient-picker.tsx';
 import { recipientWords } from '../../notifications/recipient-words.ts';
-import { textAt, valueAt } from './draft.ts';
+import { eventsOf, textAt, valueAt, withValue } from './draft.ts';
 import { FieldView } from './field.tsx';
-import { recipientsField } from './fields.ts';
+import { eventsField, recipientsField } from './fields.ts';
 import type { FormState } from './form-state.ts';
+import { FieldError } from './parts.tsx';
+import { FieldWarnings } from './warnings.tsx';
 
-/** The recipients of notifications. Channels are selected with a click, and other recipients are typed. */
+/** The recipients of alerts. A job without recipients shows the default ones, so that a new one is added to them. */
 export function Recipients({ form }: { readonly form: FormState }) {
-  const channels = (useChannels().answer?.body ?? []).filter(
-    ({ kind }) => kind === 'named_webhook' || kind === 'slack',
-  );
   const defaults = useDefaultRecipients() ?? [];
   const { path } = recipientsField;
   const value = valueAt(form.draft, path);
-  const chosen = Array.isArray(value) ? value.map(String) : [];
-  const inherits = defaults.length > 0 && chosen.length === 0 && textAt(form.draft, 'owner_email') === '';
-  const toggle = (to: string): void => {
-    const others = (inherits ? [DEFAULT] : chosen).filter((one) => one !== to && one !== NOBODY && to !== NOBODY);
-    form.set(path, chosen.includes(to) ? others : [...others, to]);
+  const stored = Array.isArray(value) ? value.map(String) : [];
+  const email = textAt(form.draft, 'owner_email');
+  const inherits = defaults.length > 0 && stored.length === 0 && email === '';
+  const change = (next: readonly string[]): void => {
+    const isOptingOut = next.length === 0 ? inherits || stored.includes(DEFAULT) : next.at(-1) === NOBODY;
+    form.set(path, isOptingOut ? [NOBODY] : next.filter((to) => to !== NOBODY));
+    form.leave(path);
   };
-  const mayOptOut = defaults.length > 0 || chosen.includes(NOBODY);
-  const choices = [
-    ...(defaults.length > 0 && !inherits ? [DEFAULT] : []),
-    ...channels.map(({ to }) => to),
-    ...(mayOptOut ? [NOBODY] : []),
-  ];
   const inherited = defaults.map(withoutUrlPath).map(recipientWords).join(', ');
-  const fallback = defaults.length === 0 ? 'nobody' : `the default recipients: ${inherited}`;
-  const empty = textAt(form.draft, 'owner_email') === '' ? fallback : "the owner's email";
+  const extras = [
+    { to: DEFAULT, name: recipientWords(DEFAULT), detail: inherited },
+    { to: NOBODY, name: recipientWords(NOBODY), detail: 'No alerts' },
+  ];
+  const chosen = inherits ? [DEFAULT] : stored;
+  const error = form.errorAt(path);
   return (
-    <FieldView field={{ ...recipientsField, empty }} form={form}>
-      <p>
-        For example {recipientsField.example}. <DocLink page="guide/alerts">Set up chats and email</DocLink>
+    <div className="field wide">
+      <span className="label">Recipients</span>
+      <RecipientPicker
+        label="Recipients"
+        path={path}
+        chosen={chosen}
+        onChange={change}
+        extras={defaults.length > 0 ? extras : []}
+        isInvalid={error !== null}
+      />
+      <FieldError>{error}</FieldError>
+      <p className="note quiet">
+        {chosen.includes(DEFAULT) && `Default: ${inherited || 'nobody'}. `}
+        {chosen.length === 0 && `Alerts go to ${email || 'nobody'}. `}
+        <DocLink page="guide/alerts">Set up chats and email</DocLink>
       </p>
-      {choices.length > 0 && (
-        <div className="channel-choices">
-          {choices.map((to) => (
-            <button
-              key={to}
-              className="chip"
-              type="button"
-              aria-pressed={chosen.includes(to)}
-              onClick={() => toggle(to)}
-            >
-              {recipientWords(to)}
-            </button>
-          ))}
-        </div>
-      )}
-    </FieldView>
+      <FieldWarnings form={form} path={path} />
+    </div>
   );
+}
+
+/** Shows the events that apply even if the job lists none, so that checking another one doesn't turn them off. */
+export function AlertEvents({ form }: { readonly form: FormState }) {
+  const draft = withValue(form.draft, eventsField.path, eventsOf(form.draft));
+  return <FieldView field={eventsField} form={{ ...form, draft }} />;
 }

@@ -23,7 +23,7 @@ export function Effects({ draft }: { readonly draft: Draft }) {
   const { data } = useQuery({ ...rehearsalOf(useDebounced(draft)), placeholderData: (before) => before });
   if (data === undefined || data.effects.length === 0) return null;
   return (
-    <section aria-labelledby="effects">
+    <section className="card" aria-labelledby="effects">
       <div className="section-head">
         <h2 id="effects">Effect on runs</h2>
       </div>

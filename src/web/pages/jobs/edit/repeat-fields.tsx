@@ -216,7 +216,7 @@ function Times({ times, set, leave }: TimesProps) {
         </span>
       ))}
       <button
-        className="button plain"
+        className="button plain add"
         type="button"
         onClick={() => {
           setCount(times.length + 1);
@@ -299,7 +299,7 @@ export function Except({ form }: { readonly form: FormState }) {
   };
   return (
     <>
-      <Row label="Except">
+      <Row label="Skip days">
         <Chips
           path={path}
           items={names}
@@ -335,36 +335,33 @@ const writeCron = (value: unknown): string =>
     .map(shortSchedule)
     .join('\n');
 
-const fieldsHelp = 'Five fields as in a crontab, or six with the second in front. One expression per line.';
+const fieldsHelp = 'Five fields, or six with the second first. One expression per line.';
 
 function Cron({ form, isKnown, error }: CronProps) {
   const id = useId();
-  const [isOpen, setOpen] = useState(true);
   const schedule = textAt(form.draft, 'schedule');
   return (
-    <details className="cron" open={isOpen || !isKnown} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
-      <summary>
-        Cron expression <code>{shortSchedule(schedule).replaceAll(';', ' and')}</code>
-        <Icon name="right" />
-      </summary>
-      <Written
-        field={{ path: 'schedule', label: 'Cron expression' }}
-        form={form}
-        read={readCron}
-        write={writeCron}
-        rows={Math.max(1, schedule.split(';').length)}
-        attributes={{
-          id,
-          'aria-label': 'Cron expression',
-          'aria-invalid': error !== null || undefined,
-          'aria-describedby': `${id}-help`,
-          ...(isKnown ? {} : { 'data-path': 'schedule' }),
-          onBlur: () => form.leave('schedule'),
-        }}
-      />
-      <p className={error === null ? 'help' : 'error'} id={`${id}-help`}>
-        {error ?? (isKnown ? fieldsHelp : `${fieldsHelp} The fields above don't apply to this schedule.`)}
-      </p>
-    </details>
+    <Row label="As cron">
+      <div className="cron">
+        <Written
+          field={{ path: 'schedule', label: 'Cron expression' }}
+          form={form}
+          read={readCron}
+          write={writeCron}
+          rows={Math.max(1, schedule.split(';').length)}
+          attributes={{
+            id,
+            'aria-label': 'Cron expression',
+            'aria-invalid': error !== null || undefined,
+            'aria-describedby': `${id}-help`,
+            ...(isKnown ? {} : { 'data-path': 'schedule' }),
+            onBlur: () => form.leave('schedule'),
+          }}
+        />
+        <p className={error === null ? 'help' : 'error'} id={`${id}-help`}>
+          {error ?? (isKnown ? fieldsHelp : "The fields above don't apply to this schedule.")}
+        </p>
+      </div>
+    </Row>
   );
 }

@@ -7,6 +7,7 @@ import { ownZone } from '../../../format/zone.ts';
 import { isHeartbeat, type Kind, textAt, timingKeys } from './draft.ts';
 import type { FormState } from './form-state.ts';
 import { IntervalFields } from './interval-fields.tsx';
+import { OverlapFields } from './overlap-fields.tsx';
 import { ParentFields } from './parent-fields.tsx';
 import { FieldError, Line, Row } from './parts.tsx';
 import { RepeatFields } from './repeat-fields.tsx';
@@ -60,6 +61,7 @@ export function ScheduleFields({ form, children }: { readonly form: JobForm; rea
       {kind === 'webhook' && <div className="fields">{children}</div>}
       {kind === 'manual' && <p className="quiet">{unscheduledWords(form.draft)}</p>}
       <FieldWarnings form={form} path="schedule" />
+      {!isWatched && <OverlapFields form={form} />}
     </Line>
   );
 }

@@ -1,7 +1,10 @@
-import { Select } from '../../../components/dialog-parts.tsx';
-import { isMap, valueAt } from './draft.ts';
+import type { Row } from '../../../../state/jobs/spelling/rows.ts';
+import { AddRow, isFilled, PairRows, useTypedRows } from './pair-rows.tsx';
+import { FieldError } from './parts.tsx';
+import { FieldWarnings } from './warnings.tsx';
+import { type Draft, isMap, valueAt } from './draft.ts';
 import { FieldView } from './field.tsx';
-import { type Field, secretsField } from './fields.ts';
+import { environmentField, type Field, secretsField } from './fields.ts';
 import type { FormState } from './form-state.ts';
 import { useSecretNames } from './secret-names.ts';
 
@@ -17,26 +20,50 @@ const variableFor = (secret: string): string =>
     .replace(/[^A-Z\d]/g, '_')
     .replace(/^(?=\d)/, '_');
 
-/** The variables that contain secrets. Existing secrets can be added from a list. */
-export function SecretVariables({ form }: { readonly form: FormState }) {
-  const value = valueAt(form.draft, secretsField.path);
+/** The variables of a job: first those with a value, and then those that contain a secret. */
+export function Variables({ form, hasSecrets }: { readonly form: FormState; readonly hasSecrets: boolean }) {
+  return (
+    <div className="variables part">
+      <FieldView field={environmentField} title={hasSecrets ? 'Variables and secrets' : 'Variables'} form={form} />
+      {hasSecrets && <SecretRows form={form} />}
+    </div>
+  );
+}
+
+/** A secret without the name of a variable gets one that is derived from its own name. */
+const variablesIn = (rows: readonly Row[]): Draft =>
+  Object.fromEntries(rows.filter(isFilled).map(([name, secret]) => [name || variableFor(secret), secret]));
+
+function SecretRows({ form }: { readonly form: FormState }) {
+  const { path } = secretsField;
+  const secrets = useSecretNames();
+  const value = valueAt(form.draft, path);
   const variables = isMap(value) ? value : {};
-  const unused = useSecretNames().filter((name) => !Object.values(variables).includes(name));
-  const add = (secret: string): void => {
-    let variable = variableFor(secret);
-    while (Object.hasOwn(variables, variable)) variable += '_';
-    form.set(secretsField.path, { ...variables, [variable]: secret });
+  const stored = Object.entries(variables).map(([name, secret]): Row => [name, String(secret)]);
+  const isStored = (typed: readonly Row[]): boolean => JSON.stringify(variablesIn(typed)) === JSON.stringify(variables);
+  const [rows, setTyped] = useTypedRows(stored, isStored);
+  const change = (next: readonly Row[]): void => {
+    setTyped(next);
+    form.set(path, variablesIn(next));
+  };
+  const leave = (): void => {
+    setTyped(rows.map(([name, secret]) => [name || variableFor(secret), secret]));
+    form.leave(path);
   };
   return (
-    <FieldView field={secretsField} form={form}>
-      <div className="inline">
-        {unused.length > 0 && (
-          <Select aria-label="Add a secret" value="" options={unused.map((name) => [name, name])} onChange={add}>
-            <option value="">Add a secret…</option>
-          </Select>
-        )}
-        For example {secretsField.example}
-      </div>
-    </FieldView>
+    <div className="field">
+      <PairRows
+        label="Secrets"
+        path={path}
+        rows={rows}
+        onChange={change}
+        onBlur={leave}
+        placeholders={['Name', 'Pick a secret, or name a new one']}
+        valuesOf={() => secrets}
+      />
+      <AddRow label="Add secret" onClick={() => change([...rows, ['', '']])} />
+      <FieldError>{form.errorAt(path)}</FieldError>
+      <FieldWarnings form={form} path={path} />
+    </div>
   );
 }
