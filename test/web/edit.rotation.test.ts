@@ -7,7 +7,18 @@ import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { askedLook, needsBrowser, showAs } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { addChip, addRecipient, addRow, commandIn, fillCron, open, select, summaryOf, textIn, yamlIn } from './support/job-form.ts';
+import {
+  addChip,
+  addRecipient,
+  addRow,
+  commandIn,
+  fillCron,
+  open,
+  select,
+  summaryOf,
+  textIn,
+  yamlIn,
+} from './support/job-form.ts';
 import { takeAllLooks } from './support/pictures.ts';
 
 describe('the job form', needsBrowser, () => {

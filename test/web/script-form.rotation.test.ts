@@ -205,7 +205,10 @@ describe('scripts in the job form', needsBrowser, () => {
     await visit('/ui/new?from=chatty', async (page) => {
       await save(page, 'chatty-copy');
       await page.goto('/ui/jobs/chatty-copy/edit');
-      await page.getByRole('button', { name: /^Remove Slack/ }).first().click();
+      await page
+        .getByRole('button', { name: /^Remove Slack/ })
+        .first()
+        .click();
       await page.getByRole('button', { name: 'Save changes' }).click();
       await page.getByText('several stored ones look the same. Enter the value itself.').first().waitFor();
     });

@@ -6,10 +6,16 @@ import { useEffectEvent, useLayoutEffect } from 'react';
  */
 export type Keys = Readonly<Record<string, (event: KeyboardEvent) => unknown>>;
 
-export const isTyping = (target: EventTarget | null): boolean =>
-  target instanceof HTMLElement &&
-  (target.isContentEditable ||
-    target.matches('textarea, select, input:not([type="checkbox"], [type="radio"], [type="button"])'));
+export function isTyping(target: EventTarget | null): boolean {
+  if (!(target instanceof HTMLElement)) return false;
+  // An event from inside of the code editor has the host of its shadow root as the target.
+  const inner = target.shadowRoot?.activeElement;
+  if (inner) return isTyping(inner);
+  return (
+    target.isContentEditable ||
+    target.matches('textarea, select, input:not([type="checkbox"], [type="radio"], [type="button"])')
+  );
+}
 
 /**
  * Keys that move through a list. If the user holds one of them, it takes effect repeatedly. All other keys take effect

@@ -177,7 +177,11 @@ describe('the job form', () => {
     ['Failures', { retry: { interval: '10m' }, on_lost: 'rerun' }, '10m apart, rerun if the node fails'],
     ['Overlap', { concurrency: 'forbid' }, 'No overlapping runs'],
     ['Parameters', { params: [{ name: 'since' }, { name: 'model' }] }, 'since, model'],
-    ['Variables and secrets', { executor_config: { env: 'A=1,B=2' }, env_secrets: { C: 'c' } }, '2 variables, 1 secret'],
+    [
+      'Variables and secrets',
+      { executor_config: { env: 'A=1,B=2' }, env_secrets: { C: 'c' } },
+      '2 variables, 1 secret',
+    ],
     ['History and labels', { metadata: { a: 'b' } }, 'a=b'],
   ])('summarises the section %s: %j', (title, draft, words) => {
     const section = sectionsFor({ executor: 'shell' }).find((one) => one.title === title);

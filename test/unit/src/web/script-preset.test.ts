@@ -1,7 +1,12 @@
 import { afterAll, expect, it } from 'vitest';
 import { createClosingLines } from '../../../../actors/executor/core/tracked-executions.ts';
 import { readJob } from '../../../../src/state/jobs/spelling/read-job.ts';
-import { describeScript, hasCommands, scriptStart, withoutSecondStart } from '../../../../src/web/pages/jobs/edit/script.ts';
+import {
+  describeScript,
+  hasCommands,
+  scriptStart,
+  withoutSecondStart,
+} from '../../../../src/web/pages/jobs/edit/script.ts';
 import { ShellJobs, scriptConfig } from '../../../support/processes/shell-jobs.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 

@@ -72,7 +72,17 @@ export function Editor({ before, start, original }: Props) {
         if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) submit();
       }}
     >
-      <Crumbs above={isNew ? [['Jobs', '/jobs']] : [['Jobs', '/jobs'], [name, back]]} here={isNew ? 'New job' : 'Edit'} />
+      <Crumbs
+        above={
+          isNew
+            ? [['Jobs', '/jobs']]
+            : [
+                ['Jobs', '/jobs'],
+                [name, back],
+              ]
+        }
+        here={isNew ? 'New job' : 'Edit'}
+      />
       <div className="head">
         <h1>{isNew ? 'New job' : 'Edit job'}</h1>
         <span className="push" />

@@ -237,7 +237,12 @@ export function mainFieldsOf(draft: Draft): readonly Field[] | undefined {
 /** Executors that run programs. */
 const programs = ['shell', 'container', 'kubernetes'] as const;
 
-export const environmentField: Field = { path: 'executor_config.env', label: 'Variables', kind: 'environment', width: 'full' };
+export const environmentField: Field = {
+  path: 'executor_config.env',
+  label: 'Variables',
+  kind: 'environment',
+  width: 'full',
+};
 
 export const secretsField: Field = {
   path: 'env_secrets',
@@ -269,48 +274,58 @@ const userField = (path: string, empty: string): Field => ({
 const ofImage = "the image's default";
 
 export const overlapField: Field = {
-        path: 'concurrency',
-        label: 'If the previous run is active',
-        kind: 'choice',
-        options: [
-          ['', 'Run in parallel'],
-          ['forbid', 'Skip the new run'],
-          ['replace', 'Stop the previous run'],
-          ['queue', 'Queue the new run'],
-        ],
-        words: (rule) =>
-          ({ forbid: 'no overlapping runs', replace: 'new runs stop the previous one', queue: 'new runs wait' })[
-            rule
-          ] ?? rule,
-      };
+  path: 'concurrency',
+  label: 'If the previous run is active',
+  kind: 'choice',
+  options: [
+    ['', 'Run in parallel'],
+    ['forbid', 'Skip the new run'],
+    ['replace', 'Stop the previous run'],
+    ['queue', 'Queue the new run'],
+  ],
+  words: (rule) =>
+    ({ forbid: 'no overlapping runs', replace: 'new runs stop the previous one', queue: 'new runs wait' })[rule] ??
+    rule,
+};
 
 export const queueLimitField: Field = {
-        path: 'queue_limit',
-        label: 'Queue limit',
-        kind: 'number',
-        empty: '1',
-        applies: ({ concurrency }) => concurrency === 'queue',
-      };
+  path: 'queue_limit',
+  label: 'Queue limit',
+  kind: 'number',
+  empty: '1',
+  applies: ({ concurrency }) => concurrency === 'queue',
+};
 
 export const eventsField: Field = {
-        path: 'notify.on',
-        label: 'Alert when',
-        kind: 'choices',
-        width: 'full',
-        options: [
-          ['failure', 'a run fails after all retries'],
-          ['recovery', 'the job succeeds again'],
-          ['recovery_for_people', 'it recovers (only emails and chats)'],
-          ['not_run', 'a run is missed, or no node is available'],
-          ['missed', 'a run is missed or skipped for any reason'],
-          ['late', 'a run starts more than 10 s late'],
-          ['stopped', 'a run is stopped or replaced'],
-        ],
-      };
+  path: 'notify.on',
+  label: 'Alert when',
+  kind: 'choices',
+  width: 'full',
+  options: [
+    ['failure', 'a run fails after all retries'],
+    ['recovery', 'the job succeeds again'],
+    ['recovery_for_people', 'it recovers (only emails and chats)'],
+    ['not_run', 'a run is missed, or no node is available'],
+    ['missed', 'a run is missed or skipped for any reason'],
+    ['late', 'a run starts more than 10 s late'],
+    ['stopped', 'a run is stopped or replaced'],
+  ],
+};
 
-export const descriptionField: Field = { path: 'metadata.description', label: 'Description', width: 'wide', empty: 'Optional' };
+export const descriptionField: Field = {
+  path: 'metadata.description',
+  label: 'Description',
+  width: 'wide',
+  empty: 'Optional',
+};
 
-export const metadataField: Field = { path: 'metadata', label: 'Metadata', kind: 'pairs', width: 'full', example: 'runbook=https://…, ticket=42' };
+export const metadataField: Field = {
+  path: 'metadata',
+  label: 'Metadata',
+  kind: 'pairs',
+  width: 'full',
+  example: 'runbook=https://…, ticket=42',
+};
 
 const hasTrigger = ({ trigger }: Draft): boolean => isMap(trigger);
 
@@ -706,11 +721,7 @@ const sections: readonly Section[] = [
     title: 'Owner, alerts',
     none: 'Nobody',
     question: 'who',
-    fields: [
-      ownerField,
-      recipientsField,
-      eventsField,
-    ],
+    fields: [ownerField, recipientsField, eventsField],
   },
 ];
 

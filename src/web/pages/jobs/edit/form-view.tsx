@@ -5,9 +5,9 @@ import { FieldView } from './field.tsx';
 import {
   descriptionField,
   eventsField,
-  metadataField,
   type Field,
   isShown,
+  metadataField,
   ownerField,
   poolField,
   recipientsField,
@@ -80,7 +80,12 @@ export function FormView({ form, isNew, changed }: Props) {
           <h2>More settings</h2>
         </div>
         {more.map((section) => (
-          <Folded key={section.title} title={section.title} words={wordsOf(section) || section.none} {...stateOf(pathsOf(section))}>
+          <Folded
+            key={section.title}
+            title={section.title}
+            words={wordsOf(section) || section.none}
+            {...stateOf(pathsOf(section))}
+          >
             <div className="fields">
               <Fields section={section} form={form} />
               {section.hasProcessors && <ProcessorFields form={form} />}

@@ -30,7 +30,9 @@ const maxCandidates = 100;
 
 /** The suggestions follow the typed text with a delay, so they may be outdated when the user presses Enter. */
 async function completeJobName(typed: string): Promise<string> {
-  const answer = await request('GET /v1/jobs', { query: { q: typed, _start: 0, _end: maxCandidates } }).catch(() => null);
+  const answer = await request('GET /v1/jobs', { query: { q: typed, _start: 0, _end: maxCandidates } }).catch(
+    () => null,
+  );
   const names = answer?.body.map(({ name }) => name) ?? [];
   return names.length < maxCandidates ? onlyMatch(typed, names) : typed;
 }

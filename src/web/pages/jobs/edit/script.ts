@@ -1,5 +1,5 @@
-import { interpreterOf } from '../../../../state/jobs/definition/script-config.ts';
 import type { StringMap } from '../../../../common/string-map.ts';
+import { interpreterOf } from '../../../../state/jobs/definition/script-config.ts';
 import { shellWordsOf, withoutQuotedText } from '../../../../state/jobs/definition/shell-config.ts';
 import { checksPipes, shellLineOf } from '../../../../state/jobs/spelling/pipe-notes.ts';
 import { stopsAtErrors } from '../../../../state/jobs/spelling/script-notes.ts';

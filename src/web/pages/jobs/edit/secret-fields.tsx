@@ -1,12 +1,12 @@
 import type { Row } from '../../../../state/jobs/spelling/rows.ts';
-import { AddRow, isFilled, PairRows, useTypedRows } from './pair-rows.tsx';
-import { FieldError } from './parts.tsx';
-import { FieldWarnings } from './warnings.tsx';
 import { type Draft, isMap, valueAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import { environmentField, type Field, secretsField } from './fields.ts';
 import type { FormState } from './form-state.ts';
+import { AddRow, isFilled, PairRows, useTypedRows } from './pair-rows.tsx';
+import { FieldError } from './parts.tsx';
 import { useSecretNames } from './secret-names.ts';
+import { FieldWarnings } from './warnings.tsx';
 
 /** A field for the name of one secret. It suggests the existing ones. */
 export const SecretName = ({ field, form }: { readonly field: Field; readonly form: FormState }) => (

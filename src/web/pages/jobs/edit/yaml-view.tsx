@@ -4,11 +4,11 @@ import { Icon } from '../../../components/icon.tsx';
 import { capital, countText } from '../../../format/formats.ts';
 import { CodeEditor } from './code/code-editor.tsx';
 import type { LineMark } from './code/marks.ts';
-import { yamlLineOfNote } from './note-lines.ts';
-import { Line } from './parts.tsx';
 import type { Draft } from './draft.ts';
 import type { Warning } from './form-state.ts';
 import { readYaml, writeYaml } from './job-yaml.ts';
+import { yamlLineOfNote } from './note-lines.ts';
+import { Line } from './parts.tsx';
 import { NoteList, WarningList } from './warnings.tsx';
 
 interface Props {
@@ -52,7 +52,14 @@ export default function YamlView({ base, draft, warnings, replace, broken, setBr
   return (
     <Line label="Definition">
       <div className="field">
-        <CodeEditor label="Job definition as YAML" language="yaml" value={text} onChange={change} marks={marks} error={error}>
+        <CodeEditor
+          label="Job definition as YAML"
+          language="yaml"
+          value={text}
+          onChange={change}
+          marks={marks}
+          error={error}
+        >
           <b>YAML</b>
           {error === null ? 'The same keys as in a job file' : countText(read.problems.length, 'error')}
         </CodeEditor>

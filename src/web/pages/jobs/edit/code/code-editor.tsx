@@ -5,7 +5,7 @@ import { shell } from '@codemirror/legacy-modes/mode/shell';
 import { yaml } from '@codemirror/legacy-modes/mode/yaml';
 import { Annotation, Compartment, type Extension } from '@codemirror/state';
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
-import { type KeyboardEvent, type ReactNode, useEffectEvent, useLayoutEffect, useRef } from 'react';
+import { type ReactNode, useEffectEvent, useLayoutEffect, useRef } from 'react';
 import { type LineMark, lineMarks, setMarks } from './marks.ts';
 import { theme } from './theme.ts';
 
@@ -35,7 +35,24 @@ interface Props {
 /** Ctrl Enter submits the form. Tab has no binding, so it always moves to the next field. */
 const keys = keymap.of([...defaultKeymap.filter(({ key }) => key !== 'Mod-Enter'), ...historyKeymap]);
 
-const basics = [lineNumbers(), highlightSpecialChars(), history(), indentOnInput(), keys, lineMarks, theme];
+/**
+ * If typed text replaces highlighted text, Chromium tries to keep the colour with a style attribute, which the
+ * Content-Security-Policy forbids. So the editor makes such changes itself.
+ */
+const replacing = EditorView.domEventHandlers({
+  beforeinput(event, view) {
+    const [range] = event.getTargetRanges();
+    if (event.inputType !== 'insertText' || event.data === null || range === undefined || range.collapsed) return false;
+    const from = view.posAtDOM(range.startContainer, range.startOffset);
+    const to = view.posAtDOM(range.endContainer, range.endOffset);
+    const insert = view.state.toText(event.data);
+    const selection = { anchor: from + insert.length };
+    view.dispatch({ changes: { from, to, insert }, selection, userEvent: 'input.type', scrollIntoView: true });
+    return true;
+  },
+});
+
+const basics = [replacing, lineNumbers(), highlightSpecialChars(), history(), indentOnInput(), keys, lineMarks, theme];
 
 /** The extensions that depend on the props. */
 const configurable = new Compartment();
@@ -55,11 +72,6 @@ function extensionsFor({ label, language, marks, error }: Props): Extension {
   return [languages[language], EditorView.contentAttributes.of(attributes)];
 }
 
-/** Outside of the shadow root, a letter doesn't seem to be typed into a field, and would act as a shortcut. */
-function keepLetters(event: KeyboardEvent): void {
-  if (!event.ctrlKey && !event.metaKey) event.stopPropagation();
-}
-
 /** An editor for scripts and YAML. */
 export function CodeEditor(props: Props) {
   const { value, onChange, onBlur, marks, error, path, children } = props;
@@ -70,7 +82,12 @@ export function CodeEditor(props: Props) {
     const listener = EditorView.updateListener.of(({ docChanged, transactions, state }) => {
       if (docChanged && !transactions.some((one) => one.annotation(fromForm))) report(state.doc.toString());
     });
-    const view = new EditorView({ doc: value, extensions: [basics, configurable.of([]), listener], parent: root, root });
+    const view = new EditorView({
+      doc: value,
+      extensions: [basics, configurable.of([]), listener],
+      parent: root,
+      root,
+    });
     // Otherwise, text that is typed after the Tab key would stand before the `#!` line.
     view.dispatch({ selection: { anchor: view.state.doc.length } });
     return view;
@@ -87,7 +104,10 @@ export function CodeEditor(props: Props) {
     const view = editor.current;
     if (view === null) return;
     const text = view.state.toText(value);
-    const replacement = { changes: { from: 0, to: view.state.doc.length, insert: text }, selection: { anchor: text.length } };
+    const replacement = {
+      changes: { from: 0, to: view.state.doc.length, insert: text },
+      selection: { anchor: text.length },
+    };
     view.dispatch({
       ...(text.eq(view.state.doc) ? {} : replacement),
       effects: [setMarks.of(marks), configurable.reconfigure(extensionsFor(props))],
@@ -102,7 +122,6 @@ export function CodeEditor(props: Props) {
       tabIndex={-1}
       onFocus={({ target, currentTarget }) => target === currentTarget && editor.current?.focus()}
       onBlur={({ target, currentTarget }) => target !== currentTarget && onBlur?.()}
-      onKeyDown={keepLetters}
     >
       <div ref={host} />
       <p>{children}</p>
