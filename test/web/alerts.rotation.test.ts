@@ -7,7 +7,7 @@ import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser, openBrowser, openPage } from './support/browser.ts';
-import { commandIn, fillCron, saveAndRun, select } from './support/job-form.ts';
+import { addRecipient, commandIn, fillCron, saveAndRun, select } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
 
 /** The flags of `npm start`, and the address that the guide adds for other hosts. */
@@ -92,7 +92,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       await hintOn(page).waitFor();
       await takePicture(page, 'alerts-hint');
       await page.getByRole('link', { name: 'Set up alerts' }).click();
-      await page.getByRole('button', { name: 'Add channel' }).click();
+      await page.getByRole('button', { name: 'New channel' }).click();
       await page.getByRole('button', { name: 'Continue' }).click();
       const dialog = page.getByRole('dialog', { name: 'Slack' });
       await dialog.getByLabel('Name', { exact: true }).fill('ops');
@@ -108,7 +108,7 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       await arrival(/This is a test of alerts/);
       await page
         .getByRole('row')
-        .filter({ hasText: 'Slack, default' })
+        .filter({ hasText: /Default.*Slack/ })
         .getByText(/, a test$/)
         .waitFor();
       expect(await barriersOf(page, 'channels')).toEqual([]);
@@ -203,13 +203,18 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
         await page.waitForURL(`**/jobs/${name}`);
         return (await ask('GET', `/v1/jobs/${name}?secrets=shown`)).notify.to;
       };
+      const pick = async (name: string): Promise<void> => {
+        await page.getByRole('combobox', { name: 'Recipients' }).click();
+        await page.getByRole('option', { name: new RegExp(`^${name}`) }).click();
+      };
       await createJob(page, 'quiet', 'true');
-      await page.getByRole('button', { name: 'Channel ops' }).click();
-      await page.getByRole('button', { name: 'Nobody' }).click();
+      await pick('ops');
+      await pick('Nobody');
       expect(await save('quiet')).toEqual(['none']);
       await createJob(page, 'own', 'true');
-      await page.getByLabel('Recipients').fill(`slack:${slackUrl()}1\nslack:${slackUrl()}2`);
-      await page.getByRole('button', { name: 'Channel ops' }).click();
+      await page.getByRole('button', { name: 'Remove Default recipients' }).click();
+      await addRecipient(page, `slack:${slackUrl()}1 slack:${slackUrl()}2`);
+      await pick('ops');
       const recipients = [`slack:${slackUrl()}1`, `slack:${slackUrl()}2`, 'webhook:ops'];
       expect(await save('own')).toEqual(recipients);
       await page.goto('/ui/new?from=own');
@@ -218,12 +223,15 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
   });
 
   it('the hint returns without default recipients, and can be dismissed', async () => {
-    await visit('/ui/settings', async (page) => {
-      await page.getByRole('button', { name: 'Change the default recipients' }).click();
-      await page.getByLabel('Channel ops').uncheck();
+    await visit('/ui/settings#alerts', async (page) => {
+      await addRecipient(page, 'ann@example.com');
+      await page.getByRole('button', { name: 'Remove ann@example.com' }).waitFor();
       await takePicture(page, 'alerts-default-recipients');
-      await page.getByRole('button', { name: 'Save' }).click();
-      await page.getByText('Default recipients: Nobody').waitFor();
+      for (const name of ['Remove ann@example.com', 'Remove ops']) {
+        await page.getByRole('button', { name }).click();
+        await page.getByRole('button', { name }).waitFor({ state: 'detached' });
+      }
+      await page.getByText('Nobody gets the alerts of jobs that name no recipients.').waitFor();
       await page.getByRole('link', { name: 'Jobs', exact: true }).first().click();
       const hint = page.getByText('Nobody gets alerts about failures of 3 jobs.');
       await hint.waitFor();

@@ -8,6 +8,7 @@ import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser, openBrowser, openPage, showAs } from './support/browser.ts';
 import { looks, takePicture } from './support/pictures.ts';
+import { chooseInMenu, openSettings } from './support/rows.ts';
 
 const secretsKey = Buffer.alloc(16, 7).toString('base64');
 
@@ -113,7 +114,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     const section = page.getByRole('region', { name: 'Alerts' });
     const dialog = page.getByRole('dialog');
     const press = (name: string): Promise<void> => dialog.getByRole('button', { name, exact: true }).click();
-    await section.getByRole('button', { name: 'Add channel' }).click();
+    await section.getByRole('button', { name: 'New channel' }).click();
     await dialog.getByLabel('Service').selectOption('Mattermost');
     await press('Continue');
     await dialog.getByLabel('Name').fill('ops');
@@ -129,14 +130,14 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     expect(JSON.parse(heard.at(-1) ?? '').attachments[0].title).toContain('This is a test of alerts');
     await press('Close');
 
-    await section.getByRole('button', { name: 'Edit ops' }).click();
+    await chooseInMenu(page, 'ops', 'Edit');
     await dialog.getByLabel('Body').fill('{"text":{{.Oops}}}');
     await press('Save');
     await dialog.getByRole('alert').getByText('unknown field .Oops').waitFor();
     await press('Cancel');
-    await section.getByRole('button', { name: 'Delete ops' }).click();
+    await chooseInMenu(page, 'ops', 'Delete');
     await press('Delete ops');
-    await section.getByRole('button', { name: 'Edit ops' }).waitFor({ state: 'detached' });
+    await section.getByRole('button', { name: 'More for ops' }).waitFor({ state: 'detached' });
     await dialog.waitFor({ state: 'detached' });
     expect((await asAdmin('GET', '/v1/secrets')).text).not.toContain('webhook-ops');
     expect(complaints).toEqual([]);
@@ -156,25 +157,31 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
       await page.keyboard.press('Enter');
     };
     const row = (name: string) => page.locator('tr').filter({ hasText: name });
+    await openSettings(page, 'Tokens');
     await fill('New token', { Name: 'ci', 'Limit to jobs whose names begin with': 'shop-' });
     await page.getByLabel('Token', { exact: true }).waitFor();
     await page.getByRole('button', { name: 'Close' }).press('Enter');
     await row('ci').getByText('Names that begin with shop-').waitFor();
+    await openSettings(page, 'Pools');
     await fill('New pool', { Name: 'disks', 'Concurrency limit': '0' });
     await page.getByRole('alert').waitFor();
     expect(await page.getByLabel('Name', { exact: true }).inputValue()).toBe('disks');
     await page.getByLabel('Concurrency limit').fill('3');
     await page.keyboard.press('Enter');
     await row('disks').getByText('of 3').waitFor();
+    await openSettings(page, 'Calendars');
     await page.getByRole('button', { name: 'New calendar' }).click();
     await page.getByLabel('Name', { exact: true }).fill('days');
     await page.getByLabel('Days, one per line').fill('2099-12-25 Christmas Day\n');
     expect(await barriersOf(page, 'new calendar')).toEqual([]);
     await page.getByRole('button', { name: 'Save' }).click();
     await row('days').getByText('25 December').waitFor();
+    await openSettings(page, 'Secrets');
     await fill('New secret', { Name: 'db', Value: 'correct horse battery' });
     await page.getByRole('button', { name: 'Save' }).click();
     await row('db').getByText('No job').waitFor();
+    expect(await page.locator('main').textContent()).not.toContain('correct horse');
+    await openSettings(page, 'Alerts');
     await page.getByRole('button', { name: /^Send a test/ }).press('Enter');
     await page.getByRole('button', { name: 'Send', exact: true }).press('Enter');
     await page.getByText('Delivered').waitFor();
@@ -244,7 +251,8 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     await page.goto('/ui/nodes');
     await page.getByRole('button', { name: 'n0', exact: true }).click();
     await page.getByText('No active runs').waitFor();
-    expect(await page.getByRole('button', { name: 'Drain n0' }).count()).toBe(0);
+    await page.getByRole('button', { name: 'More for n0' }).click();
+    await expect.poll(() => page.getByRole('menuitem').allTextContents()).toEqual(['View its schedule']);
 
     await asAdmin('POST', '/v1/schedule-pauses', { until: '2099-01-01T00:00:00Z', reason: 'Disk replacement' });
     await page.goto('/ui/now');

@@ -6,6 +6,7 @@ import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
 import { looks, takePicture } from './support/pictures.ts';
+import { chooseInMenu, openSettings } from './support/rows.ts';
 
 const eventOf = (date: string, summary: string, ...lines: readonly string[]): readonly string[] => [
   'BEGIN:VEVENT',
@@ -31,7 +32,7 @@ describe('the Settings page', needsBrowser, () => {
     page.getByLabel('Calendar file').setInputFiles({ name, mimeType: 'text/calendar', buffer });
 
   it('reads the days of a calendar from a file, shows them, and saves them', async () => {
-    await visit('/ui/settings', async (page) => {
+    await visit('/ui/settings#calendars', async (page) => {
       await page.getByRole('button', { name: 'New calendar' }).click();
       const dialog = page.getByRole('dialog', { name: 'New calendar' });
       const days = dialog.getByLabel('Days, one per line');
@@ -69,8 +70,8 @@ describe('the Settings page', needsBrowser, () => {
     const chat = createServer((_, response) => response.end('ok'));
     await new Promise<void>((resolve) => chat.listen(0, '127.0.0.1', resolve));
     const to = `slack:http://127.0.0.1:${(chat.address() as AddressInfo).port}/`;
-    await visit('/ui/settings', async (page) => {
-      await page.getByRole('button', { name: 'Add summary' }).click();
+    await visit('/ui/settings#alerts', async (page) => {
+      await page.getByRole('button', { name: 'New summary' }).click();
       const form = page.getByRole('dialog', { name: 'New summary' });
       await form.getByLabel('Name', { exact: true }).fill('night');
       await form.getByLabel('To', { exact: true }).fill(to);
@@ -97,7 +98,7 @@ describe('the Settings page', needsBrowser, () => {
     const entries = ['secrets', 'webhooks', 'calendars', 'pools', 'vars'];
     const stored = (): Promise<unknown[]> => Promise.all(entries.map((each) => ask('GET', `/v1/${each}`)));
     const before = await stored();
-    await visit('/ui/settings', async (page) => {
+    await visit('/ui/settings#secrets', async (page) => {
       const dialog = page.getByRole('dialog');
       const isRefused = async (kind: string, button: string, values: Readonly<Record<string, string>>) => {
         for (const [label, value] of Object.entries(values))
@@ -108,13 +109,17 @@ describe('the Settings page', needsBrowser, () => {
       };
       await page.getByRole('button', { name: 'New secret' }).click();
       await isRefused('secret', 'Save', { Name: 'webhook-ops', Value: 'second-value' });
+      await openSettings(page, 'Variables');
       await page.getByRole('button', { name: 'New variable' }).click();
       await isRefused('variable', 'Save', { Name: 'region', Value: 'us' });
+      await openSettings(page, 'Calendars');
       await page.getByRole('button', { name: 'New calendar' }).click();
       await isRefused('calendar', 'Save', { Name: 'bridge-days', 'Days, one per line': '2099-12-24' });
+      await openSettings(page, 'Pools');
       await page.getByRole('button', { name: 'New pool' }).click();
       await isRefused('pool', 'Save', { Name: 'database', 'Concurrency limit': '1' });
-      await page.getByRole('button', { name: 'Add channel' }).click();
+      await openSettings(page, 'Alerts');
+      await page.getByRole('button', { name: 'New channel' }).click();
       await dialog.getByRole('button', { name: 'Continue' }).click();
       await isRefused('webhook', 'Add', { Name: 'ops', 'Webhook URL': `${node().url}/second-value` });
     });
@@ -127,10 +132,10 @@ describe('the Settings page', needsBrowser, () => {
     const stored = async (): Promise<unknown> =>
       ((await ask('GET', '/v1/webhooks')) as { name: string }[]).find(({ name }) => name === 'shared');
     expect(await ask('PUT', path, webhook)).toMatchObject(webhook);
-    await visit('/ui/settings', async (page) => {
+    await visit('/ui/settings#webhooks', async (page) => {
       const dialog = page.getByRole('dialog');
       const save = async (body: string): Promise<void> => {
-        await page.getByRole('button', { name: 'Edit shared' }).click();
+        await chooseInMenu(page, 'shared', 'Edit');
         await dialog.getByLabel('Body').fill(body);
         await dialog.getByRole('button', { name: 'Save' }).click();
       };
@@ -138,7 +143,7 @@ describe('the Settings page', needsBrowser, () => {
       await dialog.waitFor({ state: 'detached' });
       expect(await stored()).toMatchObject({ ...webhook, body: '{"text":"own change"}' });
       await page.reload();
-      await page.getByRole('button', { name: 'Edit shared' }).waitFor();
+      await page.getByRole('button', { name: 'More for shared' }).waitFor();
       const changed = { ...webhook, url: `${node().url}/second` };
       await ask('PUT', path, changed);
       await save('{"text":"later"}');
@@ -152,7 +157,7 @@ describe('the Settings page', needsBrowser, () => {
     const stored = async (): Promise<unknown> =>
       ((await ask('GET', '/v1/calendars')) as { name: string }[]).find(({ name }) => name === 'shared-days');
     await ask('PUT', path, { days: ['2099-12-25'] });
-    await visit('/ui/settings', async (page) => {
+    await visit('/ui/settings#calendars', async (page) => {
       const dialog = page.getByRole('dialog');
       const edit = page.getByRole('button', { name: 'Edit shared-days' });
       const save = async (days: string): Promise<void> => {
@@ -174,7 +179,7 @@ describe('the Settings page', needsBrowser, () => {
 
   it('a secret with several lines is stored completely', async () => {
     const key = '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXkt\n-----END OPENSSH PRIVATE KEY-----\n';
-    await visit('/ui/settings', async (page) => {
+    await visit('/ui/settings#secrets', async (page) => {
       await page.getByRole('button', { name: 'New secret' }).click();
       await page.getByLabel('Name', { exact: true }).fill('deploy-key');
       await page.getByLabel('Value', { exact: true }).fill(key);
@@ -188,7 +193,7 @@ describe('the Settings page', needsBrowser, () => {
   it('shows a new token until the user closes it, with a button to copy it', async () => {
     for (const [look, options] of looks) {
       await visit(
-        '/ui/settings',
+        '/ui/settings#tokens',
         async (page) => {
           await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
           await page.getByRole('button', { name: 'New token' }).click();
@@ -212,6 +217,30 @@ describe('the Settings page', needsBrowser, () => {
     }
   });
 
+  it('changes one default of the cluster, or all to the recommended values', async () => {
+    await visit('/ui/settings', async (page) => {
+      const save = page.getByRole('button', { name: 'Save changes' });
+      await page.getByLabel('Time zone').selectOption('Asia/Tokyo');
+      await save.click();
+      await expect
+        .poll(() => ask('GET', '/v1/settings'))
+        .toMatchObject({ timezone: 'Asia/Tokyo', untagged_jobs: 'all' });
+      await page.reload();
+      await page.getByText('Recommended: run on one node.').waitFor();
+      expect(await barriersOf(page, 'cluster')).toEqual([]);
+      await page.getByRole('button', { name: 'Use recommended values' }).click();
+      await save.click();
+      await expect
+        .poll(() => ask('GET', '/v1/settings'))
+        .toMatchObject({
+          timezone: 'Asia/Tokyo',
+          untagged_jobs: 'one',
+          clock_change: 'once',
+          catchup_window: 'half_interval',
+        });
+    });
+  });
+
   it('the Settings page has no forms for users who are only allowed to read', async () => {
     await ask('PUT', '/v1/calendars/closing', { days: ['2099-12-31'] });
     await ask('PUT', '/v1/webhooks/ops-chat', { url: 'https://chat.example/hooks/secret-part' });
@@ -219,16 +248,23 @@ describe('the Settings page', needsBrowser, () => {
     const { token } = (await ask('POST', '/v1/tokens', { name: 'vera', role: 'viewer' })) as { token: string };
     await ask('POST', '/v1/tokens', { name: 'root', role: 'admin' });
     await ask('PUT', '/v1/settings', { tokens: 'everywhere' });
-    await visit('/ui/settings', async (page) => {
+    await visit('/ui/settings#cluster', async (page) => {
       expect((await page.request.post('/v1/login', { data: { token } })).status()).toBe(200);
       await page.reload();
       await page.getByRole('button', { name: 'Logged in as vera, viewer' }).waitFor();
-      for (const text of ['closing', 'https://chat.example', 'ops@example.com', 'root'])
-        await page.getByRole('row').filter({ hasText: text }).waitFor();
-      await page.getByText('requires the role').waitFor({ state: 'detached' });
-      const buttons = page.getByRole('main').getByRole('button');
-      expect(await buttons.allTextContents()).toEqual([]);
-      expect(await barriersOf(page, 'settings of a viewer')).toEqual([]);
+      for (const [section, text] of [
+        ['Cluster', 'Run on one node'],
+        ['Calendars', 'closing'],
+        ['Alerts', 'https://chat.example'],
+        ['Alerts', 'ops@example.com'],
+        ['Tokens', 'root'],
+      ] as const) {
+        await openSettings(page, section);
+        await page.getByRole('region', { name: section }).getByText(text).waitFor();
+        await page.getByText('requires the role').waitFor({ state: 'detached' });
+        expect(await page.getByRole('main').locator('button, select, input').count(), section).toBe(0);
+        expect(await barriersOf(page, `${section} for a viewer`)).toEqual([]);
+      }
     });
   });
 });

@@ -4,7 +4,7 @@ import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import type { Role } from '../../api/session.ts';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
-import { Remove, RowButton, Section } from '../settings/section.tsx';
+import { Section } from '../settings/section.tsx';
 import { roles } from './tokens.tsx';
 
 type LoginGroup = Operations['GET /v1/login/groups']['answer'][number];
@@ -39,14 +39,14 @@ export function LoginGroups() {
       key: String(at),
       name,
       cells: [roles[role], jobs === '' ? 'All' : `Names that begin with ${jobs}`],
-      actions: (
-        <>
-          <RowButton verb="Edit" name={name} run={() => setChosen(each)} />
-          <Remove verb="Remove" name={name} act={() => change(each, null)} onDone={renew}>
-            People in this group immediately lose these permissions.
-          </Remove>
-        </>
-      ),
+      actions: [
+        { verb: 'Edit', run: () => setChosen(each) },
+        {
+          verb: 'Remove',
+          question: 'People in this group immediately lose these permissions.',
+          run: () => change(each, null),
+        },
+      ],
     };
   });
   const submit = ({ group = '', role, jobs = '' }: Values): Promise<null> =>
@@ -56,11 +56,12 @@ export function LoginGroups() {
       <Section
         id="login-groups"
         title="Login groups"
-        about="Permissions of people who log in with single sign-on"
+        about="Permissions of people who log in with single sign-on."
         columns={['Permissions', 'Jobs']}
         rows={rows}
         error={error?.message ?? null}
-        none="No groups. Until you add one, people can only log in with a token."
+        isLoading={answer === undefined}
+        none={['No login groups yet', 'Until you add a group, people can only log in with a token.']}
         add={{ label: 'New login group', run: () => setChosen('new') }}
       />
       {chosen !== null && (

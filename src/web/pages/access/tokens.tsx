@@ -6,7 +6,7 @@ import { Icon } from '../../components/icon.tsx';
 import { FromNow } from '../../components/times.tsx';
 import { fieldTime } from '../../format/time-of-day.ts';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
-import { Remove, Section } from '../settings/section.tsx';
+import { Section } from '../settings/section.tsx';
 
 export const roles: Readonly<Record<Role, string>> = {
   viewer: 'View',
@@ -38,27 +38,25 @@ export function Tokens() {
       jobs === '' ? 'All' : `Names that begin with ${jobs}`,
       ends === null ? 'Never' : <Expiry key="ends" at={ends} />,
     ],
-    actions: name !== who?.name && (
-      <Remove
-        verb="Revoke"
-        name={name}
-        act={() => request('DELETE /v1/tokens/{token}', { path: { token: name } })}
-        onDone={renew}
-      >
-        All servers will reject this token.
-      </Remove>
-    ),
+    actions: [
+      name !== who?.name && {
+        verb: 'Revoke',
+        question: 'All servers will reject this token.',
+        run: () => request('DELETE /v1/tokens/{token}', { path: { token: name } }).then(renew),
+      },
+    ],
   }));
   return (
     <>
       <Section
         id="tokens"
         title="Tokens"
-        about="Access to the UI and the API"
+        about="Access for people and programs."
         columns={['Permissions', 'Jobs', 'Expires']}
         rows={rows}
         error={error?.message ?? null}
-        none="No tokens"
+        isLoading={answer === undefined}
+        none={['No tokens yet', 'Give each person or program its own token, with only the permissions it needs.']}
         add={{ label: 'New token', run: () => setAdding(true) }}
       />
       {isAdding && (

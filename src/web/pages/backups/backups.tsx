@@ -8,6 +8,13 @@ import { DocLink } from '../../components/doc-link.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { importJobs } from '../jobs/list/import-jobs.ts';
+import { Part, Setting } from '../settings/section.tsx';
+
+const restoreWords = (
+  <>
+    A backup of Carillon, or a list of jobs from Dkron. For large ones, use <code>carillon restore</code>.
+  </>
+);
 
 /** Creates and restores backups. */
 export function Backups() {
@@ -21,25 +28,20 @@ export function Backups() {
     setRestored(chosen.name);
   };
   return (
-    <section id="backups" aria-labelledby="backups-title">
-      <div className="section-head">
-        <h2 id="backups-title">Backups</h2>
-        <span className="quiet">All jobs with their settings, results and outputs</span>
-        <span className="push" />
-        {refusal === null && (
-          <a className="button" href={addressOf('GET /v1/backup')} download>
-            <Icon name="download" />
-            Download backup
-          </a>
-        )}
-      </div>
+    <Part id="backups" title="Backups" about="All jobs with their settings, results and output." action={null}>
       {refusal !== null ? (
-        <p className="quiet all-well">Only admins can create and restore backups</p>
+        <p className="card nothing quiet">Only admins can create and restore backups</p>
       ) : (
-        <>
-          <p>
-            <label className="link file-link">
-              {isBusy ? 'Restoring…' : 'Restore a backup'}
+        <div className="card flush">
+          <Setting name="Back up" about="Save the present state as one file.">
+            <a className="button" href={addressOf('GET /v1/backup')} download>
+              <Icon name="download" />
+              Download backup
+            </a>
+          </Setting>
+          <Setting name="Restore" about={restoreWords}>
+            <label className="button file-link">
+              {isBusy ? 'Restoring…' : 'Restore a backup…'}
               <input
                 className="only-reader"
                 type="file"
@@ -49,20 +51,19 @@ export function Backups() {
                   target.value = '';
                 }}
               />
-            </label>{' '}
-            of Carillon, or a list of jobs from Dkron. For large backups, use <code>carillon restore</code>.
-          </p>
-          <Problem error={error} />
-          {restored !== '' && <p role="status">{restored} was restored.</p>}
-          <p>
+            </label>
+          </Setting>
+          <div className="card-foot">
             <Link className="link" href="/activity?q=backup+created|restored">
               Latest backups
             </Link>
-            {' · '}
+            <span className="push" />
             <DocLink page="operate/backup-and-restore">Back up from the command line</DocLink>
-          </p>
-        </>
+          </div>
+        </div>
       )}
+      <Problem error={error} />
+      {restored !== '' && <p role="status">{restored} was restored.</p>}
       {file !== null && (
         <Confirm
           title={`Restore ${file.name}?`}
@@ -76,6 +77,6 @@ export function Backups() {
           </p>
         </Confirm>
       )}
-    </section>
+    </Part>
   );
 }

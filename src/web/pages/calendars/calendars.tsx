@@ -7,7 +7,7 @@ import { countText, dateFormat } from '../../format/formats.ts';
 import { isFarOff } from '../../format/time-of-day.ts';
 import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog } from '../settings/form-dialog.tsx';
-import { Remove, RowButton, Section } from '../settings/section.tsx';
+import { Section } from '../settings/section.tsx';
 import { CalendarDays, daysIn } from './calendar-days.tsx';
 
 const shownDays = 3;
@@ -19,32 +19,26 @@ export function Calendars() {
   const rows = (answer?.body ?? []).map(({ name, days, jobs }) => ({
     name,
     cells: [<NextDays key="days" days={days} />, countText(jobs, 'job')],
-    actions: (
-      <>
-        <RowButton verb="Edit" name={name} run={() => setChosen({ name, days })} />
-        {jobs === 0 && (
-          <Remove
-            verb="Delete"
-            name={name}
-            act={() => request('DELETE /v1/calendars/{calendar}', { path: { calendar: name } })}
-            onDone={renew}
-          >
-            No job uses this calendar.
-          </Remove>
-        )}
-      </>
-    ),
+    actions: [
+      { verb: 'Edit', run: () => setChosen({ name, days }) },
+      jobs === 0 && {
+        verb: 'Delete',
+        question: 'No job uses this calendar.',
+        run: () => request('DELETE /v1/calendars/{calendar}', { path: { calendar: name } }).then(renew),
+      },
+    ],
   }));
   return (
     <>
       <Section
         id="calendars"
         title="Calendars"
-        about="Dates that schedules skip or are limited to"
+        about="Dates that schedules skip or are limited to."
         columns={['Next dates', 'Used by']}
         rows={rows}
         error={error?.message ?? null}
-        none="No calendars"
+        isLoading={answer === undefined}
+        none={['No calendars yet', 'List holidays or closing days once, and let schedules skip them.']}
         add={{ label: 'New calendar', run: () => setChosen({ name: '', days: {} }) }}
       />
       {chosen !== null && (

@@ -1,65 +1,43 @@
-import { useState } from 'react';
 import { withoutUrlPath } from '../../../state/notifications/channels.ts';
-import { ActionButton } from '../../components/action-button.tsx';
-import { FormDialog, type Values } from '../settings/form-dialog.tsx';
-import { type Channel, changeDefaultRecipients, useDefaultRecipients, useRenewChannels } from './channels.ts';
+import { useRefusal } from '../../api/session.ts';
+import { Problem } from '../../components/dialog-parts.tsx';
+import { useAttempt } from '../../components/use-attempt.ts';
+import { Setting } from '../settings/section.tsx';
+import { changeDefaultRecipients, useDefaultRecipients, useRenewChannels } from './channels.ts';
+import { RecipientPicker } from './recipient-picker.tsx';
 import { recipientWords } from './recipient-words.ts';
 
-/** Shows who is notified about jobs that have no recipients of their own. */
-export function DefaultRecipients({ channels }: { readonly channels: readonly Channel[] }) {
+/** Shows who is notified about jobs that have no recipients of their own. A change is saved immediately. */
+export function DefaultRecipients() {
   const recipients = useDefaultRecipients();
-  const [isEditing, setEditing] = useState(false);
-  if (recipients === undefined) return null;
-  return (
-    <div className="default-recipients">
-      <p>
-        <b>Default recipients:</b> {recipients.map(withoutUrlPath).map(recipientWords).join(', ') || 'Nobody'}
-      </p>
-      <ActionButton needs="admin" className="button" onClick={() => setEditing(true)}>
-        Change<span className="only-reader"> the default recipients</span>
-      </ActionButton>
-      {isEditing && <Edit recipients={recipients} channels={channels} onClose={() => setEditing(false)} />}
-    </div>
-  );
-}
-
-interface EditProps {
-  readonly recipients: readonly string[];
-  readonly channels: readonly Channel[];
-  readonly onClose: () => void;
-}
-
-function Edit({ recipients, channels, onClose }: EditProps) {
+  const mayChange = useRefusal('admin') === null;
   const renew = useRenewChannels();
-  const named = channels.filter(({ kind }) => kind === 'named_webhook' || kind === 'slack');
-  const others = recipients.filter((to) => !named.some((channel) => channel.to === to));
-  const save = async (values: Values): Promise<null> => {
-    const chosen = named.map(({ to }) => to).filter((to) => to in values);
-    const typed = (values.others ?? '').split(/[\s,]+/).filter((text) => text !== '');
-    await changeDefaultRecipients((current) => {
-      if (current.join('\n') !== recipients.join('\n'))
-        throw new Error('The default recipients were changed in the meantime. Reload the page.');
-      return [...chosen, ...typed];
-    });
-    renew();
-    return null;
+  const { attempt, error } = useAttempt();
+  if (recipients === undefined) return null;
+  // Only the difference is applied, because someone else may have changed the list since it was loaded.
+  const save = (next: readonly string[]): void => {
+    const removed = recipients.filter((to) => !next.includes(to));
+    const added = next.filter((to) => !recipients.includes(to));
+    const change = (current: readonly string[]) =>
+      [...new Set([...current, ...added])].filter((to) => !removed.includes(to));
+    attempt(() => changeDefaultRecipients(change).then(renew));
   };
+  const about =
+    recipients.length === 0
+      ? 'Nobody gets the alerts of jobs that name no recipients.'
+      : 'They get the alerts of jobs that name nobody else.';
   return (
-    <FormDialog
-      title="Default recipients"
-      label="Save"
-      fields={[
-        ...named.map(({ to }) => ({ name: to, label: recipientWords(to), isChecked: recipients.includes(to) })),
-        {
-          name: 'others',
-          label: named.length === 0 ? 'Email addresses' : 'Email addresses, and other recipients',
-          value: others.join(', '),
-          isOptional: true,
-          hint: 'They get an alert when a job without recipients fails or works again',
-        },
-      ]}
-      submit={save}
-      onClose={onClose}
-    />
+    <div className="card flush">
+      <Setting name="Default recipients" about={about}>
+        <div>
+          {mayChange ? (
+            <RecipientPicker label="Default recipients" chosen={recipients} onChange={save} />
+          ) : (
+            recipients.map(withoutUrlPath).map(recipientWords).join(', ') || 'Nobody'
+          )}
+          <Problem error={error} />
+        </div>
+      </Setting>
+    </div>
   );
 }

@@ -4,7 +4,7 @@ import { DocLink } from '../../components/doc-link.tsx';
 import { State } from '../../components/state.tsx';
 import { minuteWords, timeOfDay } from '../../format/time-of-day.ts';
 import { FormDialog } from '../settings/form-dialog.tsx';
-import { RowButton, Section } from '../settings/section.tsx';
+import { AddButton, List, Part } from '../settings/section.tsx';
 import { type Channel, useChannels, useRenewChannels } from './channels.ts';
 import { DefaultRecipients } from './default-recipients.tsx';
 import { useSummaries } from './summaries.tsx';
@@ -30,57 +30,69 @@ export function Notifications() {
     key: `${channel.kind} ${channel.to}`,
     name: channel.name,
     cells: [typeOf(channel, webhooks.placeOf(channel)), <LastDelivery key="last" last={channel.last_delivery} />],
-    actions: (
-      <>
-        <RowButton verb="Send a test" name={`to ${channel.name}`} run={() => setTested(channel)} />
-        {webhooks.actionsOf(channel)}
-      </>
-    ),
+    detail: channel.is_default && <span className="badge">Default</span>,
+    actions: [
+      { verb: 'Send a test', object: `to ${channel.name}`, run: () => setTested(channel) },
+      ...webhooks.actionsOf(channel),
+    ],
   }));
   return (
-    <>
-      <div>
-        <Section
+    <Part
+      id="notifications"
+      title="Alerts"
+      about="Who is notified when a job fails, and when it works again."
+      action={null}
+    >
+      <div className="card flush">
+        <div className="section-head">
+          <h3>Channels</h3>
+          <span className="push" />
+          <AddButton {...webhooks.add} />
+        </div>
+        <List
           id="notifications"
-          title="Alerts"
-          about="Channels for alerts"
           columns={['Type', 'Last delivery']}
           rows={rows}
+          isLoading={answer === undefined}
           error={(error ?? webhooks.error)?.message ?? null}
-          none="No channels. Add one for Slack, Teams, PagerDuty or another service"
-          add={webhooks.add}
+          none={['No channels yet', 'Add a channel for Slack, Teams, PagerDuty or any webhook.']}
         />
-        <DefaultRecipients channels={channels} />
-        <p className="quiet">
-          {channels.every(({ kind }) => kind !== 'mail') && (
-            <>
-              Emails need a <DocLink page="guide/alerts#email">mail server</DocLink>.{' '}
-            </>
-          )}
-          Alerts only contain links if the servers have a <code>public-url</code>.
-        </p>
-        {webhooks.dialog}
-        {tested !== null && <SendTest channel={tested} onClose={() => setTested(null)} />}
+        <div className="card-foot">
+          <p>
+            {channels.every(({ kind }) => kind !== 'mail') && (
+              <>
+                Emails need a <DocLink page="guide/alerts#email">mail server</DocLink>.{' '}
+              </>
+            )}
+            Alerts only contain links if the servers have a <code>public-url</code>.
+          </p>
+        </div>
       </div>
-      <div>
-        <Section
+      <DefaultRecipients />
+      <div className="card flush">
+        <div className="section-head">
+          <h3>Daily summaries</h3>
+          <span className="push" />
+          <AddButton {...summaries.add} isMain={false} />
+        </div>
+        <List
           id="summaries"
-          title="Summaries"
-          about="A daily summary of all runs"
-          columns={['Contents', 'Sends to']}
+          columns={['Sent at', 'To']}
           rows={summaries.rows}
+          isLoading={summaries.isLoading}
           error={summaries.error?.message ?? null}
-          none="No daily summaries"
-          add={summaries.add}
+          none={['No daily summaries yet', 'Get one message each morning about the runs of the night.']}
         />
-        {summaries.dialog}
       </div>
-    </>
+      {webhooks.dialog}
+      {summaries.dialog}
+      {tested !== null && <SendTest channel={tested} onClose={() => setTested(null)} />}
+    </Part>
   );
 }
 
-const typeOf = ({ kind, service, is_default: isDefault }: Channel, place: string): string =>
-  [service || kinds[kind], service === '' && place, isDefault && 'default'].filter(Boolean).join(', ');
+const typeOf = ({ kind, service }: Channel, place: string): string =>
+  [service || kinds[kind], service === '' && place].filter(Boolean).join(', ');
 
 function LastDelivery({ last }: { readonly last: Channel['last_delivery'] }) {
   if (last === null) return <span className="quiet">None yet</span>;

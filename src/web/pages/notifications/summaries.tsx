@@ -4,7 +4,6 @@ import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog, type Values } from '../settings/form-dialog.tsx';
-import { Remove, RowButton } from '../settings/section.tsx';
 
 type Summary = Operations['GET /v1/summaries']['answer'][number];
 
@@ -22,21 +21,17 @@ export function useSummaries() {
     return {
       name,
       key: `summary ${name}`,
-      cells: [`Summary of ${owner || 'all jobs'}, ${since || at} to ${at} ${timezone}`.trim(), to.join(', ')],
-      actions: (
-        <>
-          <RowButton verb="Send now" name={name} run={() => setStep({ type: 'send', name })} />
-          <RowButton verb="Edit" name={name} run={() => setStep({ type: 'edit', summary })} />
-          <Remove
-            verb="Delete"
-            name={name}
-            act={() => request('DELETE /v1/summaries/{summary}', { path: { summary: name } })}
-            onDone={renew}
-          >
-            Its recipients will no longer get this summary.
-          </Remove>
-        </>
-      ),
+      detail: <small>{`${owner === '' ? 'All jobs' : `Jobs of ${owner}`}, since ${since || at}`}</small>,
+      cells: [`${at} ${timezone}`.trim(), to.join(', ')],
+      actions: [
+        { verb: 'Send now', run: () => setStep({ type: 'send', name }) },
+        { verb: 'Edit', run: () => setStep({ type: 'edit', summary }) },
+        {
+          verb: 'Delete',
+          question: 'Its recipients will no longer get this summary.',
+          run: () => request('DELETE /v1/summaries/{summary}', { path: { summary: name } }).then(renew),
+        },
+      ],
     };
   });
   const close = (): void => setStep(null);
@@ -57,7 +52,13 @@ export function useSummaries() {
       )}
     </>
   );
-  return { rows, error, dialog, add: { label: 'Add summary', run: () => setStep({ type: 'edit', summary: null }) } };
+  return {
+    rows,
+    isLoading: answer === undefined,
+    error,
+    dialog,
+    add: { label: 'New summary', run: () => setStep({ type: 'edit', summary: null }) },
+  };
 }
 
 interface EditProps {

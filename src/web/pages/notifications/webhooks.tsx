@@ -1,4 +1,4 @@
-import { type Dispatch, type ReactNode, type SetStateAction, useState } from 'react';
+import { type Dispatch, type SetStateAction, useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { isWebhookName, webhookNamesIn } from '../../../state/notifications/recipients.ts';
 import { request } from '../../api/client.ts';
@@ -6,7 +6,7 @@ import { useLiveQuery } from '../../api/live.ts';
 import { isWebPage } from '../../format/web-page.ts';
 import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog, type SettingField, type Values } from '../settings/form-dialog.tsx';
-import { Remove, RowButton } from '../settings/section.tsx';
+import type { RowAction } from '../settings/row-actions.tsx';
 import { type Channel, changeDefaultRecipients, useDefaultRecipients, useRenewChannels } from './channels.ts';
 
 type Webhook = Operations['GET /v1/webhooks']['answer'][number];
@@ -39,24 +39,21 @@ export function useWebhooks() {
     const webhook = webhookOf(channel);
     return webhook === undefined ? '' : serverOf(webhook);
   };
-  const actionsOf = (channel: Channel): ReactNode => {
+  const actionsOf = (channel: Channel): readonly RowAction[] => {
     const webhook = webhookOf(channel);
-    if (webhook === undefined) return null;
-    return (
-      <>
-        <RowButton verb="Edit" name={webhook.name} run={() => setStep({ type: 'edit', webhook })} />
-        <Remove verb="Delete" name={webhook.name} act={() => remove(channel)} onDone={renew}>
-          Jobs that use this channel will no longer send alerts to it.
-          {channel.is_default && ' It is also removed from the default recipients.'}
-        </Remove>
-      </>
-    );
+    if (webhook === undefined) return [];
+    const asDefault = channel.is_default ? ' It is also removed from the default recipients.' : '';
+    const question = `Jobs that use this channel will no longer send alerts to it.${asDefault}`;
+    return [
+      { verb: 'Edit', run: () => setStep({ type: 'edit', webhook }) },
+      { verb: 'Delete', question, run: () => remove(channel).then(renew) },
+    ];
   };
   return {
     placeOf,
     actionsOf,
     error,
-    add: { label: 'Add channel', run: () => setStep({ type: 'choose' }) },
+    add: { label: 'New channel', run: () => setStep({ type: 'choose' }) },
     dialog: step !== null && (
       <StepDialog key={step.type} step={step} recipes={known?.body ?? []} go={setStep} renew={renew} />
     ),
@@ -93,7 +90,7 @@ function ChooseService({ recipes, go }: Pick<StepProps, 'recipes' | 'go'>) {
   const names = [...recipes.map(({ service }) => service), OTHER];
   return (
     <FormDialog
-      title="Add channel"
+      title="New channel"
       label="Continue"
       fields={[
         {

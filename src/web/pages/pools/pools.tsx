@@ -4,7 +4,7 @@ import { useLiveQuery } from '../../api/live.ts';
 import { Progress } from '../../components/progress.tsx';
 import { refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog } from '../settings/form-dialog.tsx';
-import { Remove, RowButton, Section } from '../settings/section.tsx';
+import { Section } from '../settings/section.tsx';
 
 /** Manages pools, which limit the number of concurrent attempts of several jobs. */
 export function Pools() {
@@ -35,32 +35,26 @@ export function Pools() {
       jobs,
       rate || 'No limit',
     ],
-    actions: (
-      <>
-        <RowButton verb="Edit" name={name} run={() => setChosen({ name, size, rate })} />
-        {size !== null && (
-          <Remove
-            verb="Remove"
-            name={name}
-            act={() => request('DELETE /v1/pools/{pool}', { path: { pool: name } })}
-            onDone={renew}
-          >
-            Its jobs then run without this limit.
-          </Remove>
-        )}
-      </>
-    ),
+    actions: [
+      { verb: 'Edit', run: () => setChosen({ name, size, rate }) },
+      size !== null && {
+        verb: 'Remove',
+        question: 'Its jobs then run without this limit.',
+        run: () => request('DELETE /v1/pools/{pool}', { path: { pool: name } }).then(renew),
+      },
+    ],
   }));
   return (
     <>
       <Section
         id="pools"
         title="Pools"
-        about="Limit how many attempts use a resource at once"
+        about="Limit how many attempts use a resource at once."
         columns={['Running', 'Waiting', 'Jobs', 'Rate']}
         rows={rows}
         error={error?.message ?? null}
-        none="No pools"
+        isLoading={answer === undefined}
+        none={['No pools yet', 'Protect a database or an API: jobs in a pool take turns.']}
         add={{ label: 'New pool', run: () => setChosen({ name: '', size: null, rate: '' }) }}
       />
       {chosen !== null && (

@@ -4,7 +4,7 @@ import { useLiveQuery } from '../../api/live.ts';
 import { FromNow } from '../../components/times.tsx';
 import { refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog } from '../settings/form-dialog.tsx';
-import { Remove, RowButton, Section } from '../settings/section.tsx';
+import { Section } from '../settings/section.tsx';
 import { secretValueOf } from './secret-value.ts';
 
 /** Describes which jobs use a secret or variable. `jobs` is their number, and `job` the name of one of them. */
@@ -34,32 +34,30 @@ export function Secrets() {
   const rows = (answer?.body ?? []).map(({ name, jobs, used_by: [job], webhooks: [webhook], changed_at: at }) => ({
     name,
     cells: [webhook === undefined ? describeUsers(jobs, job) : `Webhook ${webhook}`, <FromNow key="at" at={at} />],
-    actions: (
-      <>
-        <RowButton verb="Replace" name={name} run={() => setChosen(name)} />
-        {jobs === 0 && webhook === undefined && (
-          <Remove
-            verb="Delete"
-            name={name}
-            act={() => request('DELETE /v1/secrets/{secret}', { path: { secret: name } })}
-            onDone={renew}
-          >
-            No job uses this secret. Its value can't be restored.
-          </Remove>
-        )}
-      </>
-    ),
+    actions: [
+      { verb: 'Replace', run: () => setChosen(name) },
+      jobs === 0 &&
+        webhook === undefined && {
+          verb: 'Delete',
+          question: "No job uses this secret. Its value can't be restored.",
+          run: () => request('DELETE /v1/secrets/{secret}', { path: { secret: name } }).then(renew),
+        },
+    ],
   }));
   return (
     <>
       <Section
         id="secrets"
         title="Secrets"
-        about="Values can be replaced but not read"
+        about="Values can be replaced, but not read."
         columns={['Used by', 'Changed']}
         rows={rows}
         error={error?.message ?? null}
-        none="No secrets"
+        isLoading={answer === undefined}
+        none={[
+          'No secrets yet',
+          'Keep passwords and keys out of scripts. Jobs get them as variables, and output masks them.',
+        ]}
         add={{ label: 'New secret', run: () => setChosen('') }}
       />
       {chosen !== null && (

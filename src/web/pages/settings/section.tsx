@@ -1,130 +1,133 @@
-import { type ReactNode, useState } from 'react';
-import { type Role, useRefusal } from '../../api/session.ts';
+import type { ReactNode } from 'react';
 import { ActionButton } from '../../components/action-button.tsx';
-import { Confirm } from '../../components/confirm.tsx';
 import { Icon } from '../../components/icon.tsx';
-import { useAttempt } from '../../components/use-attempt.ts';
+import { type Subject, SubjectIcon } from './icons.tsx';
+import { type RowAction, RowActions } from './row-actions.tsx';
 
-interface Props {
-  readonly id: string;
+interface Heading {
+  readonly id: Subject;
   readonly title: string;
   readonly about: string;
-  readonly columns: readonly string[];
-  readonly rows: readonly Row[];
-  /** The reason why the data can't be displayed, or null. */
-  readonly error: string | null;
-  /** Text that is shown if there are no rows. */
-  readonly none: string;
-  readonly add?: Addition | readonly Addition[];
 }
+
+/** One section of Settings: its heading, and its cards. */
+export function Part({ id, title, about, action, children }: Heading & Record<'action' | 'children', ReactNode>) {
+  return (
+    <section className="stack" aria-labelledby={`${id}-title`}>
+      <header>
+        <div>
+          <h2 id={`${id}-title`}>{title}</h2>
+          <p className="quiet">{about}</p>
+        </div>
+        {action}
+      </header>
+      {children}
+    </section>
+  );
+}
+
+interface SettingProps {
+  readonly name: string;
+  readonly about: ReactNode;
+  /** The value, or the control that changes it. */
+  readonly children: ReactNode;
+}
+
+/** A row of a card, with one setting. */
+export const Setting = ({ name, about, children }: SettingProps) => (
+  <div className="setting">
+    <div>
+      <span className="name">{name}</span>
+      <p>{about}</p>
+    </div>
+    {children}
+  </div>
+);
 
 interface Addition {
   readonly label: string;
   readonly run: () => void;
 }
 
+export const AddButton = ({ label, run, isMain = true }: Addition & { readonly isMain?: boolean }) => (
+  <ActionButton needs="admin" className={isMain ? 'button main' : 'button'} onClick={run}>
+    <Icon name="plus" />
+    {label}
+  </ActionButton>
+);
+
 export interface Row {
   /** Identifies the row. Only needed if several rows can have the same name. */
   readonly key?: string;
   readonly name: string;
+  /** Follows the name. */
+  readonly detail?: ReactNode;
   readonly cells: readonly ReactNode[];
-  readonly actions: ReactNode;
+  readonly actions: readonly (RowAction | false)[];
 }
 
-/** A table for one type of settings. */
-export function Section({ id, title, about, columns, rows, error, none, add = [] }: Props) {
-  return (
-    <section id={id} aria-labelledby={`${id}-title`}>
-      <div className="section-head">
-        <h2 id={`${id}-title`}>{title}</h2>
-        <span className="quiet">{about}</span>
-        <span className="push" />
-        {[add].flat().map(({ label, run }) => (
-          <ActionButton key={label} needs="admin" className="button" onClick={run}>
-            <Icon name="plus" />
-            {label}
-          </ActionButton>
-        ))}
+interface ListProps {
+  readonly id: Subject;
+  readonly columns: readonly string[];
+  readonly rows: readonly Row[];
+  readonly isLoading: boolean;
+  /** The reason why the data can't be displayed, or null. */
+  readonly error: string | null;
+  /** Shown if there are no rows. */
+  readonly none: readonly [title: string, purpose: string];
+}
+
+/** The table for one type of settings. */
+export function List({ id, columns, rows, isLoading, error, none: [title, purpose] }: ListProps) {
+  if (error !== null) return <p className="nothing quiet">{error}</p>;
+  if (isLoading) return <div className="nothing" />;
+  if (rows.length === 0) {
+    return (
+      <div className="nothing">
+        <SubjectIcon subject={id} />
+        <b>{title}</b>
+        <p>{purpose}</p>
       </div>
-      {error !== null && <p className="quiet all-well">{error}</p>}
-      {error === null && rows.length === 0 && <p className="quiet all-well">{none}</p>}
-      {rows.length > 0 && (
-        <table className="cards">
-          <thead>
-            <tr>
-              {['Name', ...columns].map((column) => (
-                <th key={column}>{column}</th>
-              ))}
-              <th>
-                <span className="only-reader">Actions</span>
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {rows.map(({ key, name, cells, actions }) => (
-              <tr key={key ?? name}>
-                <td className="name">{name}</td>
-                {columns.map((column, at) => (
-                  <td key={column} data-label={column}>
-                    {cells[at]}
-                  </td>
-                ))}
-                <td className="number">{actions}</td>
-              </tr>
+    );
+  }
+  return (
+    <table className="lined sheet tall">
+      <thead>
+        <tr>
+          {['Name', ...columns].map((column) => (
+            <th key={column}>{column}</th>
+          ))}
+          <th className="commands-column">
+            <span className="only-reader">Actions</span>
+          </th>
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map(({ key, name, detail, cells, actions }) => (
+          <tr key={key ?? name}>
+            <td className="lead name">
+              {name} {detail}
+            </td>
+            {columns.map((column, at) => (
+              <td key={column} data-label={column}>
+                {cells[at]}
+              </td>
             ))}
-          </tbody>
-        </table>
-      )}
-    </section>
+            <td className="act">
+              <RowActions name={name} actions={actions} />
+            </td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
   );
 }
 
-interface RowButtonProps {
-  readonly verb: string;
-  /** Name of the row. It is part of the label, so that screen readers can distinguish the buttons. */
-  readonly name: string;
-  readonly needs?: Role;
-  readonly run: () => void;
-}
-
-export function RowButton({ verb, name, needs = 'admin', run }: RowButtonProps) {
-  if (useRefusal(needs) !== null) return null;
-  return (
-    <ActionButton needs={needs} className="button plain" onClick={run}>
-      {verb}
-      <span className="only-reader"> {name}</span>
-    </ActionButton>
-  );
-}
-
-interface RemoveProps {
-  readonly verb: string;
-  readonly name: string;
-  /** Explains the consequences of deleting. */
-  readonly children: ReactNode;
-  readonly needs?: Role;
-  readonly act: () => Promise<unknown>;
-  readonly onDone: () => void;
-}
-
-/** A button to delete something permanently. Asks for confirmation, and displays an error if the server refuses. */
-export function Remove({ verb, name, children, needs = 'admin', act, onDone }: RemoveProps) {
-  const [isAsking, setAsking] = useState(false);
-  const { attempt, error } = useAttempt();
-  const run = (): void => attempt(() => act().then(onDone));
-  return (
-    <>
-      {error !== null && (
-        <span className="failed" role="alert">
-          {error}
-        </span>
-      )}
-      <RowButton verb={verb} name={name} needs={needs} run={() => setAsking(true)} />
-      {isAsking && (
-        <Confirm title={`${verb} ${name}?`} label={`${verb} ${name}`} onConfirm={run} onClose={() => setAsking(false)}>
-          <p>{children}</p>
-        </Confirm>
-      )}
-    </>
-  );
-}
+/** A section that consists of one table. */
+export const Section = ({ title, about, add, ...list }: Heading & ListProps & { readonly add: Addition }) => (
+  <Part id={list.id} title={title} about={about} action={<AddButton {...add} />}>
+    <div className="card flush">
+      <List {...list} />
+    </div>
+  </Part>
+);

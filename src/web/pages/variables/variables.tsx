@@ -5,7 +5,7 @@ import { FromNow } from '../../components/times.tsx';
 import { describeUsers } from '../secrets/secrets.tsx';
 import { refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog } from '../settings/form-dialog.tsx';
-import { Remove, RowButton, Section } from '../settings/section.tsx';
+import { Section } from '../settings/section.tsx';
 
 interface Chosen {
   /** Empty for a new variable. */
@@ -27,36 +27,29 @@ export function Variables() {
       describeUsers(jobs, job),
       <FromNow key="at" at={at} />,
     ],
-    actions: (
-      <>
-        <RowButton
-          verb="Edit"
-          name={name}
-          run={() => setChosen({ name, value, users: jobs === 0 ? '' : `Used by ${describeUsers(jobs, job)}. ` })}
-        />
-        {jobs === 0 && (
-          <Remove
-            verb="Delete"
-            name={name}
-            act={() => request('DELETE /v1/vars/{variable}', { path: { variable: name } })}
-            onDone={renew}
-          >
-            No job uses this variable.
-          </Remove>
-        )}
-      </>
-    ),
+    actions: [
+      {
+        verb: 'Edit',
+        run: () => setChosen({ name, value, users: jobs === 0 ? '' : `Used by ${describeUsers(jobs, job)}. ` }),
+      },
+      jobs === 0 && {
+        verb: 'Delete',
+        question: 'No job uses this variable.',
+        run: () => request('DELETE /v1/vars/{variable}', { path: { variable: name } }).then(renew),
+      },
+    ],
   }));
   return (
     <>
       <Section
         id="variables"
         title="Variables"
-        about="Values that several jobs share"
+        about="Values that several jobs share."
         columns={['Value', 'Used by', 'Changed']}
         rows={rows}
         error={error?.message ?? null}
-        none="No variables"
+        isLoading={answer === undefined}
+        none={['No variables yet', 'Set a host name or a path once, and use it in many jobs.']}
         add={{ label: 'New variable', run: () => setChosen({ name: '', value: '', users: '' }) }}
       />
       {chosen !== null && (
