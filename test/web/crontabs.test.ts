@@ -59,7 +59,7 @@ it('the page Nodes only links to the crontabs if the user may read them', needsB
       });
       await page.request.post('/v1/login', { data: { token } });
       await page.goto('/ui/nodes');
-      await page.getByRole('heading', { name: 'Servers' }).waitFor();
+      await page.getByRole('rowgroup', { name: 'Servers' }).waitFor();
       await page.getByRole('button', { name: /^Logged in as/ }).waitFor();
       links.push(await page.getByRole('link', { name: 'Crontabs' }).count());
     });

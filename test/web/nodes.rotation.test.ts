@@ -5,8 +5,9 @@ import { DkronClient } from '../cluster/support/dkron-client.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
-import { isNarrow, needsBrowser, openBrowser, openPage } from './support/browser.ts';
+import { needsBrowser, openBrowser, openPage } from './support/browser.ts';
 import { takeAllLooks } from './support/pictures.ts';
+import { chooseInMenu } from './support/rows.ts';
 
 async function leaderOf(nodes: readonly NodeProcess[]): Promise<string> {
   const answers = await Promise.all(nodes.map((node) => node.request({ method: 'GET', path: '/v1/leader' })));
@@ -52,7 +53,7 @@ describe('the Nodes page', needsBrowser, () => {
     try {
       const row = page.getByRole('row').filter({ hasText: 'kind=web' });
       await row.getByText(/^Up/).waitFor();
-      await row.getByText(/^for \d+ s$/).waitFor({ state: isNarrow ? 'attached' : 'visible' });
+      await row.getByText(/^for \d+ s$/).waitFor();
       const gate = `${agent.dataDir}/gate`;
       const work = (name: string, line: string): string =>
         JSON.stringify({
@@ -83,7 +84,7 @@ describe('the Nodes page', needsBrowser, () => {
       expect(await barriersOf(page, 'node')).toEqual([]);
       await page.goBack();
       await page.getByRole('button', { name: 'web-1', exact: true }).press('Enter');
-      await page.getByRole('button', { name: 'Drain web-1' }).press('Enter');
+      await chooseInMenu(page, 'web-1', 'Drain');
       const question = page.getByRole('dialog');
       await question.getByText("2 jobs can't run on any other node:").waitFor();
       await question.getByText('breaks, long').waitFor();
@@ -116,10 +117,12 @@ describe('the Nodes page', needsBrowser, () => {
     await page.getByText(/^1 of \d can fail without missed runs$/).waitFor();
 
     await leader.kill();
-    // On phones, this text exists but is hidden.
-    await page.getByText(/^2 servers, led by srv-/).waitFor({ state: 'attached' });
+    await page.getByText('2 of 3 up').waitFor();
+    await page.getByRole('row').filter({ hasNotText: leaderName }).getByText('Leader').waitFor();
     await row(leaderName).getByText('Down', { exact: true }).waitFor();
-    await row(leaderName).getByText('down since').waitFor();
+    await row(leaderName)
+      .getByText(/^since \d/)
+      .waitFor();
     await page.getByText('If one more fails, no jobs start').waitFor();
 
     await row(leaderName).getByRole('button', { name: leaderName, exact: true }).click();

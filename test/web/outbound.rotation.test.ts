@@ -6,6 +6,7 @@ import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser, openBrowser, openPage } from './support/browser.ts';
 import { takePicture } from './support/pictures.ts';
+import { chooseInMenu } from './support/rows.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -59,7 +60,7 @@ describe('outbound agents in the web interface', { ...needsBrowser, timeout: 180
     await page.getByText(/^Outbound agent.*, connected to n0$/).waitFor();
     await takePicture(page, 'add-node-arrived');
     const remove = { name: 'Remove web1' };
-    await page.getByRole('button', remove).filter({ visible: true }).click();
+    await chooseInMenu(page, 'web1', 'Remove');
     await page.getByRole('dialog').getByRole('button', remove).click();
     await row.waitFor({ state: 'detached' });
     await agent.exited();
@@ -81,7 +82,7 @@ describe('outbound agents in the web interface', { ...needsBrowser, timeout: 180
       ...Array.from({ length: 2_000 }, (_, at) => agentAt(rows[0], at)),
     ]);
     await page.goto('/ui/nodes');
-    const names = page.getByRole('region', { name: 'Agents' }).locator('td.name');
+    const names = page.getByRole('rowgroup', { name: 'Agents' }).locator('td.name');
     await page.getByText('50 of 2,000 agents').waitFor();
     expect((await names.allTextContents()).slice(0, 5)).toEqual(['web-900', 'web-1500', 'web-0', 'web-1', 'web-2']);
     await page.getByText('A copy of web-900 was refused').waitFor();

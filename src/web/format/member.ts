@@ -79,8 +79,8 @@ function urgencyOf(node: Member): number {
   return isLive(node) && node.cordon === undefined ? 2 : 1;
 }
 
-/** Returns the agents whose name, tags or state contain all words of the search. Those that need attention come first. */
-export function findAgents(agents: readonly Member[], search: string): readonly Member[] {
+/** Returns the nodes whose name, tags or state contain all words of the search. Those that need attention come first. */
+export function findNodes(nodes: readonly Member[], search: string): readonly Member[] {
   const words = search.toLowerCase().match(/\S+/g) ?? [];
   const matches = (node: Member): boolean => {
     const text = [node.Name, ...tagsOf(node), memberState(node)[0], node.cordon ? 'cordoned' : '']
@@ -88,7 +88,7 @@ export function findAgents(agents: readonly Member[], search: string): readonly 
       .toLowerCase();
     return words.every((word) => text.includes(word));
   };
-  return (words.length === 0 ? [...agents] : agents.filter(matches)).sort((a, b) => urgencyOf(a) - urgencyOf(b));
+  return (words.length === 0 ? [...nodes] : nodes.filter(matches)).sort((a, b) => urgencyOf(a) - urgencyOf(b));
 }
 
 /** Parses tags such as `kind=web, zone=a`. Throws an error for the user if one is invalid. */

@@ -33,7 +33,7 @@ export function AddNode({ nodes }: Props) {
   if (invitation?.isUsed === true && node === undefined) setInvitation(null);
   else if (invitation?.isUsed === false && node !== undefined) setInvitation({ ...invitation, isUsed: true });
   return (
-    <section className="panel how-to-add" aria-label="Add node">
+    <section className="card how-to-add" aria-label="Add node">
       <p>
         The host connects to the servers and needs no open port. It only runs jobs that select it by its name or by one
         of its tags. See <DocLink page="guide/add-a-host">Add a host</DocLink>.

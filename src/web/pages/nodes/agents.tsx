@@ -1,10 +1,10 @@
 import { useState } from 'react';
 import { useSearchParams } from 'wouter';
-import type { Load, Member } from '../../../../dist/api-types.d.ts';
+import type { Member } from '../../../../dist/api-types.d.ts';
 import { SearchField } from '../../components/search-field.tsx';
 import { countText, locale } from '../../format/formats.ts';
-import { findAgents } from '../../format/member.ts';
-import { NodeTable } from './node-table.tsx';
+import { findNodes } from '../../format/member.ts';
+import { type Cluster, columns, NodeGroup } from './node-table.tsx';
 
 /** Number of rows that are shown at first, and that each click adds. Thousands of rows would make the page slow. */
 const pageRows = 50;
@@ -12,35 +12,29 @@ const pageRows = 50;
 interface Props {
   /** Sorted by name. */
   readonly agents: readonly Member[];
-  readonly loads: ReadonlyMap<string, Load>;
-  readonly onDone: () => void;
+  readonly cluster: Cluster;
 }
 
-/** The table of agents. If there are many, it begins with those that need attention, and can be searched. */
-export function Agents({ agents, loads, onDone }: Props) {
+/** The rows of the agents, beginning with those that need attention. If there are many, they can be searched. */
+export function Agents({ agents, cluster }: Props) {
   const [search, setSearch] = useState('');
   const [rows, setRows] = useState(pageRows);
   const [parameters] = useSearchParams();
   const isLong = agents.length > pageRows;
-  const found = isLong ? findAgents(agents, search) : agents;
+  const found = findNodes(agents, isLong ? search : '');
   // Other pages link to a node, which may be far down in the list.
   const linked = found.slice(rows).filter(({ Name }) => Name === parameters.get('node'));
   const shown = [...linked, ...found.slice(0, rows)];
   const field = (
-    <SearchField label="Find agents" placeholder="Name, tag or state" value={search} onChange={setSearch} />
+    <tr>
+      <td colSpan={columns}>
+        <SearchField label="Find agents" placeholder="Name, tag or state" value={search} onChange={setSearch} />
+      </td>
+    </tr>
   );
-  return (
-    <NodeTable
-      title="Agents"
-      note="Run jobs, but don't store or schedule them"
-      nodes={shown}
-      leader={null}
-      loads={loads}
-      log={null}
-      onDone={onDone}
-      tools={isLong && field}
-    >
-      {isLong && (
+  const end = (
+    <tr>
+      <td colSpan={columns}>
         <p className="table-end">
           <span className="quiet" role="status">
             {shown.length.toLocaleString(locale)} of{' '}
@@ -52,7 +46,17 @@ export function Agents({ agents, loads, onDone }: Props) {
             </button>
           )}
         </p>
-      )}
-    </NodeTable>
+      </td>
+    </tr>
+  );
+  return (
+    <NodeGroup
+      title="Agents"
+      note="Only run jobs"
+      nodes={shown}
+      cluster={cluster}
+      before={isLong && field}
+      after={isLong && end}
+    />
   );
 }

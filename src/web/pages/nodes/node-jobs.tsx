@@ -1,5 +1,6 @@
 import { Link } from 'wouter';
 import type { Operations } from '../../../../dist/api-types.d.ts';
+import { Nothing } from '../../components/nothing.tsx';
 import { SearchField } from '../../components/search-field.tsx';
 import { State } from '../../components/state.tsx';
 import { FromNow } from '../../components/times.tsx';
@@ -24,14 +25,17 @@ export function NodeJobs({ work, search, onSearch }: Props) {
   const jobs = [...new Set([owed, running, due, bound].flatMap(({ rows }) => rows.map(({ job }) => definingJob(job))))];
   const isCut = due.has_more || [owed, running, bound].some(({ total, rows }) => total > rows.length);
   return (
-    <section className="panel" aria-label="Jobs">
+    <section className="card" aria-label="Jobs">
       <div className="section-head flows">
         <h2>Jobs</h2>
+        {jobs.length > 0 && !isCut && <span className="quiet">{jobs.length}</span>}
         <span className="push" />
         <SearchField label="Find a job" placeholder="Find a job" value={search} onChange={onSearch} />
       </div>
       {jobs.length === 0 ? (
-        <p className="quiet">No {search !== '' && 'matching '}job is running here, or is due within 24 hours.</p>
+        <Nothing icon="jobs" title={search === '' ? 'No jobs' : 'No matching jobs'}>
+          This list has the jobs that are running here, or are due within 24 hours.
+        </Nothing>
       ) : (
         <table className="lined">
           <thead>

@@ -1,15 +1,16 @@
 import { useState } from 'react';
-import { Link } from 'wouter';
 import type { Member } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { Crumbs } from '../../components/crumbs.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Loading } from '../../components/loading.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { usePathNames } from '../../components/use-path-names.ts';
 import { useTitle } from '../../components/use-title.ts';
 import { isLive, isServer, memberState, tagsOf } from '../../format/member.ts';
+import { RowActions } from '../settings/row-actions.tsx';
+import { cordoning, NodeActions } from './node-actions.tsx';
 import { NodeJobs } from './node-jobs.tsx';
-import { CordonButton, cordonHint } from './node-table.tsx';
 
 /** Answers whether the host of a node can be rebooted now, and how its jobs do there. */
 export default function NodePage() {
@@ -22,7 +23,8 @@ export default function NodePage() {
     { path: { node }, concerns: () => true, restMs: 5_000 },
   );
   const members = useLiveQuery('GET /v1/members', {}, { concerns: ({ topic }) => topic === 'member' });
-  const member = members.answer?.body.find(({ Name }) => Name === node);
+  const all = members.answer?.body ?? [];
+  const member = all.find(({ Name }) => Name === node);
   const work = answer?.body;
   const renewAll = (): void => {
     renew();
@@ -30,30 +32,24 @@ export default function NodePage() {
   };
   return (
     <>
-      <div className="job-head">
-        <div>
-          <h1>
-            <span className="one-line">{node}</span>
-            {member && <MemberState member={member} />}
-          </h1>
-          {member && (
-            <p className="quiet node-vitals">
-              {isServer(member) ? 'Server' : 'Agent'} · Version {member.Tags.version}{' '}
-              {tagsOf(member).map((tag) => (
-                <span key={tag} className="tag">
-                  {tag}
-                </span>
-              ))}
-            </p>
-          )}
-        </div>
-        <span className="push only-wide" />
-        {member && isLive(member) && <span className="quiet small cordon-hint">{cordonHint}</span>}
-        {member && isLive(member) && <CordonButton node={member} onDone={renewAll} look="button" />}
-        <Link className="button" href={`/schedule?node=${encodeURIComponent(node)}&frequent=true`}>
-          View schedule
-        </Link>
+      <Crumbs above={[['Nodes', '/nodes']]} here={node} />
+      <div className="head node-head">
+        <h1>
+          <span className="one-line">{node}</span>
+          {member && <MemberState member={member} />}
+        </h1>
+        <span className="push" />
+        {member && (
+          <NodeActions
+            node={member}
+            isLastServer={isServer(member) && all.filter(isServer).filter(isLive).length === 1}
+            isVoter={false}
+            onDone={renewAll}
+            isMenuOnly
+          />
+        )}
       </div>
+      {member && <Vitals member={member} />}
       {error !== null && (
         <Notice isBad title="Couldn't load the node." action={{ label: 'Try again', run: renew }}>
           {error.message}
@@ -63,14 +59,45 @@ export default function NodePage() {
         error === null && <Loading />
       ) : (
         <>
-          <section className="node-status" aria-label="If you stop it">
-            <h2>{work.answer[0]}</h2>
-            <p className="quiet">{work.answer.slice(1).join(' ')}</p>
+          <section className="card node-status" aria-label="If you stop it">
+            <div>
+              <h2>{work.answer[0]}</h2>
+              <p className="quiet">{work.answer.slice(1).join(' ')}</p>
+            </div>
+            {member && isLive(member) && (
+              <RowActions name={node} actions={[{ ...cordoning(member, renewAll), isExpected: true }]} />
+            )}
           </section>
           <NodeJobs work={work} search={search} onSearch={setSearch} />
         </>
       )}
     </>
+  );
+}
+
+function Vitals({ member }: { readonly member: Member }) {
+  const tags = tagsOf(member).map((tag) => (
+    <span key={tag} className="tag">
+      {tag}
+    </span>
+  ));
+  return (
+    <dl className="node-vitals">
+      <div>
+        <dt>Role</dt>
+        <dd>{isServer(member) ? 'Server' : 'Agent'}</dd>
+      </div>
+      <div>
+        <dt>Version</dt>
+        <dd>{member.Tags.version}</dd>
+      </div>
+      {tags.length > 0 && (
+        <div>
+          <dt>Tags</dt>
+          <dd>{tags}</dd>
+        </div>
+      )}
+    </dl>
   );
 }
 

@@ -1,15 +1,15 @@
 import { useEffect, useState } from 'react';
-import type { Member, Servers } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { useTitle } from '../../components/use-title.ts';
-import { countText, locale } from '../../format/formats.ts';
-import { isLive, isServer, toleranceOf } from '../../format/member.ts';
+import { locale } from '../../format/formats.ts';
+import { findNodes, isLive, isServer } from '../../format/member.ts';
 import { AddNode } from './add-node.tsx';
 import { Agents } from './agents.tsx';
-import { cordonHint, NodeTable } from './node-table.tsx';
+import { Figures } from './figures.tsx';
+import { type Cluster, later, NodeGroup, NodeTable } from './node-table.tsx';
 
 const nameOrder = new Intl.Collator(locale, { numeric: true });
 
@@ -49,7 +49,6 @@ export default function NodesPage() {
   const nodes = [...(members.answer?.body ?? [])].sort((a, b) => nameOrder.compare(a.Name, b.Name));
   const servers = nodes.filter(isServer);
   const agents = nodes.filter((node) => !isServer(node));
-  const staying = agents.filter(({ statusText }) => statusText !== 'left');
   // If there is no leader, the server returns an error. `answer` then still contains the previous response, which must
   // be ignored.
   const leaderName = leader.error === null ? (leader.answer?.body.Name ?? null) : null;
@@ -64,16 +63,28 @@ export default function NodesPage() {
     log.renew();
     members.renew();
   };
+  const cluster: Cluster = {
+    leader: leaderName,
+    loads,
+    log: log.answer?.body ?? null,
+    liveServers: servers.filter(isLive).length,
+    newestVersion: nodes.map(({ Tags }) => Tags.version ?? '').reduce(later, ''),
+    onDone,
+  };
   return (
     <>
       <div className="head">
         <h1>Nodes</h1>
-        {members.answer !== undefined && <span className="quiet">{summaryOf(servers, staying, leaderName)}</span>}
         <span className="push" />
         {members.answer?.body.some(({ Tags }) => Tags.carillon_crontabs === 'on') && (
           <CrontabsLink>Crontabs</CrontabsLink>
         )}
-        <button className="button" type="button" aria-expanded={isAdding} onClick={() => setAdding(!isAdding)}>
+        <button
+          className={isAdding ? 'button' : 'button main'}
+          type="button"
+          aria-expanded={isAdding}
+          onClick={() => setAdding(!isAdding)}
+        >
           <Icon name="plus" />
           Add node
         </button>
@@ -86,35 +97,20 @@ export default function NodesPage() {
       )}
       {members.answer !== undefined && (
         <>
-          <NodeTable
-            title="Servers"
-            note={toleranceIn(servers, log.answer?.body)}
-            nodes={servers}
-            leader={leaderName}
-            loads={loads}
-            log={servers.length > 1 ? (log.answer?.body ?? null) : null}
-            onDone={onDone}
-          />
-          {agents.length > 0 && <Agents agents={agents} loads={loads} onDone={onDone} />}
-          <p className="panel quiet small cordon-hint">{cordonHint}</p>
+          <Figures nodes={nodes} leader={leaderName} log={log.answer?.body} loads={[...loads.values()]} />
+          <section className="card flush" aria-label="Nodes">
+            <NodeTable>
+              <NodeGroup
+                title="Servers"
+                note="Schedule, store and run jobs"
+                nodes={findNodes(servers, '')}
+                cluster={cluster}
+              />
+              {agents.length > 0 && <Agents agents={agents} cluster={cluster} />}
+            </NodeTable>
+          </section>
         </>
       )}
     </>
   );
-}
-
-/** Describes how many servers may fail. All voters count, whether online or not. */
-function toleranceIn(servers: readonly Member[], log: Servers | undefined): string {
-  const live = new Set(servers.filter(isLive).map(({ Name }) => Name));
-  const voters = (log?.servers ?? []).filter(({ voter }) => voter).map((server) => server.node_name);
-  const names = voters.length === 0 ? servers.map(({ Name }) => Name) : voters;
-  return toleranceOf(names.length, names.filter((name) => live.has(name)).length);
-}
-
-function summaryOf(servers: readonly Member[], agents: readonly Member[], leader: string | null): string {
-  const live = servers.filter(isLive).length;
-  const count = countText(live, 'server');
-  const lead = leader === null ? `${count}, no leader: no jobs start` : `${count}, led by ${leader}`;
-  const [up, all] = [agents.filter(isLive), agents].map(({ length }) => length.toLocaleString(locale));
-  return agents.length === 0 ? lead : `${lead}; ${up} of ${all} agents up`;
 }
