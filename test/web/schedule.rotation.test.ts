@@ -146,6 +146,18 @@ describe('the Schedule page', needsBrowser, () => {
     });
   });
 
+  it('folds jobs that run hourly into one row', async () => {
+    await create({ name: 'each-hour', schedule: '@hourly', owner: 'Folded' });
+    await visit('/ui/schedule?owner=Folded', async (page) => {
+      const link = page.getByRole('link', { name: 'each-hour' });
+      await page.getByText('1 frequent job').waitFor();
+      expect(await link.count()).toBe(0);
+      await page.getByText('1 frequent job').click();
+      await link.waitFor();
+      expect(await barriersOf(page, 'frequent jobs')).toEqual([]);
+    });
+  });
+
   it('shows pauses, and the runs that they prevent', async () => {
     await create({ name: 'each-second', schedule: '* * * * * *' }, { name: 'daily', schedule: '0 30 3 * * *' });
     const pause = { until: '2099-01-01T00:00:00Z', reason: 'Disk replacement' };
@@ -159,6 +171,7 @@ describe('the Schedule page', needsBrowser, () => {
       await page.getByText('1 job that runs every few minutes is hidden').waitFor();
       await page.getByRole('button', { name: 'Show', exact: true }).click();
       await page.getByRole('button', { name: 'Hide jobs that run every few minutes' }).waitFor();
+      await page.getByRole('button', { name: 'Show all runs' }).click();
       await takePicture(page, 'schedule-paused-wide-light');
       await page
         .getByText(/^Disk replacement\. \d+ runs? skipped$/)
@@ -177,13 +190,15 @@ describe('the Schedule page', needsBrowser, () => {
         async (page) => {
           await showExamples(page);
           await page.goto('/ui/schedule');
+          await page.getByText('Expected load').click();
           await page.getByRole('img', { name: /^Active runs in the next 24 hours. Peak of 14 at Sat 02:00/ }).waitFor();
           await page.getByRole('heading', { name: 'Today, Friday 26 March' }).waitFor();
-          await page.getByText("42 runs earlier today, of which 2 failed or didn't start").waitFor();
-          expect(await hourOf(page, '03:00').count(), 'its jobs are already listed at 15:00').toBe(0);
+          await page.getByText("49 runs earlier today, of which 6 failed or didn't start").waitFor();
+          await page.locator('.figures').getByText('15 runs').waitFor();
+          await page.getByText('Sat 02:00–03:00').waitFor();
+          const bar = await hourOf(page, '18:00').locator('.lane > i').first().getAttribute('style');
+          expect(bar, 'four of 25 hours after 14:00, for six minutes').toMatch(/left: 16%; width: 0\.4/);
           const current = hourOf(page, '14:00');
-          await current.getByText('No runs until 14:30').waitFor();
-          await current.getByText('Now', { exact: true }).waitFor();
           await current.getByText('After revenue-daily and margin-daily').waitFor();
           await page.getByRole('heading', { name: 'Saturday 27 March' }).waitFor();
           await takePicture(page, `agenda-${look}`);
@@ -193,9 +208,12 @@ describe('the Schedule page', needsBrowser, () => {
           await page.getByLabel('Load of').selectOption('Pool warehouse');
           await page.getByText(/^Peak of 4 of 4 at .*, up to 3 runs waiting$/).waitFor();
 
+          await page.getByRole('button', { name: 'Show all runs' }).press('Enter');
+          await current.getByText('No runs until 14:30').waitFor();
+          await current.getByText('Now', { exact: true }).waitFor();
           await current.getByText('4 jobs failed').click();
           await current.getByRole('link', { name: 'ledger-close-check' }).waitFor();
-          await page.getByRole('button', { name: 'Show all runs' }).press('Enter');
+          expect(await barriersOf(page, 'whole schedule')).toEqual([]);
           await page.getByText('The previous run was still active').waitFor();
           await page.getByText('Kernel update on db-4. 1 run skipped').waitFor();
           await hourOf(page, '03:00').getByText('currency-rates').waitFor();

@@ -13,6 +13,7 @@ import { restoreDemoWeek } from './support/demo-week.ts';
 import { startInterface } from './support/interface.ts';
 import { select } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
+import { chooseInMenu, openSettings } from './support/rows.ts';
 
 /**
  * Runs in the page. Returns the controls and texts that the user can't reach by scrolling, because they are outside the
@@ -319,6 +320,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await page.getByRole('region', { name: 'Acknowledged' }).getByText('db-4 is full').first().waitFor();
     await look('now acknowledged');
     await open(page, 'Schedule');
+    await page.getByText('Expected load').click();
     await page.getByRole('img', { name: /^Active runs/ }).waitFor();
     await look('schedule');
     const earlier = page.getByRole('button', { name: /^Show (?:run|all)/ }).first();
@@ -368,7 +370,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
       await look(`fleet cordoned ${name}`);
       await seen(`Uncordon ${name}`).click();
       await page.getByText(/^Cordoned: no new runs since/).waitFor({ state: 'detached' });
-      await seen(`Drain ${name}`).click();
+      await chooseInMenu(page, name, 'Drain');
       await dialogOf(page).waitFor();
       await look(`fleet drain ${name}`);
       if (name !== 'web-1') await close(page);
@@ -377,12 +379,14 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await seen('Stop draining web-1').waitFor();
     await look('fleet draining');
     await seen('Stop draining web-1').click();
-    await seen('Drain web-1').waitFor();
+    await seen('Cordon web-1').waitFor();
   });
 
   walk('the Settings page', 'jobs', async (page, look) => {
     await page.getByRole('link', { name: 'Settings' }).click();
+    await look('cluster');
     const make = async (button: string, values: Readonly<Record<string, string>>): Promise<void> => {
+      await openSettings(page, `${button.replace('New ', '')}s`);
       await page.getByRole('button', { name: button }).click();
       await dialogOf(page).waitFor();
       await look(button);
@@ -396,18 +400,20 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await make('New pool', { Name: 'disks', 'Concurrency limit': '3' });
     await make('New calendar', { Name: 'days', 'Days, one per line': '2099-12-25 Christmas Day' });
     await make('New secret', { Name: 'db', Value: 'correct horse' });
-    for (const button of [
-      'Revoke ci',
-      'Edit disks',
-      'Remove disks',
-      'Edit days',
-      'Delete days',
-      'Delete db',
-      'Send a test to',
-    ]) {
-      await page.getByRole('button', { name: button }).click();
+    for (const [section, action, menu] of [
+      ['Tokens', 'Revoke ci'],
+      ['Pools', 'Edit disks'],
+      ['Pools', 'Remove', 'disks'],
+      ['Calendars', 'Edit days'],
+      ['Calendars', 'Delete', 'days'],
+      ['Secrets', 'Delete', 'db'],
+      ['Alerts', 'Send a test to'],
+    ] as const) {
+      await openSettings(page, section);
+      if (menu === undefined) await page.getByRole('button', { name: action }).click();
+      else await chooseInMenu(page, menu, action);
       await dialogOf(page).waitFor();
-      await look(button);
+      await look(`${section}, ${action}`);
       await close(page);
     }
     await look('settings');

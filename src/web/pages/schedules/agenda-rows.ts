@@ -31,7 +31,7 @@ const minuteMs = 60_000;
 /** In the current hour, a period without runs is shown if it is at least this long. */
 const gapMs = 10 * minuteMs;
 /** If more upcoming runs than this are due in the same minute, they share a row. */
-const fewUpcoming = 3;
+const fewUpcoming = 5;
 
 const timeOf = ({ at }: Pick<Entry, 'at'>): number => Date.parse(at);
 
@@ -74,26 +74,46 @@ const problems: readonly State[] = ['failed', 'partially_failed', 'lost', 'misse
 
 export const isProblem = ({ state }: Entry): boolean => problems.includes(state);
 
+/** A job that is due hourly or more often. */
+export interface FrequentJob {
+  readonly next: Item;
+  readonly runs: number;
+}
+
+/** A job is frequent if it is due in this many of the next 24 hours. A run of the current hour may be over already. */
+const frequentHours = 23;
+
 /**
- * Only keeps the first upcoming run of each job, so that hourly jobs don't bury the others. Planned runs stay, and so do
- * entries that don't name all their jobs.
+ * Separates the runs of frequent jobs from the others, which they would bury. Planned runs stay, and so do entries that
+ * don't name all their jobs.
  */
-export function withoutRepeats(entries: readonly Entry[]): readonly Entry[] {
-  const seen = new Set<string>();
-  const isFirst = ({ job, planned, skipped, paused_until: pausedUntil, after_pause: isAfterPause }: Item): boolean => {
-    if (planned) return true;
-    const key = [job, skipped, pausedUntil, isAfterPause].join();
-    const isNew = !seen.has(key);
-    seen.add(key);
-    return isNew;
-  };
-  return entries.flatMap((entry) => {
-    if (entry.state !== 'upcoming') return entry;
-    const jobs = entry.jobs.filter(isFirst);
-    if (entry.jobs.length < entry.count || jobs.length === entry.count) return entry;
+export function foldFrequent(entries: readonly Entry[]): {
+  frequent: readonly FrequentJob[];
+  others: readonly Entry[];
+} {
+  const isFoldable = ({ state, jobs, count }: Entry): boolean => state === 'upcoming' && jobs.length === count;
+  const isRegular = ({ planned, skipped }: Item): boolean => planned !== true && skipped !== true;
+  const runsOf = new Map<string, [Item, ...Item[]]>();
+  for (const item of entries.filter(isFoldable).flatMap(({ jobs }) => jobs.filter(isRegular))) {
+    const runs = runsOf.get(item.job);
+    if (runs === undefined) runsOf.set(item.job, [item]);
+    else runs.push(item);
+  }
+  const frequent = [...runsOf.values()]
+    .filter((runs) => new Set(runs.map((item) => hourStart(timeOf(item)))).size >= frequentHours)
+    .map((runs) => ({ next: runs[0], runs: runs.length }));
+  const names = new Set(frequent.map(({ next }) => next.job));
+  const others = entries.flatMap((entry) => {
+    const jobs = entry.jobs.filter((item) => !names.has(item.job) || !isRegular(item));
+    if (!isFoldable(entry) || jobs.length === entry.count) return entry;
     return jobs.length === 0 ? [] : { ...entry, jobs, count: jobs.length };
   });
+  return { frequent, others };
 }
+
+const unfinished: readonly State[] = ['upcoming', 'running', 'waiting'];
+
+export const isUnfinished = ({ state }: Entry): boolean => unfinished.includes(state);
 
 /** Combines consecutive entries about the same problem. */
 function joined(entries: readonly Entry[]): readonly (readonly [Entry, ...Entry[]])[] {

@@ -1,20 +1,25 @@
-import { memo, useMemo, useState } from 'react';
+import { Fragment, memo, useMemo, useState } from 'react';
+import { Link } from 'wouter';
+import { Nothing } from '../../components/nothing.tsx';
 import { countText, dateFormat } from '../../format/formats.ts';
+import { whyPath } from '../../format/job-state.ts';
 import { clockWords } from '../../format/time-of-day.ts';
 import {
   countRuns,
   currentRows,
   dayStart,
   type Entry,
+  foldFrequent,
   type Hour,
   hourStart,
   hoursOf,
   isProblem,
+  isUnfinished,
   type Row,
   rowsOf,
-  withoutRepeats,
 } from './agenda-rows.ts';
-import { AgendaRow, type RowContext } from './run-rows.tsx';
+import { axisStyle, DayHead } from './day-axis.tsx';
+import { AgendaRow, FrequentJobs, type RowContext } from './run-rows.tsx';
 import { includesHour, isWholeDay, type View } from './use-view.ts';
 
 interface Props {
@@ -28,49 +33,84 @@ interface Props {
   readonly context: RowContext;
 }
 
-/** Lists the runs of today and tomorrow by hour. */
+const dayMs = 86_400_000;
+
+/** Lists the runs of the next 24 hours on one axis. If the user asks for it, it lists all runs of today and tomorrow. */
 export const Agenda = memo(function Agenda({ nowMs, earlier, later, view, change, context }: Props) {
-  const isSelected = ({ startMs }: Hour): boolean => includesHour(view, new Date(startMs).getHours());
   const isFolded = isWholeDay(view) && !view.isWhole;
   const currentMs = hourStart(nowMs);
-  const pastHours = useMemo(() => hoursOf(earlier), [earlier]);
-  const listed = useMemo(() => (isFolded ? withoutRepeats(later) : later), [later, isFolded]);
-  const comingHours = useMemo(() => hoursOf(listed, [currentMs]), [listed, currentMs]);
-  const past = isFolded ? [] : pastHours.filter(isSelected);
-  const coming = comingHours.filter(isSelected);
+  const { frequent, others } = useMemo(
+    () => foldFrequent(later.filter((entry) => isUnfinished(entry) && Date.parse(entry.at) < nowMs + dayMs)),
+    [later, nowMs],
+  );
+  const hours = useMemo(
+    () => (isFolded ? hoursOf(others) : hoursOf([...earlier, ...later], [currentMs])),
+    [isFolded, others, earlier, later, currentMs],
+  );
+  const selected = hours.filter(({ startMs }) => includesHour(view, new Date(startMs).getHours()));
   const tomorrowMs = dayStart(nowMs, 1);
-  const today = [...past, ...coming.filter(({ startMs }) => startMs < tomorrowMs)];
-  const tomorrow = coming.filter(({ startMs }) => startMs >= tomorrowMs);
-  const isEmpty = countRuns([...today, ...tomorrow].flatMap(({ entries }) => entries)) === 0;
-  const propsOf = (hour: Hour): HourProps => ({ hour, context, nowMs: hour.startMs === currentMs ? nowMs : null });
+  const days = [
+    { title: `Today, ${dayWords(nowMs)}`, hours: selected.filter(({ startMs }) => startMs < tomorrowMs) },
+    { title: `Tomorrow, ${dayWords(tomorrowMs)}`, hours: selected.filter(({ startMs }) => startMs >= tomorrowMs) },
+  ];
+  const frequentRuns = frequent.reduce((sum, { runs }) => sum + runs, 0);
+  const hasFrequentRow = isFolded && frequent.length > 0;
+  const finished = [...earlier, ...later].filter((entry) => !isUnfinished(entry));
+  const anyJob = (finished.find(isProblem) ?? later[0] ?? earlier[0])?.jobs[0]?.job;
   return (
-    <div className="panel agenda">
-      {(today.length > 0 || (isFolded && earlier.length > 0)) && <h2>Today, {dayWords(nowMs)}</h2>}
-      {isFolded && (
-        <Hidden
-          earlier={earlier}
-          repeats={countRuns(later) - countRuns(listed)}
-          showAll={() => change({ isWhole: true })}
-        />
+    <div className="card flush agenda" style={axisStyle(nowMs)}>
+      <DayHead nowMs={nowMs} entries={others} frequentRuns={frequentRuns} />
+      {hasFrequentRow && (
+        <>
+          <Band title="All day" runs={frequentRuns} />
+          <FrequentJobs jobs={frequent} runs={frequentRuns} />
+        </>
       )}
-      {!isFolded && view.isWhole && isWholeDay(view) && (
-        <p>
-          <button className="row-button link" type="button" onClick={() => change({ isWhole: false })}>
-            Show only the next run of each job
+      {days
+        .filter((day) => day.hours.length > 0)
+        .map((day) => (
+          <Fragment key={day.title}>
+            <Band title={day.title} runs={runsIn(day.hours)} />
+            {day.hours.map((hour) => (
+              <HourSection
+                key={hour.startMs}
+                hour={hour}
+                context={context}
+                nowMs={!isFolded && hour.startMs === currentMs ? nowMs : null}
+              />
+            ))}
+          </Fragment>
+        ))}
+      {runsIn(selected) === 0 && !hasFrequentRow && (
+        <Nothing icon="schedule" title={isFolded ? 'Nothing due in the next 24 hours' : 'Nothing due in these hours'}>
+          This page shows when jobs with a schedule run, and how long they usually take.
+        </Nothing>
+      )}
+      <div className="card-foot">
+        {isWholeDay(view) && (
+          <button className="row-button link" type="button" onClick={() => change({ isWhole: isFolded })}>
+            {isFolded ? 'Show all runs of today and tomorrow' : 'Show only the next 24 hours'}
           </button>
-        </p>
-      )}
-      {today.map((hour) => (
-        <HourSection key={hour.startMs} {...propsOf(hour)} />
-      ))}
-      {tomorrow.length > 0 && <h2>{dayWords(tomorrowMs)}</h2>}
-      {tomorrow.map((hour) => (
-        <HourSection key={hour.startMs} {...propsOf(hour)} />
-      ))}
-      {isEmpty && <p className="quiet">Nothing due in these hours</p>}
+        )}
+        {isFolded && <EarlierRuns entries={finished} />}
+        <span className="push" />
+        {anyJob !== undefined && (
+          <Link className="link" href={whyPath(anyJob)}>
+            Why didn't a job run?
+          </Link>
+        )}
+      </div>
     </div>
   );
 });
+
+const runsIn = (hours: readonly Hour[]): number => countRuns(hours.flatMap(({ entries }) => entries));
+
+const Band = ({ title, runs }: { readonly title: string; readonly runs: number }) => (
+  <h2 className="day-band">
+    {title} <span className="quiet">{runWords(runs)}</span>
+  </h2>
+);
 
 const dayWords = (atMs: number): string =>
   dateFormat({ weekday: 'long', day: 'numeric', month: 'long' }).format(atMs).replace(',', '');
@@ -82,26 +122,13 @@ const hourRows = 12;
 /** Maximum number of them before the current time. */
 const pastRows = 4;
 
-interface HiddenProps {
-  readonly earlier: readonly Entry[];
-  /** Number of upcoming runs that aren't the next one of their job. */
-  readonly repeats: number;
-  readonly showAll: () => void;
-}
-
-/** Says which runs the list leaves out. */
-function Hidden({ earlier, repeats, showAll }: HiddenProps) {
-  if (earlier.length === 0 && repeats === 0) return null;
-  const problems = countRuns(earlier.filter(isProblem));
+function EarlierRuns({ entries }: { readonly entries: readonly Entry[] }) {
+  if (entries.length === 0) return null;
+  const problems = countRuns(entries.filter(isProblem));
   return (
-    <p className="quiet">
-      {repeats > 0 && 'Only the next run of each job is listed. '}
-      {earlier.length > 0 &&
-        `${runWords(countRuns(earlier))} earlier today${problems > 0 ? `, of which ${problems} failed or didn't start` : ''}. `}
-      <button className="row-button link" type="button" onClick={showAll}>
-        Show all runs
-      </button>
-    </p>
+    <span>
+      {runWords(countRuns(entries))} earlier today{problems > 0 && `, of which ${problems} failed or didn't start`}
+    </span>
   );
 }
 
@@ -129,10 +156,7 @@ function HourRuns({ hour: { startMs, entries }, nowMs, context }: HourProps) {
   const shown = isWhole ? rows : aroundNow(rows);
   return (
     <section>
-      <h3>
-        {clockWords(startMs)}
-        <span className="quiet">{count > 0 && runWords(count)}</span>
-      </h3>
+      <h3 className="only-reader">{clockWords(startMs)}</h3>
       <ol>
         <Rows rows={shown} context={context} />
         {shown.length < rows.length && (

@@ -21,6 +21,8 @@ const hours = Array.from({ length: 25 }, (_, hour) => [hour, hourWords(hour)] as
 export function Filters({ view, change, hidden }: Props) {
   return (
     <div className="filters wraps">
+      <TeamFilter />
+      <NodeFilter node={view.node} select={(node) => change({ node })} />
       <span className="hours">
         Hours
         <Select
@@ -37,8 +39,6 @@ export function Filters({ view, change, hidden }: Props) {
           options={hours.slice(1)}
         />
       </span>
-      <TeamFilter />
-      <NodeFilter node={view.node} select={(node) => change({ node })} />
       <span className="push" />
       {hidden > 0 && !view.hasFrequent && (
         <span className="quiet">
@@ -52,6 +52,12 @@ export function Filters({ view, change, hidden }: Props) {
           {view.hasFrequent ? 'Hide jobs that run every few minutes' : 'Show'}
         </button>
       )}
+      <span className="lane-legend only-broad">
+        <i />
+        Usual duration
+        <i className="estimated" />
+        Estimated start, after another job
+      </span>
     </div>
   );
 }

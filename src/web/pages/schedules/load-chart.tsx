@@ -66,7 +66,7 @@ export function LoadChart({ load, planned, selected, onSelect }: Props) {
     </>
   );
   return (
-    <section className="panel" aria-labelledby="load">
+    <section aria-labelledby="load">
       <div className="section-head plan-head">
         <h2 id="load">Next 24 hours</h2>
         <span className="quiet" role="status">

@@ -63,7 +63,7 @@ export function MoveJobs({ load, period, planning, renew }: Props) {
   const isAll = listed.length > 0 && listed.every(({ job }) => jobs.has(job));
   return (
     <>
-      <section className="panel">
+      <section className="card">
         <div className="section-head plan-head">
           <h2>
             Due from {timeOfDay(period.fromMs)} to {withoutDay(period.toMs)}
@@ -221,7 +221,7 @@ type SlowerJob = Load['slower'][number];
 
 /** Jobs whose latest runs all took longer than earlier ones. */
 const Slower = ({ jobs }: { readonly jobs: readonly SlowerJob[] }) => (
-  <section className="panel" aria-labelledby="slower">
+  <section className="card" aria-labelledby="slower">
     <div className="section-head">
       <h2 id="slower">Getting slower</h2>
       <span className="quiet">The latest runs took longer than earlier ones</span>

@@ -16,7 +16,8 @@ import { shownRunStates } from '../../format/states.ts';
 import { clockWords, timeOfDay } from '../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../format/trigger.ts';
 import { zoneLabel } from '../../format/zone.ts';
-import { type Entry, type Item, periodOf, type Row } from './agenda-rows.ts';
+import { type Entry, type FrequentJob, type Item, periodOf, type Row } from './agenda-rows.ts';
+import { Lane } from './day-axis.tsx';
 
 const minuteMs = 60_000;
 
@@ -42,6 +43,8 @@ export type GroupQuery = Readonly<{ owner?: string; node?: string; frequent?: tr
 
 export interface RowContext {
   readonly query: GroupQuery;
+  /** The beginning of the axis. */
+  readonly startMs: number;
   /** Active pauses. */
   readonly pauses: readonly Pause[];
 }
@@ -49,9 +52,17 @@ export interface RowContext {
 export function AgendaRow({ row, context }: { readonly row: Row; readonly context: RowContext }) {
   switch (row.type) {
     case 'run':
-      return <Run state={row.state} reason={row.reason} item={row.item} time={clockWords(row.atMs)} />;
+      return (
+        <Run
+          state={row.state}
+          reason={row.reason}
+          item={row.item}
+          time={clockWords(row.atMs)}
+          startMs={context.startMs}
+        />
+      );
     case 'group':
-      return <Group row={row} query={context.query} />;
+      return <Group row={row} context={context} />;
     case 'now':
       return (
         <li className="now-row">
@@ -105,9 +116,10 @@ interface RunProps {
   readonly item: Item;
   /** When the run was due. Empty in a group whose runs were all due at the same time. */
   readonly time: string;
+  readonly startMs: number;
 }
 
-function Run({ state, reason, item, time }: RunProps) {
+function Run({ state, reason, item, time, startMs }: RunProps) {
   const { job, execution } = item;
   const clusterZone = useClusterZone();
   const isUnrun = state === 'skipped' || state === 'missed';
@@ -120,7 +132,7 @@ function Run({ state, reason, item, time }: RunProps) {
           state={item.skipped === true ? 'skipped' : state}
           isPaused={(item.paused_after_failures ?? item.paused_until) !== undefined}
         />
-        <Link className="one-line" href={execution === undefined ? jobPath(job) : runPath(job, execution)}>
+        <Link className="name one-line" href={execution === undefined ? jobPath(job) : runPath(job, execution)}>
           {job}
         </Link>
       </span>
@@ -133,8 +145,14 @@ function Run({ state, reason, item, time }: RunProps) {
         </Link>
       ) : (
         <>
-          <span className="one-line quiet only-desk">{item.node ?? tagsOf(item)}</span>
-          <span className="quiet number only-wide">{tookOf(state, item)}</span>
+          <Place item={item} />
+          <Lane
+            startMs={startMs}
+            atMs={Date.parse(item.at)}
+            lengthMs={item.duration_ms ?? item.usual_ms ?? 0}
+            label={tookOf(state, item)}
+            isEstimated={state === 'upcoming' && (item.parent_job !== '' || item.after !== undefined)}
+          />
         </>
       )}
     </li>
@@ -143,7 +161,7 @@ function Run({ state, reason, item, time }: RunProps) {
 
 function RunState({ state, isPaused }: { readonly state: RunStateName; readonly isPaused: boolean }) {
   if (isPaused) return <State state="paused" iconOnly />;
-  return state === 'upcoming' ? <i /> : <State state={shownRunStates[state]} iconOnly />;
+  return state === 'upcoming' ? null : <State state={shownRunStates[state]} iconOnly />;
 }
 
 /**
@@ -169,14 +187,57 @@ function timingOf(item: Item, clusterZone: string): string {
   return zone === '' ? words : `${words}, ${zone.replace(/^.*\//, '').replaceAll('_', ' ')} time`;
 }
 
-const tagsOf = ({ tags }: Item): string =>
-  Object.entries(tags)
-    .map(([key, value]) => `${key}=${value.replace(/:\d+$/, '')}`)
-    .join(', ');
+/** The node of a run or, before it starts, the tags that select it. Every node has the tag `region`. */
+function Place({ item: { node, tags } }: { readonly item: Item }) {
+  const plain = Object.entries(tags).map(([key, value]) => [key, value.replace(/:\d+$/, '')] as const);
+  const name = node ?? plain.find(([key]) => key === 'node')?.[1];
+  const text = plain.flatMap(([key, value]) => (key === 'region' ? [] : `${key}=${value}`)).join(', ');
+  return (
+    <span className="one-line quiet place" title={name ?? text}>
+      {name ?? (text !== '' && <span className="tag">{text}</span>)}
+    </span>
+  );
+}
+
+/** One row for all jobs that run hourly or more often. It opens into a row for each job. */
+export function FrequentJobs({ jobs, runs }: { readonly jobs: readonly FrequentJob[]; readonly runs: number }) {
+  const clusterZone = useClusterZone();
+  return (
+    <details className="frequent-jobs">
+      <summary>
+        <span className="note">
+          <span className="name">{countText(jobs.length, 'frequent job')}</span>
+          <span className="quiet"> · hourly or more often</span>
+          <Icon name="right" />
+        </span>
+        <SteadyLane words={`${countText(Math.round(runs / 24), 'run')} each hour`} />
+      </summary>
+      <ol>
+        {jobs.map(({ next, runs: own }) => (
+          <li key={next.job}>
+            <time>{clockWords(Date.parse(next.at))}</time>
+            <Link className="name one-line" href={jobPath(next.job)}>
+              {next.job}
+            </Link>
+            <span className="one-line quiet note">{timingOf(next, clusterZone)}</span>
+            <Place item={next} />
+            <SteadyLane words={countText(own, 'run')} />
+          </li>
+        ))}
+      </ol>
+    </details>
+  );
+}
+
+const SteadyLane = ({ words }: { readonly words: string }) => (
+  <span className="lane">
+    <span className="steady">{words}</span>
+  </span>
+);
 
 function tookOf(state: RunStateName, { duration_ms: tookMs, usual_ms: usualMs }: Item): string {
   if (state !== 'upcoming' && tookMs !== undefined) return shownRun({ state, duration_ms: tookMs }).took;
-  return usualMs === undefined ? '' : `~${roughly(usualMs)}`;
+  return usualMs === undefined ? '' : roughly(usualMs);
 }
 
 type GroupRow = Extract<Row, { type: 'group' }>;
@@ -184,7 +245,7 @@ type GroupRow = Extract<Row, { type: 'group' }>;
 const namedJobs = 4;
 
 /** Runs with the same state. The list of all runs is loaded when the user opens it. */
-function Group({ row, query }: { readonly row: GroupRow; readonly query: GroupQuery }) {
+function Group({ row, context }: { readonly row: GroupRow; readonly context: RowContext }) {
   const [isOpen, setOpen] = useState(false);
   const { state, count, entries, atMs, reason } = row;
   const names = entries.flatMap(({ jobs }) => jobs.map(({ job }) => job));
@@ -213,8 +274,9 @@ function Group({ row, query }: { readonly row: GroupRow; readonly query: GroupQu
             {others > 0 && shown.length > 0 && ` and ${others.toLocaleString(locale)} more`}
             <Icon name="right" />
           </span>
+          <Lane startMs={context.startMs} atMs={atMs} lengthMs={0} label="" />
         </summary>
-        {isOpen && <GroupRuns row={row} query={query} />}
+        {isOpen && <GroupRuns row={row} context={context} />}
       </details>
     </li>
   );
@@ -225,10 +287,10 @@ const listedRuns = 500;
 
 function GroupRuns({
   row: { state, reason, count, entries },
-  query,
+  context: { query, startMs },
 }: {
   readonly row: GroupRow;
-  readonly query: GroupQuery;
+  readonly context: RowContext;
 }) {
   const known = entries.flatMap(({ jobs }) => jobs);
   const times = entries.map(({ at }) => Date.parse(at));
@@ -253,6 +315,7 @@ function GroupRuns({
           state={state}
           reason={reason}
           item={item}
+          startMs={startMs}
           time={entries.length === 1 ? '' : clockWords(Date.parse(item.at))}
         />
       ))}

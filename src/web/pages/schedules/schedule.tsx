@@ -2,6 +2,7 @@ import { useDeferredValue, useMemo, useRef } from 'react';
 import { everyJob } from '../../api/job-selection.ts';
 import { type ServerEvent, useLiveQuery } from '../../api/live.ts';
 import { usePauses } from '../../api/pauses.ts';
+import { Icon } from '../../components/icon.tsx';
 import { Loading } from '../../components/loading.tsx';
 import { Notice } from '../../components/notice.tsx';
 import type { Period } from '../../components/time-axis.tsx';
@@ -32,7 +33,7 @@ const restPerEntryMs = 20;
 
 const dayMs = 24 * 60 * minuteMs;
 
-/** Shows the expected load, and below it either what is due when, or jobs that can be moved. */
+/** Shows either what is due when, or jobs that can be moved, together with the expected load. */
 export default function SchedulePage() {
   useTitle('Schedule');
   const [view, change] = useView();
@@ -51,26 +52,40 @@ export default function SchedulePage() {
     if (toMs - fromMs >= dayMs) change({ fromHour: 0, toHour: 24 });
     else change({ fromHour: new Date(fromMs).getHours(), toHour: new Date(toMs).getHours() || 24 });
   };
+  const chart =
+    load === undefined ? (
+      <LoadingChart height={chartHeight} />
+    ) : (
+      <LoadChart load={load} planned={planning.plan?.after} selected={period} onSelect={select} />
+    );
   return (
     <>
       <div className="head">
         <h1>Schedule</h1>
-        <span className="quiet">{ownZone}</span>
+        <span className="quiet">Next 24 hours, {ownZone}</span>
         <span className="push" />
         <button className="button" type="button" onClick={() => change({ isPlan: !view.isPlan })}>
           {view.isPlan ? 'Show runs' : 'Move jobs'}
         </button>
         <PauseButton selection={{ ...everyJob, owner: team }} />
       </div>
-      {load === undefined ? (
-        <LoadingChart height={chartHeight} />
-      ) : (
-        <LoadChart load={load} planned={planning.plan?.after} selected={period} onSelect={select} />
-      )}
       {view.isPlan ? (
-        load && period && <MoveJobs load={load} period={period} planning={planning} renew={renew} />
+        <>
+          <div className="card">{chart}</div>
+          {load && period && <MoveJobs load={load} period={period} planning={planning} renew={renew} />}
+        </>
       ) : (
-        <DueRuns />
+        <>
+          <DueRuns />
+          <details className="card load-fold">
+            <summary>
+              <b>Expected load</b>
+              <span className="quiet">Active runs, busy nodes and pools</span>
+              <Icon name="right" />
+            </summary>
+            {chart}
+          </details>
+        </>
       )}
     </>
   );
@@ -101,7 +116,7 @@ function DueRuns() {
   ];
   const [earlier, today, tomorrow] = parts.map(({ answer }) => answer?.body);
   const later = useMemo(() => [...(today?.entries ?? []), ...(tomorrow?.entries ?? [])], [today, tomorrow]);
-  const context = useMemo(() => ({ query, pauses }), [query, pauses]);
+  const context = useMemo(() => ({ query, pauses, startMs: hourMs }), [query, pauses, hourMs]);
   // The rows are updated with low priority, so that the filters respond immediately even if there are many rows.
   const shownView = useDeferredValue(view);
   const renewAll = (): void => {

@@ -14,7 +14,7 @@ export interface View {
   readonly node: string;
   /** Whether jobs that run every few minutes are shown. */
   readonly hasFrequent: boolean;
-  /** Whether all runs of both days are shown, and not only the current hour and the next run of each job. */
+  /** Whether all runs of both days are shown, and not only the next 24 hours with frequent jobs in one row. */
   readonly isWhole: boolean;
   /** Whether the page lists jobs to move instead of runs. */
   readonly isPlan: boolean;

@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { currentRows, type Entry, hoursOf, type Row, rowsOf } from '../../../../src/web/pages/schedules/agenda-rows.ts';
+import {
+  currentRows,
+  type Entry,
+  foldFrequent,
+  hoursOf,
+  type Row,
+  rowsOf,
+} from '../../../../src/web/pages/schedules/agenda-rows.ts';
 import { selectedPeriod, topOfScale } from '../../../../src/web/pages/schedules/load.ts';
 import { includesHour, readView, writeView } from '../../../../src/web/pages/schedules/use-view.ts';
 
@@ -22,8 +29,17 @@ const shown = (rows: readonly Row[]): readonly string[] =>
 
 describe('the rows of the agenda', () => {
   it('the agenda shows a few upcoming runs individually, and many in a single row', () => {
-    const entries = [entry('15:00', 'upcoming', 'a b c'), entry('16:00', 'upcoming', 'a b c d')];
-    expect(shown(rowsOf(entries))).toEqual(['15:00 run a', '15:00 run b', '15:00 run c', '16:00 group 4 upcoming']);
+    const entries = [entry('15:00', 'upcoming', 'a b c'), entry('16:00', 'upcoming', 'a b c d e f')];
+    expect(shown(rowsOf(entries))).toEqual(['15:00 run a', '15:00 run b', '15:00 run c', '16:00 group 6 upcoming']);
+  });
+
+  it('the agenda separates hourly jobs from the others, and loses no run', () => {
+    const entries = Array.from({ length: 24 }, (_, hour) =>
+      entry(`${String(hour).padStart(2, '0')}:00`, 'upcoming', hour % 12 === 3 ? 'hourly twice' : 'hourly'),
+    );
+    const { frequent, others } = foldFrequent(entries);
+    expect(frequent).toMatchObject([{ next: { job: 'hourly', at: atTime('00:00') }, runs: 24 }]);
+    expect(shown(rowsOf(others))).toEqual(['03:00 run twice', '15:00 run twice']);
   });
 
   it('the agenda combines consecutive failures, but not successes', () => {
