@@ -28,20 +28,15 @@ export function Login() {
   };
 
   return (
-    <Dialog
-      className="dialog login"
-      open
-      hideOnEscape={false}
-      hideOnInteractOutside={false}
-      backdrop={<div className="backdrop whole" />}
-    >
-      <form onSubmit={submit}>
-        <DialogHeading>Log in</DialogHeading>
-        <DialogDescription>
-          {hasSingleSignOn
-            ? 'Use your company account, or a token.'
-            : 'This server requires a token. You stay logged in on this browser for 30 days.'}
-        </DialogDescription>
+    <Dialog className="login-page" open hideOnEscape={false} hideOnInteractOutside={false} backdrop={false}>
+      <header>
+        <span className="brand">
+          <Icon name="brand" />
+        </span>
+        <DialogHeading>Log in to Carillon</DialogHeading>
+        <DialogDescription className="quiet">{location.host}</DialogDescription>
+      </header>
+      <form className="card" onSubmit={submit}>
         {refusal !== undefined && (
           <div className="field">
             <p className="error" role="alert">
@@ -55,10 +50,11 @@ export function Login() {
             Continue with single sign-on
           </a>
         )}
+        {hasSingleSignOn && <p className="or">or</p>}
         <div className="field">
           <label htmlFor={id}>Token</label>
           <input
-            className="input code"
+            className="input"
             id={id}
             type="password"
             autoComplete="current-password"
@@ -80,13 +76,18 @@ export function Login() {
           {hasSingleSignOn ? 'Log in with a token' : 'Log in'}
         </button>
       </form>
-      <div className="quiet where">
-        <p>No token? An administrator can create one:</p>
+      <details>
+        <summary>
+          No access yet?
+          <Icon name="right" />
+        </summary>
+        <p>Ask an administrator for a token. They can create one in Settings, or with:</p>
         <pre className="code">carillon tokens create ann --role operator</pre>
         <p>
-          The first token is in the file <code>admin-token</code> in the server's data directory.
+          The first token is in the file <code>admin-token</code> in the server's data directory. With a token, you stay
+          logged in on this browser for 30 days.
         </p>
-      </div>
+      </details>
     </Dialog>
   );
 }

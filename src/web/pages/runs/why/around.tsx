@@ -8,7 +8,7 @@ import { type Explanation, pathOf, stateOfAnswer, wordsOf } from './outcomes.ts'
 /** Shows what happened before and after the time that the user asked about. This time is highlighted. */
 export function Around({ explanation: { job, at, around } }: { readonly explanation: Explanation }) {
   return (
-    <section aria-labelledby="around">
+    <section className="card" aria-labelledby="around">
       <div className="section-head">
         <h2 id="around">Around this time</h2>
         <span className="push" />

@@ -3,6 +3,7 @@ import { request } from '../../../api/client.ts';
 import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { useRefusal } from '../../../api/session.ts';
+import { Crumbs } from '../../../components/crumbs.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
@@ -52,13 +53,14 @@ export default function WhyPage() {
   const { body } = answer;
   return (
     <>
-      <div className="head why-head">
+      <Crumbs above={[['Schedule', '/schedule']]} here="Why?" />
+      <div className="head">
         <h1>{title}</h1>
       </div>
       <Undelivered job={body.job} />
       <Question key={`${body.job} ${body.at}`} job={body.job} at={body.at} timezone={body.timezone} />
       <div className="columns">
-        <section aria-label="Answer">
+        <section className="card" aria-label="Answer">
           <div className="answer">
             <State state={stateOfAnswer(body)} iconOnly />
             <div>
