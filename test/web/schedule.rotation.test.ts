@@ -146,9 +146,12 @@ describe('the Schedule page', needsBrowser, () => {
     });
   });
 
-  it('folds jobs that run hourly into one row', async () => {
-    await create({ name: 'each-hour', schedule: '@hourly', owner: 'Folded' });
-    await visit('/ui/schedule?owner=Folded', async (page) => {
+  it('folds jobs that run hourly into one row, and finds a job by a part of its name', async () => {
+    await create({ name: 'each-hour', schedule: '@hourly' }, { name: 'as-often', schedule: '@hourly' });
+    await visit('/ui/schedule', async (page) => {
+      await page.getByText('2 frequent jobs').waitFor();
+      await page.keyboard.press('/');
+      await page.keyboard.type('hour');
       const link = page.getByRole('link', { name: 'each-hour' });
       await page.getByText('1 frequent job').waitFor();
       expect(await link.count()).toBe(0);

@@ -8,6 +8,8 @@ import { agendaLimits } from './limits.ts';
 export interface AgendaFilter {
   /** Only jobs whose names begin with this text. */
   readonly prefix: string;
+  /** Only jobs whose names contain this text. */
+  readonly search: string;
   /** Only jobs of this owner. Null for all. */
   readonly owner: string | null;
   /** Whether a job may run on the requested nodes. Only affects future runs. */
@@ -49,7 +51,7 @@ interface Orders {
 export function selectAgendaJobs(columns: JobColumns, orders: Orders, filter: AgendaFilter): AgendaJobs {
   const { names, owners } = columns;
   const isSelected = (slot: Slot): boolean =>
-    (filter.owner === null || owners.get(slot) === filter.owner) && names.get(slot).startsWith(filter.prefix);
+    (filter.owner === null || owners.get(slot) === filter.owner) && hasSelectedName(names.get(slot), filter);
   const { ended, isCut } = endedJobs(columns, orders.byLastRun, filter.endedSince, isSelected);
   return { ...upcomingJobs(columns, orders.byName, filter, isSelected), ended, isCut };
 }
@@ -100,3 +102,6 @@ function endedJobs(
   }
   return { ended, isCut: false };
 }
+
+export const hasSelectedName = (name: string, { prefix, search }: Pick<AgendaFilter, 'prefix' | 'search'>): boolean =>
+  name.startsWith(prefix) && name.includes(search);

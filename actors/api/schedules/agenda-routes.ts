@@ -62,6 +62,7 @@ const parameters = {
     ...moment,
     description: `End of the period (exclusive), at most ${limits.agendaMs / HOUR_MS} hours after \`from\`. Default: one hour after \`from\`.`,
   },
+  q: { ...text, description: 'Only jobs whose names contain this text.' },
   owner: { ...text, description: 'Only jobs of this owner.' },
   node: {
     ...text,
@@ -81,7 +82,7 @@ const parameters = {
 
 function agendaQuery(
   { nowMs, cluster, state }: AgendaServices,
-  { from, to, owner = '', node = '', frequent = false, jobs: jobsPerEntry }: QueryValues<typeof parameters>,
+  { from, to, q = '', owner = '', node = '', frequent = false, jobs: jobsPerEntry }: QueryValues<typeof parameters>,
   prefix: string,
 ): AgendaQuery {
   const fromMs = from ?? wallMs(Math.floor(nowMs() / HOUR_MS) * HOUR_MS);
@@ -96,6 +97,7 @@ function agendaQuery(
     toMs,
     jobsPerEntry,
     prefix,
+    search: q.trim().toLowerCase(),
     hasFrequent: frequent,
     owner: owner === '' ? null : owner,
     nodes: node === '' ? null : new Set([node, ...selectedNodes(members, node).map(({ name }) => name)]),

@@ -20,7 +20,7 @@ import { runStates } from '../runs/run-schemas.ts';
 import type { WhyOutcome } from '../runs/why/situation.ts';
 import { runningOf } from '../runs/why/verdict.ts';
 import type { Services } from '../server/services.ts';
-import type { AgendaFilter, AgendaJobs } from './agenda-jobs.ts';
+import { type AgendaFilter, type AgendaJobs, hasSelectedName } from './agenda-jobs.ts';
 import { DueMinutes } from './due-minutes.ts';
 import { ExpectedStarts } from './expected-starts.ts';
 import { agendaLimits } from './limits.ts';
@@ -261,7 +261,7 @@ function* addPlansOf(
 }
 
 const isSelected = ({ name, owner }: ListedJob, query: AgendaQuery): boolean =>
-  name.startsWith(query.prefix) && (query.owner === null || owner === query.owner);
+  hasSelectedName(name, query) && (query.owner === null || owner === query.owner);
 
 const NOTES_PER_SLICE = 500;
 

@@ -63,7 +63,8 @@ export function DayHead({ nowMs, entries, frequentRuns }: HeadProps) {
   const max = Math.max(...hours.map(({ count }) => count));
   const busiest = max === 0 ? undefined : hours.find(({ count }) => count === max);
   const endMs = nowMs + 24 * hourMs;
-  const labelled = startsMs.slice(2).filter((atMs) => new Date(atMs).getHours() % labelHours === 0);
+  // The first hours have no label, because it would overlap with "Now".
+  const labelled = startsMs.slice(4).filter((atMs) => new Date(atMs).getHours() % labelHours === 0);
   return (
     <header>
       <div className="figures">

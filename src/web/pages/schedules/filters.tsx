@@ -1,11 +1,13 @@
 import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
-import { useState } from 'react';
+import { useRef, useState } from 'react';
 import { request } from '../../api/client.ts';
 import { Select } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
+import { SearchField } from '../../components/search-field.tsx';
 import { TeamFilter } from '../../components/team-filter.tsx';
 import { locale } from '../../format/formats.ts';
 import { tagsOf } from '../../format/member.ts';
+import { useKeys } from '../../layout/keys.ts';
 import { hourWords, type View } from './use-view.ts';
 
 interface Props {
@@ -17,10 +19,21 @@ interface Props {
 
 const hours = Array.from({ length: 25 }, (_, hour) => [hour, hourWords(hour)] as const);
 
-/** Fields that limit the schedule to certain hours of the day, a team and a node. */
+/** Fields that limit the schedule to some jobs, a team, a node and certain hours of the day. */
 export function Filters({ view, change, hidden }: Props) {
+  const searchBox = useRef<HTMLInputElement>(null);
+  useKeys({ '/': () => searchBox.current?.focus() });
   return (
-    <div className="filters wraps">
+    <div className="filters schedule-filters">
+      <SearchField
+        ref={searchBox}
+        label="Search jobs"
+        placeholder="Search jobs"
+        value={view.search}
+        onChange={(search) => change({ search })}
+      >
+        <kbd className="only-wide">/</kbd>
+      </SearchField>
       <TeamFilter />
       <NodeFilter node={view.node} select={(node) => change({ node })} />
       <span className="hours">

@@ -39,7 +39,7 @@ const endWords: Readonly<Record<RunStateName, string>> = {
 };
 
 /** The filters of the page as query parameters, for a request that loads all runs of a group. */
-export type GroupQuery = Readonly<{ owner?: string; node?: string; frequent?: true }>;
+export type GroupQuery = Readonly<{ q?: string; owner?: string; node?: string; frequent?: true }>;
 
 export interface RowContext {
   readonly query: GroupQuery;
@@ -124,6 +124,7 @@ function Run({ state, reason, item, time, startMs }: RunProps) {
   const clusterZone = useClusterZone();
   const isUnrun = state === 'skipped' || state === 'missed';
   const repeated = repetitionWords({ ...item, scheduled_at: item.at });
+  const note = [isUnrun ? reason : timingOf(item, clusterZone), repeated].filter((text) => text !== '').join('. ');
   return (
     <li>
       <time>{time}</time>
@@ -136,8 +137,8 @@ function Run({ state, reason, item, time, startMs }: RunProps) {
           {job}
         </Link>
       </span>
-      <span className="one-line quiet note">
-        {[isUnrun ? reason : timingOf(item, clusterZone), repeated].filter((text) => text !== '').join('. ')}
+      <span className="one-line quiet note" title={note}>
+        {note}
       </span>
       {isUnrun ? (
         <Link className="link" href={whyPath(job, item.at)}>

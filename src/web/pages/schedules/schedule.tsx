@@ -7,6 +7,7 @@ import { Loading } from '../../components/loading.tsx';
 import { Notice } from '../../components/notice.tsx';
 import type { Period } from '../../components/time-axis.tsx';
 import { LoadingChart } from '../../components/time-chart.tsx';
+import { useDebounced } from '../../components/use-debounced.ts';
 import { useNow } from '../../components/use-now.ts';
 import { useTeam } from '../../components/use-team.ts';
 import { useTitle } from '../../components/use-title.ts';
@@ -24,7 +25,7 @@ import { isWholeDay, useView } from './use-view.ts';
 const minuteMs = 60_000;
 const none: readonly Entry[] = [];
 /** Maximum number of jobs that a response lists per group. The others are loaded when the user opens the group. */
-const describedJobs = 6;
+const describedJobs = 12;
 /**
  * Minimum time between two requests for the agenda, per entry. A long agenda takes the server up to a second, so it is
  * requested less often: with 1,440 entries, every 29 s.
@@ -97,13 +98,15 @@ function DueRuns() {
   const nowMs = Math.floor(useNow(5_000) / minuteMs) * minuteMs;
   const pauses = useSameList(usePauses());
   const { node, hasFrequent } = view;
+  const search = useDebounced(view.search);
   const query: GroupQuery = useMemo(
     () => ({
+      ...(search === '' ? {} : { q: search }),
       ...(team === '' ? {} : { owner: team }),
       ...(node === '' ? {} : { node }),
       ...(hasFrequent ? { frequent: true } : {}),
     }),
-    [team, node, hasFrequent],
+    [search, team, node, hasFrequent],
   );
   const hourMs = hourStart(nowMs);
   const [todayMs, tomorrowMs, endMs] = [dayStart(nowMs), dayStart(nowMs, 1), dayStart(nowMs, 2)];

@@ -10,6 +10,8 @@ export interface View {
    */
   readonly fromHour: number;
   readonly toHour: number;
+  /** A part of the names of the listed jobs. */
+  readonly search: string;
   /** Name of a node or a tag such as `role=batch`. Empty for all. */
   readonly node: string;
   /** Whether jobs that run every few minutes are shown. */
@@ -31,6 +33,7 @@ export function readView(parameters: URLSearchParams): View {
   return {
     fromHour: hourIn(parameters.get('from'), 0) % 24,
     toHour: hourIn(parameters.get('to'), 24) || 24,
+    search: parameters.get('q') ?? '',
     node: parameters.get('node') ?? '',
     hasFrequent: parameters.has('frequent'),
     isWhole: parameters.has('whole'),
@@ -42,6 +45,7 @@ export const writeView = (view: View, before: URLSearchParams): URLSearchParams 
   withParameters(before, {
     from: view.fromHour === 0 ? '' : hourWords(view.fromHour),
     to: view.toHour === 24 ? '' : hourWords(view.toHour),
+    q: view.search,
     node: view.node,
     frequent: view.hasFrequent ? 'true' : '',
     whole: view.isWhole ? 'true' : '',

@@ -2,11 +2,11 @@ import { useQuery } from '@tanstack/react-query';
 import { request } from '../../../api/client.ts';
 import { useJobNames } from '../../../api/job-names.ts';
 import { useTeamNames } from '../../../api/team-names.ts';
+import { useDebounced } from '../../../components/use-debounced.ts';
 import { textAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import { type Field, ownerField, poolField } from './fields.ts';
 import type { FormState } from './form-state.ts';
-import { useDebounced } from './use-form.ts';
 
 /** A field for a job name. It suggests existing jobs that contain the typed text. */
 export function JobNames({ field, form }: { readonly field: Field; readonly form: FormState }) {

@@ -2,13 +2,13 @@ import { useId, useState } from 'react';
 import { request } from '../../../api/client.ts';
 import { useJobNames } from '../../../api/job-names.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
+import { useDebounced } from '../../../components/use-debounced.ts';
 import { type Draft, textAt, valueAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import type { Field } from './fields.ts';
 import type { FormState } from './form-state.ts';
 import { parentsIn, withValidOffsets } from './parents.ts';
 import { Chips, FieldError, onlyMatch, Row } from './parts.tsx';
-import { useDebounced } from './use-form.ts';
 
 const offsetsField: Field = {
   path: 'after.offsets',

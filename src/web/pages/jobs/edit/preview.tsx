@@ -4,6 +4,7 @@ import { Diff } from '../../../components/diff.tsx';
 import { DueTimes, DueWords, ZoneWords } from '../../../components/due-times.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
+import { useDebounced } from '../../../components/use-debounced.ts';
 import { afterWords } from '../../../format/after.ts';
 import { roughly } from '../../../format/duration.ts';
 import { locale } from '../../../format/formats.ts';
@@ -14,7 +15,7 @@ import { type GraphJob, linked } from '../../runs/chain/links.ts';
 import { loadGraph } from '../../runs/chain/load-graph.ts';
 import { type Change, type Draft, textAt } from './draft.ts';
 import { followerIn, parentsIn } from './parents.ts';
-import { useDebounced, usePreview } from './use-form.ts';
+import { usePreview } from './use-form.ts';
 
 const previewed = 5;
 const shownChildren = 5;

@@ -3,9 +3,9 @@ import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { Confirm } from '../../../components/confirm.tsx';
 import { Icon } from '../../../components/icon.tsx';
+import { useDebounced } from '../../../components/use-debounced.ts';
 import { capital, locale } from '../../../format/formats.ts';
 import { bodyOf, type Draft } from './draft.ts';
-import { useDebounced } from './use-form.ts';
 
 export type Rehearsal = Operations['POST /v1/rehearsals']['answer'];
 

@@ -1,5 +1,5 @@
 import { queryOptions, useQuery, useQueryClient } from '@tanstack/react-query';
-import { type RefObject, useEffect, useMemo, useRef, useState } from 'react';
+import { type RefObject, useMemo, useRef, useState } from 'react';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { chosenShellOf, withScript } from '../../../../state/jobs/spelling/edit-job.ts';
 import { withJsonContentType } from '../../../../state/jobs/spelling/json-body.ts';
@@ -7,6 +7,7 @@ import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-n
 import { withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime } from '../../../components/due-times.tsx';
+import { useDebounced } from '../../../components/use-debounced.ts';
 import { scheduleGap } from '../../../format/schedule-text.ts';
 import {
   bodyOf,
@@ -141,19 +142,6 @@ function withGaps(mistakes: readonly Mistake[], gaps: readonly Mistake[], kind: 
     ...(kind === 'parent' || kind === 'webhook' ? ['schedule'] : []),
   ]);
   return [...gaps, ...mistakes.filter(({ path }) => !known.has(path))];
-}
-
-/** Delay after the last key press before the server is contacted, in ms. */
-const debounceMs = 150;
-
-/** Returns the value as soon as it hasn't changed for a moment. Until then, returns the previous value. */
-export function useDebounced<Value>(value: Value): Value {
-  const [debounced, setDebounced] = useState(value);
-  useEffect(() => {
-    const timer = setTimeout(() => setDebounced(value), debounceMs);
-    return () => clearTimeout(timer);
-  }, [value]);
-  return debounced;
 }
 
 interface Check {

@@ -8,12 +8,12 @@ import { useTeamNames } from '../../../api/team-names.ts';
 import { Problem, Select } from '../../../components/dialog-parts.tsx';
 import { EditPreview, useEditPreview } from '../../../components/edit-preview.tsx';
 import { Icon } from '../../../components/icon.tsx';
+import { useDebounced } from '../../../components/use-debounced.ts';
 import { countText } from '../../../format/formats.ts';
 import { type Draft, withValue } from '../edit/draft.ts';
 import { FieldView } from '../edit/field.tsx';
 import { type Field, ownerField, storedPathsOf } from '../edit/fields.ts';
 import type { FormState } from '../edit/form-state.ts';
-import { useDebounced } from '../edit/use-form.ts';
 import { patchOf, settingGroups } from './change-settings.ts';
 import { whichJobs } from './use-job-actions.ts';
 

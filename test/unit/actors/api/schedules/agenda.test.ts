@@ -175,7 +175,7 @@ describe('the agenda', () => {
     expect(all.hidden).toBe(0);
   });
 
-  it('can be limited to an owner and to a node', () => {
+  it('can be limited to an owner, a part of the name, and a node', () => {
     const schedule = '0 0 * * * *';
     world.set('finance-here', { schedule, owner: 'Finance', tags: { dc: 'dc1' } });
     world.set('finance-there', { schedule, owner: 'Finance', tags: { dc: 'dc2' } });
@@ -186,6 +186,7 @@ describe('the agenda', () => {
       '13:00 succeeded finance-here',
       '14:00 upcoming finance-here finance-there',
     ]);
+    expect(entriesOf(ask(from, to, '&q=Edi'))).toEqual(['13:00 succeeded media', '14:00 upcoming media']);
     expect(entriesOf(ask(from, to, '&node=n0'))).toEqual([
       '13:00 succeeded finance-here media',
       '14:00 upcoming finance-here media',
