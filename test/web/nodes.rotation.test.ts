@@ -76,6 +76,7 @@ describe('the Nodes page', needsBrowser, () => {
       }
       await page.reload();
       await row.getByText(/(\d+) of the last \1 failed/).waitFor();
+      await row.getByText('2 jobs').waitFor();
       await page.getByRole('link', { name: 'web-1', exact: true }).press('Enter');
       await page.getByText('A reboot now would interrupt 1 run on web-1.').waitFor();
       await page.getByRole('row', { name: /^long Running .*Yes/ }).waitFor();

@@ -15,6 +15,7 @@ describe('the pages of a single server without single sign-on', needsBrowser, ()
         'State',
         'Tags',
         'Running',
+        'Only node for',
         'Version',
         'Actions',
       ]);

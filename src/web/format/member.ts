@@ -52,7 +52,7 @@ export const isLive = ({ statusText }: Member): boolean => statusText === 'alive
 /** Whether the node has failed. False if it was shut down properly and has left the cluster. */
 export const isDead = (node: Member): boolean => statusOf(node) === 'failed';
 
-type Look = 'succeeded' | 'disabled' | 'failed';
+type Look = 'succeeded' | 'disabled' | 'lost';
 
 /** Text, icon and CSS class for each state of a node. */
 const memberStates: Readonly<Record<string, readonly [word: string, icon: Look, look: Look]>> = {
@@ -60,7 +60,7 @@ const memberStates: Readonly<Record<string, readonly [word: string, icon: Look, 
   restarting: ['Restarting', 'disabled', 'disabled'],
   leaving: ['Draining', 'disabled', 'disabled'],
   left: ['Left the cluster', 'disabled', 'disabled'],
-  failed: ['Down', 'failed', 'failed'],
+  failed: ['Down', 'lost', 'lost'],
 };
 
 export const memberState = (node: Member): readonly [word: string, icon: Look, look: Look] =>

@@ -4,7 +4,7 @@ import type { Member } from '../../../../dist/api-types.d.ts';
 import { SearchField } from '../../components/search-field.tsx';
 import { countText, locale } from '../../format/formats.ts';
 import { findNodes } from '../../format/member.ts';
-import { type Cluster, columns, NodeGroup } from './node-table.tsx';
+import { type Cluster, columnsOf, NodeGroup } from './node-table.tsx';
 
 /** Number of rows that are shown at first, and that each click adds. Thousands of rows would make the page slow. */
 const pageRows = 50;
@@ -27,14 +27,14 @@ export function Agents({ agents, cluster }: Props) {
   const shown = [...linked, ...found.slice(0, rows)];
   const field = (
     <tr>
-      <td colSpan={columns}>
+      <td colSpan={columnsOf(cluster)}>
         <SearchField label="Find agents" placeholder="Name, tag or state" value={search} onChange={setSearch} />
       </td>
     </tr>
   );
   const end = (
     <tr>
-      <td colSpan={columns}>
+      <td colSpan={columnsOf(cluster)}>
         <p className="table-end">
           <span className="quiet" role="status">
             {shown.length.toLocaleString(locale)} of{' '}

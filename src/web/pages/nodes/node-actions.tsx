@@ -106,7 +106,9 @@ function DrainQuestion({ node, isLastServer }: { readonly node: string; readonly
 const shownLostJobs = 5;
 
 /** Returns the jobs that only this node can run. Null if there are none, or if they aren't known yet. */
-export function useLostJobs(node: string): { readonly title: string; readonly names: string } | null {
+export function useLostJobs(
+  node: string,
+): { readonly total: number; readonly title: string; readonly names: string } | null {
   const { data } = useQuery({
     queryKey: ['lost jobs', node],
     queryFn: async ({ signal }) => (await request('GET /v1/members/{node}/drain', { path: { node }, signal })).body,
@@ -117,6 +119,7 @@ export function useLostJobs(node: string): { readonly title: string; readonly na
   const shown = jobs.slice(0, shownLostJobs);
   const more = total > shown.length ? ` and ${(total - shown.length).toLocaleString(locale)} more` : '';
   return {
+    total,
     title: `${countText(total, 'job')} can't run on any other node:`,
     names: shown.join(', ') + more,
   };

@@ -35,19 +35,29 @@ export interface Cluster {
   readonly log: Servers | null;
   readonly liveServers: number;
   readonly newestVersion: string;
+  /** Whether each row shows the number of jobs that no other node can run. */
+  readonly hasSoleJobs: boolean;
   /** Called after a node was changed. */
   readonly onDone: () => void;
 }
 
-const titles = ['Name', 'State', 'Tags', 'Running', 'Version'];
-export const columns = titles.length + 1;
+const titlesOf = ({ hasSoleJobs }: Cluster): readonly string[] => [
+  'Name',
+  'State',
+  'Tags',
+  'Running',
+  ...(hasSoleJobs ? ['Only node for'] : []),
+  'Version',
+];
+
+export const columnsOf = (cluster: Cluster): number => titlesOf(cluster).length + 1;
 
 /** The table of all nodes. Its children are the groups. */
-export const NodeTable = ({ children }: { readonly children: ReactNode }) => (
+export const NodeTable = ({ cluster, children }: { readonly cluster: Cluster; readonly children: ReactNode }) => (
   <table className="lined sheet tall node-list">
     <thead>
       <tr>
-        {titles.map((title) => (
+        {titlesOf(cluster).map((title) => (
           <th key={title}>{title}</th>
         ))}
         <th className="commands-column">
@@ -72,7 +82,7 @@ interface GroupProps {
 export const NodeGroup = ({ title, note, nodes, cluster, before, after }: GroupProps) => (
   <tbody aria-label={title}>
     <tr className="band">
-      <th colSpan={columns} scope="rowgroup">
+      <th colSpan={columnsOf(cluster)} scope="rowgroup">
         {title}
         <span className="quiet">{note}</span>
       </th>
@@ -92,6 +102,7 @@ function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: 
   const isSelected = parameters.get('node') === node.Name;
   const toggle = (): void => setParameters((before) => withParameters(before, { node: isSelected ? '' : node.Name }));
   const load = loads.get(node.Name);
+  const columns = columnsOf(cluster);
   return (
     <>
       <tr>
@@ -123,7 +134,8 @@ function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: 
         <td>
           <Runs node={node} load={load} />
         </td>
-        <td className="quiet" data-label="Version">
+        {cluster.hasSoleJobs && <td data-label="Only node for">{isLive(node) && <SoleJobs node={node.Name} />}</td>}
+        <td className="quiet only-wide">
           <Version version={node.Tags.version ?? ''} newest={newestVersion} />
         </td>
         <td className="act">
@@ -135,13 +147,18 @@ function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: 
           />
         </td>
       </tr>
-      {isDead(node) && <DeadNode name={node.Name} since={load?.status_since ?? null} />}
-      {isLive(node) && node.cordon !== undefined && <CordonedNode cordon={node.cordon} />}
-      {node.Tags.carillon_copy !== undefined && <CopiedNode node={node} />}
-      {isSelected && isOutbound(node) && <Connection node={node} />}
-      {isSelected && <NodeRuns name={node.Name} />}
+      {isDead(node) && <DeadNode name={node.Name} since={load?.status_since ?? null} columns={columns} />}
+      {isLive(node) && node.cordon !== undefined && <CordonedNode cordon={node.cordon} columns={columns} />}
+      {node.Tags.carillon_copy !== undefined && <CopiedNode node={node} columns={columns} />}
+      {isSelected && isOutbound(node) && <Connection node={node} columns={columns} />}
+      {isSelected && <NodeRuns name={node.Name} columns={columns} />}
     </>
   );
+}
+
+function SoleJobs({ node }: { readonly node: string }) {
+  const lost = useLostJobs(node);
+  return lost !== null && <span title={lost.names}>{countText(lost.total, 'job')}</span>;
 }
 
 /** Shows how far a server has replicated the log. */
@@ -240,13 +257,15 @@ function Runs({ node, load }: { readonly node: Member; readonly load: Load | und
 }
 
 interface DetailsProps {
+  /** Number of columns of the table. */
+  readonly columns: number;
   readonly name: string;
 }
 
 const listed = 50;
 
 /** Shows the executions that are running on a node. */
-function NodeRuns({ name }: DetailsProps) {
+function NodeRuns({ name, columns }: DetailsProps) {
   const { answer } = useLiveQuery(
     'GET /v1/executions',
     { state: 'running', node: name, _order: 'ASC', _end: listed },
@@ -291,7 +310,7 @@ interface DeadProps extends DetailsProps {
 }
 
 /** Shows the executions that were lost in the latest failure of a node. */
-function DeadNode({ name, since }: DeadProps) {
+function DeadNode({ name, since, columns }: DeadProps) {
   const { answer } = useLiveQuery(
     'GET /v1/executions',
     { state: 'lost', _end: listedLosses },
@@ -334,11 +353,12 @@ function DeadNode({ name, since }: DeadProps) {
 }
 
 interface CordonedProps {
+  readonly columns: number;
   readonly cordon: NonNullable<Member['cordon']>;
 }
 
 /** Shows since when a node starts no new runs, who decided that, and which jobs have to wait for it. */
-function CordonedNode({ cordon: { node, by, since } }: CordonedProps) {
+function CordonedNode({ cordon: { node, by, since }, columns }: CordonedProps) {
   const lost = useLostJobs(node);
   return (
     <tr className="details">
@@ -359,10 +379,11 @@ function CordonedNode({ cordon: { node, by, since } }: CordonedProps) {
 }
 
 interface OutboundProps {
+  readonly columns: number;
   readonly node: Member;
 }
 
-const Connection = ({ node }: OutboundProps) => (
+const Connection = ({ node, columns }: OutboundProps) => (
   <tr className="details">
     <td className="quiet" colSpan={columns}>
       Outbound agent{node.Addr !== '' && ` at ${node.Addr}`}
@@ -372,7 +393,7 @@ const Connection = ({ node }: OutboundProps) => (
 );
 
 /** Shows that a second host has tried to connect with the key of an outbound agent. */
-const CopiedNode = ({ node: { Name, Tags } }: OutboundProps) => (
+const CopiedNode = ({ node: { Name, Tags }, columns }: OutboundProps) => (
   <tr className="details">
     <td colSpan={columns}>
       <span className="state late">

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'react';
 import { useLiveQuery } from '../../api/live.ts';
+import { useRefusal } from '../../api/session.ts';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
@@ -11,6 +12,9 @@ import { Agents } from './agents.tsx';
 import { Figures } from './figures.tsx';
 import { type Cluster, later, NodeGroup, NodeTable } from './node-table.tsx';
 
+/** For each node, the server searches all jobs for those that only this node can run. */
+const maxAskedNodes = 20;
+
 const nameOrder = new Intl.Collator(locale, { numeric: true });
 
 /**
@@ -18,6 +22,7 @@ const nameOrder = new Intl.Collator(locale, { numeric: true });
  */
 export default function NodesPage() {
   useTitle('Nodes');
+  const mayOperate = useRefusal('operator') === null;
   const [isAdding, setAdding] = useState(false);
   const members = useLiveQuery(
     'GET /v1/members',
@@ -69,6 +74,7 @@ export default function NodesPage() {
     log: log.answer?.body ?? null,
     liveServers: servers.filter(isLive).length,
     newestVersion: nodes.map(({ Tags }) => Tags.version ?? '').reduce(later, ''),
+    hasSoleJobs: mayOperate && nodes.length <= maxAskedNodes,
     onDone,
   };
   return (
@@ -99,7 +105,7 @@ export default function NodesPage() {
         <>
           <Figures nodes={nodes} leader={leaderName} log={log.answer?.body} loads={[...loads.values()]} />
           <section className="card flush" aria-label="Nodes">
-            <NodeTable>
+            <NodeTable cluster={cluster}>
               <NodeGroup
                 title="Servers"
                 note="Schedule, store and run jobs"
