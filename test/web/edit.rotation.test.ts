@@ -123,7 +123,8 @@ describe('the job form', needsBrowser, () => {
     await visit('/ui/jobs/warned/edit', async (page) => {
       const fieldOf = (path: string) => page.locator('.field', { has: page.locator(`[data-path="${path}"]`) });
       await page.getByRole('button', { name: '2 warnings' }).click();
-      await fieldOf('notify.to').locator('.warning:focus').getByText('will receive no email').waitFor();
+      await fieldOf('env_secrets').locator('.warning:focus').getByText("prod-db doesn't exist").waitFor();
+      await fieldOf('notify.to').getByText('will receive no email').waitFor();
       await commandIn(page).fill('date');
       await fieldOf('env_secrets').getByRole('button', { name: 'Create secret' }).click();
       await page.getByRole('dialog').getByLabel('Value').fill('correct horse');
@@ -570,6 +571,7 @@ describe('the job form', needsBrowser, () => {
       await page.evaluate('history.back()');
       await question.getByRole('button', { name: 'Discard and leave' }).click();
       await page.waitForURL('**/ui/jobs/typed');
+      await page.getByRole('button', { name: 'Run now' }).waitFor();
       await page.keyboard.press('e');
       await commandIn(page).waitFor();
       expect(await page.getByText(/^Unsaved changes/).count()).toBe(0);

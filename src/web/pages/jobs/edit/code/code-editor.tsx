@@ -7,6 +7,7 @@ import { Annotation, Compartment, type Extension } from '@codemirror/state';
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { type ReactNode, useEffectEvent, useLayoutEffect, useRef } from 'react';
 import { type LineMark, lineMarks, setMarks } from './marks.ts';
+import { selectionFixes } from './selection.ts';
 import { theme } from './theme.ts';
 
 const languages = {
@@ -35,24 +36,16 @@ interface Props {
 /** Ctrl Enter submits the form. Tab has no binding, so it always moves to the next field. */
 const keys = keymap.of([...defaultKeymap.filter(({ key }) => key !== 'Mod-Enter'), ...historyKeymap]);
 
-/**
- * If typed text replaces highlighted text, Chromium tries to keep the colour with a style attribute, which the
- * Content-Security-Policy forbids. So the editor makes such changes itself.
- */
-const replacing = EditorView.domEventHandlers({
-  beforeinput(event, view) {
-    const [range] = event.getTargetRanges();
-    if (event.inputType !== 'insertText' || event.data === null || range === undefined || range.collapsed) return false;
-    const from = view.posAtDOM(range.startContainer, range.startOffset);
-    const to = view.posAtDOM(range.endContainer, range.endOffset);
-    const insert = view.state.toText(event.data);
-    const selection = { anchor: from + insert.length };
-    view.dispatch({ changes: { from, to, insert }, selection, userEvent: 'input.type', scrollIntoView: true });
-    return true;
-  },
-});
-
-const basics = [replacing, lineNumbers(), highlightSpecialChars(), history(), indentOnInput(), keys, lineMarks, theme];
+const basics = [
+  selectionFixes,
+  lineNumbers(),
+  highlightSpecialChars(),
+  history(),
+  indentOnInput(),
+  keys,
+  lineMarks,
+  theme,
+];
 
 /** The extensions that depend on the props. */
 const configurable = new Compartment();
@@ -74,9 +67,11 @@ function extensionsFor({ label, language, marks, error }: Props): Extension {
 
 /** An editor for scripts and YAML. */
 export function CodeEditor(props: Props) {
-  const { value, onChange, onBlur, marks, error, path, children } = props;
+  const { label, language, value, onChange, onBlur, marks, error, path, children } = props;
   const host = useRef<HTMLDivElement>(null);
   const editor = useRef<EditorView>(null);
+  /** The props that the editor was last configured with, as JSON. */
+  const applied = useRef('');
   const report = useEffectEvent(onChange);
   const create = useEffectEvent((root: ShadowRoot): EditorView => {
     const listener = EditorView.updateListener.of(({ docChanged, transactions, state }) => {
@@ -88,7 +83,6 @@ export function CodeEditor(props: Props) {
       parent: root,
       root,
     });
-    // Otherwise, text that is typed after the Tab key would stand before the `#!` line.
     view.dispatch({ selection: { anchor: view.state.doc.length } });
     return view;
   });
@@ -98,18 +92,24 @@ export function CodeEditor(props: Props) {
     // uses a constructed style sheet.
     const view = create(host.current.shadowRoot ?? host.current.attachShadow({ mode: 'open' }));
     editor.current = view;
+    applied.current = '';
     return () => view.destroy();
   }, []);
   useLayoutEffect(() => {
     const view = editor.current;
     if (view === null) return;
     const text = view.state.toText(value);
+    const isCurrent = text.eq(view.state.doc);
+    const settings = JSON.stringify([label, language, marks, error]);
+    // A needless update could undo a selection that the user is just making.
+    if (isCurrent && settings === applied.current) return;
+    applied.current = settings;
     const replacement = {
       changes: { from: 0, to: view.state.doc.length, insert: text },
       selection: { anchor: text.length },
     };
     view.dispatch({
-      ...(text.eq(view.state.doc) ? {} : replacement),
+      ...(isCurrent ? {} : replacement),
       effects: [setMarks.of(marks), configurable.reconfigure(extensionsFor(props))],
       annotations: fromForm.of(true),
     });
