@@ -80,7 +80,6 @@ import type { Services, WebFile } from './server/services.ts';
 import { StateSubscription } from './server/state-subscription.ts';
 import { WriteLanes } from './server/write-lanes.ts';
 import { ActorWrites } from './server/writes.ts';
-import { DefaultsNotice } from './settings/defaults-notice.ts';
 
 export const limits = {
   /**
@@ -298,7 +297,6 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #state: StateReads;
   readonly #proposer: Proposer;
   readonly #listing: JobListing;
-  readonly #defaultsNotice: DefaultsNotice;
   readonly #problemWatch: ProblemWatch;
   readonly #nodeMatching: NodeMatching;
   readonly #inboundWatch: InboundWatch;
@@ -418,7 +416,6 @@ class ApiActor implements Actor<ApiCommand> {
       announce: () => this.#secretKeys.announce(),
     });
     const services = this.#services(ports);
-    this.#defaultsNotice = new DefaultsNotice(services);
     this.#problemWatch = new ProblemWatch(services);
     this.#nodeMatching = new NodeMatching(services);
     this.#inboundWatch = new InboundWatch(services, context.log);
@@ -635,8 +632,6 @@ class ApiActor implements Actor<ApiCommand> {
     this.#access.invalidateRule();
     this.#defaultZone.invalidate();
     this.#cluster.stateChanged();
-    const notice = this.#defaultsNotice.take();
-    if (notice !== null) this.#context.log.info(notice);
     if (event.type === 'following') this.#events.following(event.appliedIndex);
     else this.#events.changed(event.after, event.appliedIndex, event.changes);
     if (event.type === 'stateTold') {

@@ -65,12 +65,14 @@ const CLOSED_FILE = 'closed-ports';
 /** Files and folders that only exist if a node has been started with this directory before. */
 const BEGUN = [NODE_NAME_FILE, 'log', 'work'];
 
+export const wasUsedBefore = (directory: string): boolean => BEGUN.some((name) => existsSync(join(directory, name)));
+
 /**
  * Whether the directory was created by an old release, whose nodes accepted connections without a key. A node with such
  * a directory continues to accept them.
  */
 export const hasLegacyOpenPorts = (directory: string): boolean =>
-  BEGUN.some((name) => existsSync(join(directory, name))) && !existsSync(join(directory, CLOSED_FILE));
+  wasUsedBefore(directory) && !existsSync(join(directory, CLOSED_FILE));
 
 /** Records that the node's ports require a key. Must be called at the first start of a node. */
 export const markPortsClosed = (directory: string): void =>
