@@ -6,6 +6,7 @@ import { yaml } from '@codemirror/legacy-modes/mode/yaml';
 import { Annotation, Compartment, type Extension } from '@codemirror/state';
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { type ReactNode, useEffectEvent, useLayoutEffect, useRef } from 'react';
+import { flushSync } from 'react-dom';
 import { type LineMark, lineMarks, setMarks } from './marks.ts';
 import { selectionFixes } from './selection.ts';
 import { theme } from './theme.ts';
@@ -75,7 +76,9 @@ export function CodeEditor(props: Props) {
   const report = useEffectEvent(onChange);
   const create = useEffectEvent((root: ShadowRoot): EditorView => {
     const listener = EditorView.updateListener.of(({ docChanged, transactions, state }) => {
-      if (docChanged && !transactions.some((one) => one.annotation(fromForm))) report(state.doc.toString());
+      if (!docChanged || transactions.some((one) => one.annotation(fromForm))) return;
+      // React doesn't see events in a shadow root as user input, and would update the form and its stored draft later.
+      flushSync(() => report(state.doc.toString()));
     });
     const view = new EditorView({
       doc: value,
