@@ -69,11 +69,13 @@ function extensionsFor({ label, language, marks, error }: Props): Extension {
 /** An editor for scripts and YAML. */
 export function CodeEditor(props: Props) {
   const { label, language, value, onChange, onBlur, marks, error, path, children } = props;
+  const frame = useRef<HTMLDivElement>(null);
   const host = useRef<HTMLDivElement>(null);
   const editor = useRef<EditorView>(null);
   /** The props that the editor was last configured with, as JSON. */
   const applied = useRef('');
   const report = useEffectEvent(onChange);
+  const leave = useEffectEvent(() => onBlur?.());
   const create = useEffectEvent((root: ShadowRoot): EditorView => {
     const listener = EditorView.updateListener.of(({ docChanged, transactions, state }) => {
       if (!docChanged || transactions.some((one) => one.annotation(fromForm))) return;
@@ -96,7 +98,15 @@ export function CodeEditor(props: Props) {
     const view = create(host.current.shadowRoot ?? host.current.attachShadow({ mode: 'open' }));
     editor.current = view;
     applied.current = '';
-    return () => view.destroy();
+    const listeners = new AbortController();
+    const { signal } = listeners;
+    // The form moves to an error by focusing the element with its path, and can't reach into the shadow root.
+    frame.current?.addEventListener('focus', () => view.focus(), { signal });
+    view.contentDOM.addEventListener('blur', () => leave(), { signal });
+    return () => {
+      listeners.abort();
+      view.destroy();
+    };
   }, []);
   useLayoutEffect(() => {
     const view = editor.current;
@@ -118,14 +128,7 @@ export function CodeEditor(props: Props) {
     });
   });
   return (
-    // biome-ignore lint/a11y/noStaticElementInteractions: these events come from the text box inside of it.
-    <div
-      className={error === null ? 'code-editor' : 'code-editor invalid'}
-      data-path={path}
-      tabIndex={-1}
-      onFocus={({ target, currentTarget }) => target === currentTarget && editor.current?.focus()}
-      onBlur={({ target, currentTarget }) => target !== currentTarget && onBlur?.()}
-    >
+    <div ref={frame} className={error === null ? 'code-editor' : 'code-editor invalid'} data-path={path} tabIndex={-1}>
       <div ref={host} />
       <p>{children}</p>
     </div>
