@@ -57,7 +57,10 @@ describe('the page of a node', needsBrowser, () => {
       await create(reminder, { ...sync, schedule });
       for (const button of [page.getByRole('button', { name: 'Rerun reminder' }), instance]) {
         await button.click();
-        await page.getByRole('dialog').getByRole('button', { name: 'Start' }).click();
+        await page
+          .getByRole('dialog')
+          .getByRole('button', { name: /^(?:Start|Rerun 25 runs)$/ })
+          .click();
         await page.getByRole('dialog').waitFor({ state: 'hidden' });
         await button.waitFor({ state: 'detached' });
       }
