@@ -4,8 +4,10 @@ import { EditorView } from '@codemirror/view';
  * Returns the text that is selected in the page, which the editor's state only gets a moment later. Null if there is
  * only a caret, and in browsers other than Chromium, whose shadow roots lack this method.
  */
-function selectedRange({ root, contentDOM }: EditorView): Range | null {
-  const selection = 'getSelection' in root ? root.getSelection() : null;
+function selectedRange(view: EditorView): Range | null {
+  const root: DocumentOrShadowRoot & Partial<Pick<Document, 'getSelection'>> = view.root;
+  const selection = root.getSelection?.();
+  const { contentDOM } = view;
   return selection?.type === 'Range' && contentDOM.contains(selection.anchorNode) ? selection.getRangeAt(0) : null;
 }
 
