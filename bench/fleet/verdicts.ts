@@ -85,6 +85,10 @@ export async function measureVerdicts(
   const idle = await Promise.all(fleets.map((fleet) => measureIdle(fleet, load.idleMs)));
   return idle.map((cost, at) => ({
     ...cost,
-    pageMs: { jobs: jobs[at] ?? Number.NaN, instances: instances[at] ?? Number.NaN, sharedRuns: sharedRuns[at] ?? Number.NaN },
+    pageMs: {
+      jobs: jobs[at] ?? Number.NaN,
+      instances: instances[at] ?? Number.NaN,
+      sharedRuns: sharedRuns[at] ?? Number.NaN,
+    },
   }));
 }

@@ -1,8 +1,8 @@
-import { measureVerdicts, type VerdictCost } from '../fleet/verdicts.ts';
 import { childCost, plainCost, rolloutCost, warmUp } from '../fleet/cost.ts';
 import { Fleet } from '../fleet/fleet.ts';
 import { measurePerNode, type PerNodeOutcome } from '../fleet/per-node.ts';
 import { type Recovery, troubles } from '../fleet/trouble.ts';
+import { measureVerdicts, type VerdictCost } from '../fleet/verdicts.ts';
 import type { Effort } from '../frame/effort.ts';
 import type { ComparisonOptions } from '../frame/options.ts';
 import { atMost, type Reading, type ReadingUnit } from '../frame/reading.ts';
@@ -178,8 +178,18 @@ function perNodeExperiment({ scope, effort, profiles, systems, ...setting }: Set
 const aFifthMore = (previous: number): number => 1.2 * previous;
 
 const verdictFigures: readonly Figure<VerdictCost>[] = [
-  { what: 'API thread in an idle second', unit: 'ms', value: ({ idleMs }) => idleMs, bound: (previous) => previous + 2 },
-  { what: 'log entries while idle', unit: 'count', value: ({ idleEntries }) => idleEntries, bound: (previous) => previous },
+  {
+    what: 'API thread in an idle second',
+    unit: 'ms',
+    value: ({ idleMs }) => idleMs,
+    bound: (previous) => previous + 2,
+  },
+  {
+    what: 'log entries while idle',
+    unit: 'count',
+    value: ({ idleEntries }) => idleEntries,
+    bound: (previous) => previous,
+  },
   { what: 'the page Jobs', unit: 'ms', value: ({ pageMs }) => pageMs.jobs, bound: aFifthMore },
   { what: 'nodes of a job with per_node', unit: 'ms', value: ({ pageMs }) => pageMs.instances, bound: aFifthMore },
   { what: 'nodes of a job on all nodes', unit: 'ms', value: ({ pageMs }) => pageMs.sharedRuns, bound: aFifthMore },
@@ -190,8 +200,13 @@ function verdictExperiment({ scope, effort, profiles, hosts, systems }: Setting)
   const measure = (fleets: readonly Fleet[]): Promise<readonly VerdictCost[]> => {
     const system = systems[fleets.length];
     if (system === undefined) return measureVerdicts(scope, fleets, load);
-    return Fleet.with(scope, { system, servers: 1, hosts, seed: effort.seed, profiles }, (fleet) => measure([...fleets, fleet]));
+    return Fleet.with(scope, { system, servers: 1, hosts, seed: effort.seed, profiles }, (fleet) =>
+      measure([...fleets, fleet]),
+    );
   };
-  const run: Experiment['run'] = async () => ({ readings: readingsOf(systems, verdictFigures, await measure([])), curves: [] });
+  const run: Experiment['run'] = async () => ({
+    readings: readingsOf(systems, verdictFigures, await measure([])),
+    curves: [],
+  });
   return { type: 'experiment', name: `verdicts (${hosts} hosts, ${load.jobs} idle jobs, CPU time)`, run };
 }

@@ -137,7 +137,8 @@ it.each([
     expect(readFileSync(path.join(node.dataDir, 'data/oldest-release'), 'utf8').trim()).toBe(oldestCompatibleRelease);
     await untilResultsAreKnown(node, results);
     // The new leader first has to record the due times that have passed since the recording.
-    const jobs = async (): Promise<string> => (await node.request({ method: 'GET', path: '/v1/jobs?health=true' })).text;
+    const jobs = async (): Promise<string> =>
+      (await node.request({ method: 'GET', path: '/v1/jobs?health=true' })).text;
     await expect.poll(jobs).not.toContain('"verdict":"unaccounted"');
     const dkron = new DkronClient(node);
     const before = await dkron.executions(job);

@@ -27,7 +27,11 @@ const goodNight = (night: string) => ({
 });
 
 /** Whatever the jobs' own file shows as done must be green in each view, and nothing else may be. */
-async function expectMorning(fleet: NightlyFleet, night: string, undone: Readonly<Record<string, string>>): Promise<void> {
+async function expectMorning(
+  fleet: NightlyFleet,
+  night: string,
+  undone: Readonly<Record<string, string>>,
+): Promise<void> {
   await fleet.untilVerdicts({ dump: 'fine', rotate: 'fine', collect: 'fine', report: 'fine', ...undone });
   const rows = await fleet.readJobsPage();
   for (const [job, lines] of Object.entries(goodNight(night))) {
@@ -35,11 +39,18 @@ async function expectMorning(fleet: NightlyFleet, night: string, undone: Readonl
     const heading = (await fleet.cli('status', job)).split('\n')[0];
     const views = { file: isDone, status: heading === `${job}: succeeded`, page: rows.get(job)?.includes('Succeeded') };
     const expected = undone[job] === undefined;
-    expect(views, `${job} for ${night}: ${heading}\n${rows.get(job)}`).toEqual({ file: expected, status: expected, page: expected });
+    expect(views, `${job} for ${night}: ${heading}\n${rows.get(job)}`).toEqual({
+      file: expected,
+      status: expected,
+      page: expected,
+    });
   }
 }
 
-it('three nights with a wrong tag, a dead host, a reverted merge and a restore', { ...needsBrowser, timeout: 1_200_000 }, async () => {
+it('three nights with a wrong tag, a dead host, a reverted merge and a restore', {
+  ...needsBrowser,
+  timeout: 1_200_000,
+}, async () => {
   const fleet = await NightlyFleet.start('2027-03-01T20:00:00Z');
   onTestFinished(() => fleet.close());
   const { dump, ...others } = jobsIn(fleet.folder);
@@ -77,6 +88,9 @@ it('three nights with a wrong tag, a dead host, a reverted merge and a restore',
   await fleet.cli('nodes', '--adopt', 'db2');
   for (const job of ['dump', 'collect']) await fleet.cli('rerun', job, '--run', '--wait');
   await expectMorning(fleet, '2027-03-04', {});
-  expect(fleet.work.filter((line, at, lines) => lines.indexOf(line) !== at), 'work that was done twice').toEqual([]);
+  expect(
+    fleet.work.filter((line, at, lines) => lines.indexOf(line) !== at),
+    'work that was done twice',
+  ).toEqual([]);
   expect(fleet.alerts.join()).not.toMatch(/unaccounted/i);
 });

@@ -304,7 +304,10 @@ describe('the Jobs page', needsBrowser, () => {
   });
 
   it('moves a job to the top when it fails, says where jobs run, and filters by node', async () => {
-    await create({ name: 'band-a', disabled: true, tags: { role: 'gpu' } }, { name: 'band-z', executor_config: { command: 'false' } });
+    await create(
+      { name: 'band-a', disabled: true, tags: { role: 'gpu' } },
+      { name: 'band-z', executor_config: { command: 'false' } },
+    );
     await visit('/ui/jobs?q=band-', async (page) => {
       const rows = (): Promise<string[]> => page.locator('.jobs :is(.band, .name)').allTextContents();
       await expect.poll(rows).toEqual(['band-a', 'band-z']);

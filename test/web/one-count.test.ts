@@ -38,7 +38,10 @@ describe('the number of runs that are not done', needsBrowser, () => {
     );
     const start = (job: string, body?: object) => call(node(), 'POST', `/v1/jobs/${job}/runs?wait=60`, body);
     const instance = `cleanup@${node().name}`;
-    await waitUntil(async () => (await node().request({ method: 'GET', path: `/v1/jobs/${instance}` })).status === 200, { what: 'the instance exists' });
+    await waitUntil(
+      async () => (await node().request({ method: 'GET', path: `/v1/jobs/${instance}` })).status === 200,
+      { what: 'the instance exists' },
+    );
     for (const job of ['orders', 'orders', instance, 'sync', 'sync']) await start(job);
     writeFileSync(broken, '');
     await start('export', { params: { customer: '13' } });

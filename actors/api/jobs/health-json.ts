@@ -1,8 +1,8 @@
-import { countUndoneRuns } from '../../../src/state/jobs/instances/undone-counts.ts';
 import type { JobName } from '../../../src/common/units.ts';
 import { compareInstants, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { countUndoneRuns } from '../../../src/state/jobs/instances/undone-counts.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { findPausedSteps } from '../../../src/state/reruns/followers.ts';
 import { actionsOfKind } from '../../../src/state/runs/actions/actions.ts';

@@ -1,4 +1,3 @@
-import type { Services } from '../server/services.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import {
   executionId,
@@ -33,6 +32,7 @@ import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { RefusingNodes } from '../nodes/refusing-nodes.ts';
 import { findGoneHosts } from '../nodes/short-lived-hosts.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
+import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
 import { type ConditionSources, type Conditions, findConditions } from './conditions.ts';
 import { DiskWatch } from './disk-watch.ts';

@@ -1,4 +1,3 @@
-import { timeOf } from '../server/answers.ts';
 import { oncePerKey } from '../../../src/common/caches.ts';
 import { type JobName, type NodeName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -7,6 +6,7 @@ import type { UnaccountedWork } from '../../../src/state/runs/verdict/apply-unac
 import { patienceMsOf } from '../../../src/state/runs/verdict/due-work.ts';
 import { judgeJob, judgeNodesOf, type VerdictSources } from '../../../src/state/runs/verdict/judge.ts';
 import { matchingMembers } from '../jobs/nodes/read-nodes.ts';
+import { timeOf } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
 
 export const limits = {
@@ -25,7 +25,8 @@ export const limits = {
 
 export const unaccountedWarning = 'work was due, but has no record: please report this as a bug';
 
-type Sources = VerdictSources & Pick<Services, 'cluster' | 'warn'> & { readonly writes: Pick<Services['writes'], 'propose'> };
+type Sources = VerdictSources &
+  Pick<Services, 'cluster' | 'warn'> & { readonly writes: Pick<Services['writes'], 'propose'> };
 
 /** A job or an instance, or one of the nodes that share the runs of a job. */
 interface Subject {

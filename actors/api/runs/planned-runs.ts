@@ -1,7 +1,3 @@
-import { triesOf } from '../../../src/state/runs/planned/plan-tries.ts';
-import { planStates, type PlanState } from '../../../src/state/runs/planned/plan-state.ts';
-import { currentName } from '../../../src/state/jobs/former-names.ts';
-import { describeFailure } from '../../../src/notifications/ending-texts.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
@@ -20,7 +16,9 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
+import { describeFailure } from '../../../src/notifications/ending-texts.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { currentName } from '../../../src/state/jobs/former-names.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { PlanSetting } from '../../../src/state/runs/command-fields.ts';
@@ -28,7 +26,14 @@ import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts
 import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/launch/run-keys.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { otherTimeMessage, limits as requestLimits } from '../../../src/state/runs/planned/apply-planned-run.ts';
-import { findPlan, hasJob, planOfKey, readOwn, readPlan, waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
+import {
+  findPlan,
+  hasJob,
+  planOfKey,
+  readOwn,
+  readPlan,
+  waitingAttemptsOfRun,
+} from '../../../src/state/runs/planned/find-plan.ts';
 import { countPlansUntil } from '../../../src/state/runs/planned/plan-counts.ts';
 import { isKeyFree } from '../../../src/state/runs/planned/plan-expiry.ts';
 import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
@@ -40,6 +45,8 @@ import {
   type UpcomingRef,
   upcomingRefs,
 } from '../../../src/state/runs/planned/plan-lists.ts';
+import { type PlanState, planStates } from '../../../src/state/runs/planned/plan-state.ts';
+import { triesOf } from '../../../src/state/runs/planned/plan-tries.ts';
 import {
   hasBegun,
   hasFailedToStart,
@@ -589,13 +596,18 @@ const cancelPlannedRun = route('DELETE /v1/jobs/:job/planned-runs/:run', {
         ? concludeRefused()
         : propose(writes, { type: 'cancelPlannedRuns', job, ids: [plan.id] }, concludeRefused);
     return ({ reply, whenDone }) =>
-      writes.propose({ type: 'cancelPlannedRun', atMs: plan.startsAtMs, job, id: plan.id, jobId: plan.jobId }, (outcome) =>
-        !outcome.ok && outcome.failure.code === 'planned_run_started' ? reply(cancelAfterAttempt) : whenDone(shown)(outcome),
+      writes.propose(
+        { type: 'cancelPlannedRun', atMs: plan.startsAtMs, job, id: plan.id, jobId: plan.jobId },
+        (outcome) =>
+          !outcome.ok && outcome.failure.code === 'planned_run_started'
+            ? reply(cancelAfterAttempt)
+            : whenDone(shown)(outcome),
       );
   },
 });
 
-const lastAttemptMessage = 'an attempt of this run is running, and goes on. It is the last one: if it fails, no retry follows';
+const lastAttemptMessage =
+  'an attempt of this run is running, and goes on. It is the last one: if it fails, no retry follows';
 
 /** Returns the response to a request that was meant to change a run. */
 function changeJson(services: Reads, before: PlannedRecord | undefined, run: PlannedRecord, timezone?: string) {
@@ -647,7 +659,13 @@ function plannedRunJson(
     at: zoned(scheduledAtMs),
     params: input?.params ?? {},
     by: startedBy?.who ?? '',
-    state: isUnrun ? 'not_run' : wasCancelled ? 'cancelled' : runStamp === 0n && result === null ? 'planned' : 'started',
+    state: isUnrun
+      ? 'not_run'
+      : wasCancelled
+        ? 'cancelled'
+        : runStamp === 0n && result === null
+          ? 'planned'
+          : 'started',
     ...attemptsJson(services, run, zoned),
     reason: reasonText(reason),
     ...(reason && explainedJson(reason)),

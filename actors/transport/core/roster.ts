@@ -1,8 +1,8 @@
-import { awaySinceMsOf } from '../../../src/state/nodes/away-since.ts';
 import { hasEarlierRelease } from '../../../src/common/old-releases.ts';
 import { epoch, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
 import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import { awaySinceMsOf } from '../../../src/state/nodes/away-since.ts';
 import type { AgentSession, OutboundAgent } from '../../../src/state/nodes/records.ts';
 import { returnSpreadMs } from '../../../src/state/nodes/registration.ts';
 import { copyTag, outboundTag } from '../../../src/state/nodes/targets.ts';

@@ -74,7 +74,9 @@ export function nodesText(nodes: JobNodes, time: TimeFormat, host: CliHost, isAt
   const lacksLatestWork = ({ state, since, last_success: success }: Group): boolean =>
     state === 'stopped' || (state === 'missed' && (success === null || since === null || success <= since));
   const hints = [
-    !isAtWork && groups.some(lacksLatestWork) && `To repeat what was missed or stopped: carillon rerun ${name} --failed-nodes`,
+    !isAtWork &&
+      groups.some(lacksLatestWork) &&
+      `To repeat what was missed or stopped: carillon rerun ${name} --failed-nodes`,
     failed !== undefined && `To list the failing nodes: carillon status ${name} --failing`,
     failed?.execution !== undefined && `To print an output: carillon logs ${name} ${wordOf(failed.execution)}`,
     example !== undefined && `To see the history of a node: carillon status ${name} --node ${wordOf(example.node)}`,

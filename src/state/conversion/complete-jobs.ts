@@ -1,9 +1,9 @@
-import { recountInstances } from '../jobs/instances/undone-counts.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
 import { wallMsOf } from '../../common/units.ts';
 import type { ZoneSource } from '../../schedule/zone-table.ts';
 import type { Store } from '../../store/port.ts';
 import { isInstanceName } from '../jobs/instances/names.ts';
+import { recountInstances } from '../jobs/instances/undone-counts.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { singleKey } from '../machine/keys.ts';
 import { Ledger } from '../machine/ledger.ts';
@@ -66,7 +66,9 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     jobs += 1;
   }
   const lastPlan =
-    jobs === 0 && !hasPlanStates ? convertOwnPlans(ledger, reader.single('convertedPlan') ?? '', limits.recordsPerStep) : null;
+    jobs === 0 && !hasPlanStates
+      ? convertOwnPlans(ledger, reader.single('convertedPlan') ?? '', limits.recordsPerStep)
+      : null;
   if (lastPlan !== null) ledger.overlay.setSingle('convertedPlan', lastPlan);
   const isComplete = jobs === 0 && lastPlan === null;
   const { tables, singles } = ledger.drain();

@@ -1,4 +1,3 @@
-import { countInstance } from '../jobs/instances/undone-counts.ts';
 import { assert } from '../../common/assert.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import {
@@ -18,6 +17,7 @@ import { CalendarLedger } from '../calendars/calendars.ts';
 import { currentName } from '../jobs/former-names.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import { progressOfJob } from '../jobs/instances/summed-progress.ts';
+import { countInstance } from '../jobs/instances/undone-counts.ts';
 import { JobChangeLedger } from '../jobs/job-changes.ts';
 import { changedJob, hasSameSettings, jobRecordOf, withProgress } from '../jobs/job-fields.ts';
 import { jobLimits } from '../jobs/limits.ts';

@@ -183,7 +183,8 @@ export class NightlyFleet {
   }
 
   async #untilConnected(): Promise<void> {
-    for (const [name, agent] of this.#agents) if (agent.running) await untilStatus(await leaderOf(this.#servers), name, 'alive');
+    for (const [name, agent] of this.#agents)
+      if (agent.running) await untilStatus(await leaderOf(this.#servers), name, 'alive');
   }
 
   async #untilWritten(line: RegExp): Promise<void> {
@@ -193,7 +194,8 @@ export class NightlyFleet {
 
   /** An attempt that is running during a skip would be lost. */
   async #untilIdle(): Promise<void> {
-    const isIdle = async () => (await this.#ask<readonly unknown[]>('GET', '/v1/executions?state=running')).length === 0;
+    const isIdle = async () =>
+      (await this.#ask<readonly unknown[]>('GET', '/v1/executions?state=running')).length === 0;
     await waitUntil(isIdle, { what: 'no attempt is running', deadlineMs: DEADLINE_MS, intervalMs: 100 });
   }
 

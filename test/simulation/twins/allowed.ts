@@ -25,7 +25,9 @@ const hasAttempt = (facts: readonly string[]): boolean => facts.some((fact) => f
 
 /** Returns the hosts that a history has taken away from a job for all nodes. */
 function absentHostsOf({ jobs, steps }: History): readonly string[] {
-  const hosts = steps.flatMap((step) => /^(?:crash|shut down|carillon (?:nodes )?cordon) (a\d)/.exec(textOf(step))?.[1] ?? []);
+  const hosts = steps.flatMap(
+    (step) => /^(?:crash|shut down|carillon (?:nodes )?cordon) (a\d)/.exec(textOf(step))?.[1] ?? [],
+  );
   return jobs.w?.tags?.kind === undefined ? [] : hosts;
 }
 
@@ -50,7 +52,14 @@ export const allowances: readonly Allowance[] = [
     sentence: 'or if its job runs before or after another job',
     covers: ({ history, first, second }) =>
       endsWith(history, /stop \$w/) && first.length === 0 && second.every((fact) => fact.startsWith('w not done')),
-    witness: { jobs: { w: onA1 }, steps: [[0, 'behaviour', 'w', 'hangs'], [2, 'carillon', 'stop $w --all']], rounds: 3 },
+    witness: {
+      jobs: { w: onA1 },
+      steps: [
+        [0, 'behaviour', 'w', 'hangs'],
+        [2, 'carillon', 'stop $w --all'],
+      ],
+      rounds: 3,
+    },
   },
   {
     pair: 'child',
@@ -66,7 +75,14 @@ export const allowances: readonly Allowance[] = [
     page: 'operate/clusters.md',
     sentence: 'It only waits for other nodes if it sets [`catchup`]',
     covers: (difference) => difference.history.jobs.w?.catchup === undefined && isOnlyAboutAbsentPart(difference),
-    witness: { jobs: { w: onAll }, steps: [[0, 'crash', 'a1'], [2, 'start', 'a1']], rounds: 3 },
+    witness: {
+      jobs: { w: onAll },
+      steps: [
+        [0, 'crash', 'a1'],
+        [2, 'start', 'a1'],
+      ],
+      rounds: 3,
+    },
   },
   {
     pair: 'restore',
@@ -74,10 +90,17 @@ export const allowances: readonly Allowance[] = [
     sentence: 'the records of what happened each time a job was due',
     // The restored cluster may repeat fewer of the due times from before its backup, but never more.
     covers: ({ history, first, second }) =>
-      hasStep(history, /^backup/) && endsWith(history, /(backfill|rerun) .*--from/) && hasAttempt(first) && !hasAttempt(second),
+      hasStep(history, /^backup/) &&
+      endsWith(history, /(backfill|rerun) .*--from/) &&
+      hasAttempt(first) &&
+      !hasAttempt(second),
     witness: {
       jobs: { w: onA1 },
-      steps: [[1, 'carillon', 'jobs skip $w'], [4, 'backup'], [5, 'carillon', 'jobs backfill $w --from 2026-01-01 --run']],
+      steps: [
+        [1, 'carillon', 'jobs skip $w'],
+        [4, 'backup'],
+        [5, 'carillon', 'jobs backfill $w --from 2026-01-01 --run'],
+      ],
       rounds: 6,
     },
   },

@@ -33,7 +33,8 @@ function* compare(pair: PairName, history: History, plays: readonly Play[]): Gen
     const second = without(other.rounds[round] ?? [], facts);
     const agree = first.length + second.length === 0;
     const steps = history.steps.filter(([at]) => at <= round);
-    if (haveAgreed && !agree) yield { pair, history: { ...history, steps, rounds: round + 1 }, first, second, transcript };
+    if (haveAgreed && !agree)
+      yield { pair, history: { ...history, steps, rounds: round + 1 }, first, second, transcript };
     haveAgreed = agree;
   }
 }

@@ -17,7 +17,8 @@ export interface Job {
 export type Jobs = Readonly<Record<string, Job>>;
 
 /** Whether all jobs only run on a1. */
-export const hasOneNode = ({ w, p, c }: Jobs): boolean => p === undefined && c?.tags === undefined && w?.tags?.node === 'a1';
+export const hasOneNode = ({ w, p, c }: Jobs): boolean =>
+  p === undefined && c?.tags === undefined && w?.tags?.node === 'a1';
 
 export type Behaviour = 'works' | 'fails' | 'fails once' | 'fails on a1' | 'is slow' | 'fails slowly' | 'hangs';
 

@@ -1,5 +1,5 @@
-import { allowances } from './allowed.ts';
 import { expect, it } from 'vitest';
+import { allowances } from './allowed.ts';
 import { checkSeed } from './check-seed.ts';
 import { describeDifference, playTwins } from './compare.ts';
 import { knownDifferences } from './known.ts';
@@ -20,7 +20,11 @@ it.each(savedHistories)('the pair $pair agrees: $title', options, async ({ pair,
   expect([...differences.map(describeDifference), ...faults]).toEqual([]);
 });
 
-it.each(allowances)('the pair $pair still needs its allowance: $sentence', options, async ({ pair, covers, witness }) => {
-  const { differences } = await playTwins(witness, [pair]);
-  expect(differences.map(covers), differences.map(describeDifference).join('\n')).toEqual([true]);
-});
+it.each(allowances)(
+  'the pair $pair still needs its allowance: $sentence',
+  options,
+  async ({ pair, covers, witness }) => {
+    const { differences } = await playTwins(witness, [pair]);
+    expect(differences.map(covers), differences.map(describeDifference).join('\n')).toEqual([true]);
+  },
+);

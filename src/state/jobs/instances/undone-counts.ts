@@ -21,7 +21,12 @@ function store(overlay: Overlay, job: JobName, count: number): void {
 }
 
 /** Called when an instance is created, changed or deleted. */
-export function countInstance(overlay: Overlay, name: JobName, before: Progress | undefined, after: Progress | undefined): void {
+export function countInstance(
+  overlay: Overlay,
+  name: JobName,
+  before: Progress | undefined,
+  after: Progress | undefined,
+): void {
   if (before?.unrepeated === after?.unrepeated) return;
   const added = countOf(after) - countOf(before);
   const job = jobOfInstance(name);
@@ -31,6 +36,10 @@ export function countInstance(overlay: Overlay, name: JobName, before: Progress 
 /** For data that has no such sum yet. Returns the number of instances. */
 export function recountInstances(overlay: Overlay, reads: Reads, job: JobName): number {
   const names = instanceNames(reads, job);
-  store(overlay, job, names.reduce((sum, name) => sum + countOf(reads.get('progress', name)), 0));
+  store(
+    overlay,
+    job,
+    names.reduce((sum, name) => sum + countOf(reads.get('progress', name)), 0),
+  );
   return names.length;
 }

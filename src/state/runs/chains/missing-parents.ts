@@ -55,7 +55,10 @@ function lacksDisabledLeader(join: Join, { results, lacksLeader }: Cycle): boole
 }
 
 /** Whether the leading parent was disabled at one of its due times in a period. */
-export function wasLeaderDisabledIn(join: Join, served: { readonly fromMs: number; readonly untilMs: number }): boolean {
+export function wasLeaderDisabledIn(
+  join: Join,
+  served: { readonly fromMs: number; readonly untilMs: number },
+): boolean {
   const { ledger, leading, pairs } = join;
   if (leading == null || !ledger.hasRules(release013Level)) return false;
   const { root } = leading;

@@ -139,7 +139,10 @@ export class OpenCycles extends StoredCycles {
     const served = this.#pairs.servedPeriod(result);
     const isForSameTime = (one: ParentResult): boolean => {
       const other = this.#pairs.servedPeriod(one);
-      const common = { fromMs: Math.max(served.fromMs, other.fromMs), untilMs: Math.min(served.untilMs, other.untilMs) };
+      const common = {
+        fromMs: Math.max(served.fromMs, other.fromMs),
+        untilMs: Math.min(served.untilMs, other.untilMs),
+      };
       return this.#pairs.isDated(one) && wasLeaderDisabledIn(this.join, common);
     };
     const [begun] = this.filter(

@@ -1,6 +1,6 @@
-import { release013Level } from '../../machine/command-levels.ts';
 import { type WallMs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { runnableOf } from '../../pauses/pause-rules.ts';
@@ -11,7 +11,15 @@ import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { cancelPlan } from './cancel-plan.ts';
 import { planOfKey } from './find-plan.ts';
 import { isKeyFree, removeExpiredPlans } from './plan-expiry.ts';
-import { hasBegun, isEndedByOperator, isSamePlan, type Plan, type PlannedRecord, recordOfPlan, workOfPlan } from './planned-record.ts';
+import {
+  hasBegun,
+  isEndedByOperator,
+  isSamePlan,
+  type Plan,
+  type PlannedRecord,
+  recordOfPlan,
+  workOfPlan,
+} from './planned-record.ts';
 
 export const limits = {
   /** After this time, the same duration for a run no longer counts as a repeated request, in ms. */

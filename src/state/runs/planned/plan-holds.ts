@@ -1,8 +1,8 @@
-import { release013Level } from '../../machine/command-levels.ts';
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { type NodeName, wallMsOf } from '../../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -54,7 +54,9 @@ export function holdPlans(ledger: Ledger, job: JobRecord): boolean {
 export function canHoldAttempt(ledger: Ledger, run: Run | undefined, work: UnplacedWork): boolean {
   if (run === undefined) return false;
   const isRepetition = planKeyOf(run) !== undefined && ledger.hasRules(release013Level);
-  return (isPlanned(run) || isRepetition) && (!isFirstAttempt(work.reason) || ledger.runs.executionsOf(run).length === 0);
+  return (
+    (isPlanned(run) || isRepetition) && (!isFirstAttempt(work.reason) || ledger.runs.executionsOf(run).length === 0)
+  );
 }
 
 /** The same as `holdPlans` for an attempt of an open run. It gives up its place, and the dispatcher forgets it. */

@@ -14,7 +14,9 @@ export function triesOf(attempts: readonly ExecutionRecord[], known: Tries | und
   const count = attempts.reduce((most, { attempt }) => Math.max(most, attempt), known?.count ?? 0);
   const ending = attempts.findLast((one) => one.state.result !== 'running' && !hasSucceeded(one))?.ending;
   const failure =
-    ending == null ? known?.failure : { code: ending.code, value: ending.value, error: ending.error, line: ending.line };
+    ending == null
+      ? known?.failure
+      : { code: ending.code, value: ending.value, error: ending.error, line: ending.line };
   return { count, ...(failure && { failure }) };
 }
 

@@ -1,4 +1,3 @@
-import { withTries } from './plan-tries.ts';
 import { assert } from '../../../common/assert.ts';
 import { stamp } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
@@ -11,6 +10,7 @@ import type { Run, RunRef, UnplacedWork } from '../records.ts';
 import { findSleeper, planOfRun } from './find-plan.ts';
 import { countSleepers } from './plan-counts.ts';
 import { sleepingAttempts } from './plan-lists.ts';
+import { withTries } from './plan-tries.ts';
 import { asOwnRecord, type Plan, type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
 
 /*

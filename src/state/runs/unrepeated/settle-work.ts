@@ -1,8 +1,8 @@
-import { release013Level } from '../../machine/command-levels.ts';
-import { awaySinceMsOf } from '../../nodes/away-since.ts';
 import { type JobName, type NodeName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { awaySinceMsOf } from '../../nodes/away-since.ts';
 import { childrenOf } from '../chains/after.ts';
 import { partsEnded } from '../chains/partly-done-steps.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../launch/purposes.ts';

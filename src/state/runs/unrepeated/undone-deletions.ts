@@ -46,7 +46,11 @@ function followParentsSince(ledger: Ledger, job: JobRecord, sinceMs: WallMs, out
   // The parent may have returned first, and its due times in between must block the step in either order.
   const isNeeded = ({ outcome }: WorkEnd): boolean => counts || awaitsAll(job) || outcome === 'absent';
   const parents = parentsOf(job).flatMap((name) => ledger.job(name) ?? []);
-  const ends = parents.flatMap((parent) => endsSince(ledger, parent, sinceMs).filter(isNeeded).map((end) => ({ parent, end })));
+  const ends = parents.flatMap((parent) =>
+    endsSince(ledger, parent, sinceMs)
+      .filter(isNeeded)
+      .map((end) => ({ parent, end })),
+  );
   const reason = counts ? owed(because('job_deleted')) : because('job_deleted');
   for (const { parent, end } of ends.sort((a, b) => a.end.endedAtMs - b.end.endedAtMs))
     for (const start of passOn(ledger, { ...parent, dependentJobs: [job.name] }, end, out))

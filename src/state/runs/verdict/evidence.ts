@@ -1,9 +1,9 @@
-import { awaitsAll } from '../chains/after.ts';
 import { type JobName, type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import { jobOfInstance } from '../../jobs/instances/names.ts';
 import { changedJob } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
+import { awaitsAll } from '../chains/after.ts';
 import { purposeOf, sourceOf } from '../launch/purposes.ts';
 import type { NodeRow } from '../node-rows/records.ts';
 import { isFailing } from '../node-rows/spread.ts';

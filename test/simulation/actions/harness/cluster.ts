@@ -270,7 +270,14 @@ export class Cluster {
   }
 
   #createFleet(atMs: number): Fleet {
-    const { seed = 1, agents, outbound = 0, outboundPrefix = 'o', predictableActors = [], dropsWork = false } = this.#options;
+    const {
+      seed = 1,
+      agents,
+      outbound = 0,
+      outboundPrefix = 'o',
+      predictableActors = [],
+      dropsWork = false,
+    } = this.#options;
     const simulation = { startWallMs: MIDNIGHT_MS + atMs, isTraced: false, predictableActors, dropsWork };
     // The ID of a cluster depends on its seed.
     const fleet = new Fleet(seed + atMs, {

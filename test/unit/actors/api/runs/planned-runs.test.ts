@@ -38,7 +38,14 @@ describe('planned runs', () => {
     expect(send('POST', path, { at: '22:00', params: { day: 'x' } })).toEqual([201, { ...run, changed: true }]);
     expect(send('GET', path)).toEqual([200, [{ ...run, cursor: expect.any(String) }]]);
     expect(send('GET', '/v1/planned-runs')).toEqual([200, [{ ...run, cursor: expect.any(String) }]]);
-    const cancelled = { ...run, state: 'cancelled', phase: 'settled', reason: 'cancelled', explanation: 'cancelled', result: 'skipped' };
+    const cancelled = {
+      ...run,
+      state: 'cancelled',
+      phase: 'settled',
+      reason: 'cancelled',
+      explanation: 'cancelled',
+      result: 'skipped',
+    };
     for (const changed of [true, false])
       expect(send('DELETE', `${path}/${run.id}`)).toEqual([200, { ...cancelled, changed }]);
     expect(send('GET', `${path}/${run.id}`)).toEqual([200, cancelled]);

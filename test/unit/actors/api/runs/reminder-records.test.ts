@@ -72,7 +72,8 @@ describe('a cancellation', () => {
   it('covers all keys with a prefix, although the response only has the first page', () => {
     const world = new ReminderWorld();
     const runs = Array.from({ length: 1_005 }, (_, at) => ({ key: `z:${at}`, at: '1m' }));
-    for (const part of [runs.slice(0, 1_000), runs.slice(1_000)]) world.ask('PUT', `${plansPath}?create`, { runs: part });
+    for (const part of [runs.slice(0, 1_000), runs.slice(1_000)])
+      world.ask('PUT', `${plansPath}?create`, { runs: part });
     world.put('other');
     const [, page] = world.ask('DELETE', `${plansPath}?prefix=z:`);
     world.pass(MINUTE_MS);
