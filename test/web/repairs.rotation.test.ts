@@ -54,7 +54,7 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
       await pressOn('refund', 'r');
       await button(page, 'Start an additional run').click();
       await expect.poll(() => read('refund')).toMatchObject({ success_count: 1, not_repeated: 1 });
-      await page.locator('tr[data-job="refund"]').getByTitle('Not done', { exact: true }).waitFor();
+      await page.locator('tr[data-job="refund"]').getByText('1 not done').first().waitFor();
       for (const job of ['refund', 'refund-report']) await pressOn(job, 'x');
       await page.keyboard.press('r');
       const notes = page

@@ -48,7 +48,7 @@ export function* readNextStarts(
   const { node, prefix, isListed, limit, waiting } = search;
   const period = nextDay(sources.nowMs());
   const hasNode = placeTest(mayRunOn(cluster.regionMembers(), node), (name) => state.listedJob(jobName(name)));
-  const filter = { prefix, owner: null, hasNode, endedSince: Number.POSITIVE_INFINITY, toMs: period.toMs };
+  const filter = { prefix, search: '', owner: null, hasNode, endedSince: Number.POSITIVE_INFINITY, toMs: period.toMs };
   const { scheduled, triggered } = index.agenda(filter);
   const paused = yield* readPausedJobs(state, state.list('schedulePauses'));
   const plans = yield* mapInSlices(countUpcoming(state, null), STEPS_PER_SLICE, ([first]) => first);

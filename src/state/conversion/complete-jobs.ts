@@ -1,5 +1,4 @@
-import type { JobName, WallMs } from '../../common/units.ts';
-import { wallMsOf } from '../../common/units.ts';
+import { type JobName, type WallMs, wallMsOf } from '../../common/units.ts';
 import type { ZoneSource } from '../../schedule/zone-table.ts';
 import type { Store } from '../../store/port.ts';
 import { isInstanceName } from '../jobs/instances/names.ts';
@@ -50,16 +49,9 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     records += hasPurposes ? 1 : completeJob(ledger, name, nowMs);
     const job = ledger.job(name);
     if (job !== undefined && !hasDays) records += beginDays(ledger, job, nowMs);
-    if (job !== undefined && reader.single('lacksProblems'))
-      recordPastTroubles(
-        ledger,
-        job,
-        nowMs,
-        reader.list('history', `${name}\0`).flatMap(({ ranges }) => ranges),
-      );
+    if (job !== undefined) completeProblems(ledger, reader, job, nowMs);
     if (!hasPlanStates) records += convertBegunPlans(ledger, name);
-    if (isInstanceName(name)) indexInstance(ledger.overlay, name, undefined, ledger.job(name));
-    if (job?.perNode === true) records += recountInstances(ledger.overlay, reader, name);
+    records += completeInstances(ledger, reader, name);
     deriveDecision(ledger, name, nowMs);
     records += job?.notesKept ?? 0;
     ledger.overlay.setSingle('convertedJob', name);
@@ -114,4 +106,17 @@ function beginDays({ runs, overlay }: Ledger, job: JobRecord, nowMs: WallMs): nu
     overlay.table('jobStats').get(name) !== undefined || successCount + errorCount > executionsKept;
   if (hasDeletedRuns) runs.days.markGap(name, nowMs);
   return ranges.length;
+}
+
+/** Enters an instance into the index of its job, or counts the listed work of a job's instances. Returns the number of records read. */
+function completeInstances(ledger: Ledger, reader: StateReader, name: JobName): number {
+  const job = ledger.job(name);
+  if (isInstanceName(name)) indexInstance(ledger.overlay, name, undefined, job);
+  return job?.perNode === true ? recountInstances(ledger.overlay, reader, name) : 0;
+}
+
+function completeProblems(ledger: Ledger, reader: StateReader, job: JobRecord, nowMs: WallMs): void {
+  if (!reader.single('lacksProblems')) return;
+  const ranges = reader.list('history', `${job.name}\0`).flatMap((page) => page.ranges);
+  recordPastTroubles(ledger, job, nowMs, ranges);
 }

@@ -33,21 +33,21 @@ describe('the job graph', () => {
 
   it('the graph shows which jobs wait, for how long, and which job blocks them', () => {
     const nowMs = Date.parse('2027-01-10T12:00:00Z');
-    const job = (name: string, status: string, more: Partial<ListedJob> = {}): readonly [string, ListedJob] => {
-      const own = { name, status, parent_job: '', disabled: false, dependent_jobs: [], usual_ms: 60_000, ...more };
+    const job = (name: string, verdict: string, more: Partial<ListedJob> = {}): readonly [string, ListedJob] => {
+      const own = { name, verdict, parent_job: '', disabled: false, dependent_jobs: [], usual_ms: 60_000, ...more };
       return [name, own as Partial<ListedJob> as ListedJob];
     };
     const run = { id: '1-a', state: 'running', started_at: '2027-01-10T11:59:30Z' } as const;
     const graph = linked(
       new Map([
-        job('load', 'success', { runs: [run] }),
+        job('load', 'fine', { runs: [run] }),
         job('clicks', 'failed'),
-        job('report', 'success', { parent_job: 'load' }),
-        job('mail', 'success', { after: { jobs: ['report', 'load'] } }),
-        job('funnel', 'success', { after: { jobs: ['clicks', 'load'] } }),
-        job('alarm', '', { after: { jobs: ['load'], on: 'failure' } }),
-        job('tidy', 'success', { after: { jobs: ['clicks', 'report'], on: 'end' } }),
-        job('either', 'success', { after: { jobs: ['clicks', 'load'], when: 'any' } }),
+        job('report', 'fine', { parent_job: 'load' }),
+        job('mail', 'fine', { after: { jobs: ['report', 'load'] } }),
+        job('funnel', 'fine', { after: { jobs: ['clicks', 'load'] } }),
+        job('alarm', 'new', { after: { jobs: ['load'], on: 'failure' } }),
+        job('tidy', 'fine', { after: { jobs: ['clicks', 'report'], on: 'end' } }),
+        job('either', 'fine', { after: { jobs: ['clicks', 'load'], when: 'any' } }),
       ]),
       nowMs,
     );

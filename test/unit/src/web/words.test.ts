@@ -182,13 +182,12 @@ describe('the next run of a job', () => {
 describe('whether a job works', () => {
   const run = { id: 'a', started_at: '2027-01-10T00:00:00Z', duration_ms: 1 };
   it.each<[string, Partial<Parameters<typeof jobState>[0]>]>([
-    ['Failed', { status: 'failed', runs: [{ ...run, state: 'succeeded' }] }],
-    ['Failed', { status: 'failed', runs: [{ ...run, state: 'failed', stop: 'replaced' }] }],
-    ['Succeeded', { runs: [{ ...run, state: 'lost' }] }],
-    ['Stopped', { runs: [{ ...run, state: 'failed', stop: 'request' }] }],
-    ['Blocked by orders and prices', { blocked_by: ['orders', 'prices'] }],
-    ['Blocked', { blocked_by: [] }],
-    ['Failed', { status: 'failed', blocked_by: ['orders'] }],
+    ['Failed', { verdict: 'failed', runs: [{ ...run, state: 'succeeded' }] }],
+    ['Succeeded', { verdict: 'fine', runs: [{ ...run, state: 'lost' }] }],
+    ['Running', { verdict: 'failed', runs: [{ ...run, state: 'running' }] }],
+    ['Blocked by orders and prices', { verdict: 'blocked', verdict_text: 'blocked by orders and prices' }],
+    ['Skipped', { verdict: 'skipped' }],
+    ['Disabled', { verdict: 'fine', verdict_text: 'succeeded', disabled: true }],
   ])('is shown as "%s" with %j', (words, changed) => {
     const job = { status: 'success', disabled: false, ...changed } as const;
     expect(jobStateWords(jobState(job), job)).toBe(words);
