@@ -95,13 +95,14 @@ export const allowances: readonly Allowance[] = [
       hasAttempt(first) &&
       !hasAttempt(second),
     witness: {
-      jobs: { w: onA1 },
+      jobs: { w: { ...onAll, schedule: '1,4,7,10 0 * * *' } },
       steps: [
-        [1, 'carillon', 'jobs skip $w'],
-        [4, 'backup'],
-        [5, 'carillon', 'jobs backfill $w --from 2026-01-01 --run'],
+        [4, 'delete'],
+        [8, 'undo deletion'],
+        [10, 'backup'],
+        [11, 'carillon', 'jobs backfill $w@ --from 2026-01-01 --run'],
       ],
-      rounds: 6,
+      rounds: 12,
     },
   },
   {
