@@ -42,6 +42,10 @@ function isOnlyAboutAbsentPart(difference: Difference): boolean {
   return isAboutPart && !first.some((fact) => fact.startsWith('w attempt'));
 }
 
+/** Whether the next step has only started in the first twin, because its parent still waits for a host in the second. */
+const isOnlyDelayedStep = ({ history, first, second }: Difference): boolean =>
+  absentHostsOf(history).length > 0 && second.length === 0 && first.every((fact) => fact.startsWith('c attempt 1 '));
+
 const onA1 = { tags: { node: 'a1' }, schedule: '1,2 0 * * *' };
 const onAll = { ...onA1, tags: { kind: 'agent' } };
 
@@ -50,8 +54,12 @@ export const allowances: readonly Allowance[] = [
     pair: 'child',
     page: 'reference/stopped-runs.md',
     sentence: 'or if its job runs before or after another job',
+    // While both jobs are deleted, the twins seem to agree.
     covers: ({ history, first, second }) =>
-      endsWith(history, /stop \$w/) && first.length === 0 && second.every((fact) => fact.startsWith('w not done')),
+      hasStep(history, /stop \$w/) &&
+      endsWith(history, /stop \$w|^undo deletion/) &&
+      first.length === 0 &&
+      second.every((fact) => fact.startsWith('w not done')),
     witness: {
       jobs: { w: onA1 },
       steps: [
@@ -65,16 +73,20 @@ export const allowances: readonly Allowance[] = [
     pair: 'child',
     page: 'operate/clusters.md',
     sentence: "The job's children wait at most ten minutes for the absent node",
-    // The part that still waits in the first twin is already listed in the second.
+    // The part that still waits in the first twin is already listed in the second, or has ended its rerun there.
     covers: (difference) =>
-      difference.first.length === 0 && !hasAttempt(difference.second) && namesAbsentHost(difference, difference.second),
+      difference.first.every((fact) => fact.startsWith('w not done') && namesAbsentHost(difference, [fact])) &&
+      !hasAttempt(difference.second) &&
+      namesAbsentHost(difference, difference.second),
     witness: { jobs: { w: { ...onAll, catchup: { window: '10m' } } }, steps: [[0, 'crash', 'a1']], rounds: 3 },
   },
   {
     pair: 'defaults',
     page: 'operate/clusters.md',
     sentence: 'It only waits for other nodes if it sets [`catchup`]',
-    covers: (difference) => difference.history.jobs.w?.catchup === undefined && isOnlyAboutAbsentPart(difference),
+    covers: (difference) =>
+      difference.history.jobs.w?.catchup === undefined &&
+      (isOnlyAboutAbsentPart(difference) || isOnlyDelayedStep(difference)),
     witness: {
       jobs: { w: onAll },
       steps: [
