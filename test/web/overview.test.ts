@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
+import { chooseInMenu } from './support/rows.ts';
 
 const shell = (command: string): object => ({ executor_config: { shell: 'true', command } });
 
@@ -22,7 +23,7 @@ describe('the pages about all jobs', needsBrowser, () => {
       await row.getByRole('button', { name: node().name, exact: true }).click();
       await page.getByRole('link', { name: 'long' }).waitFor();
       expect(new URL(page.url()).search).toBe(`?node=${node().name}`);
-      await page.getByRole('button', { name: `Drain ${node().name}` }).click();
+      await chooseInMenu(page, node().name, 'Drain');
       await page.getByText('This is the last server.').waitFor();
       await page.getByRole('button', { name: 'Cancel' }).click();
       await create({ name: 'opens-the-gate', ...shell(`touch ${gate}`) });

@@ -30,7 +30,6 @@ import {
   findPlan,
   hasJob,
   planOfKey,
-  readOwn,
   readPlan,
   waitingAttemptsOfRun,
 } from '../../../src/state/runs/planned/find-plan.ts';
@@ -57,6 +56,7 @@ import {
   isSamePlan,
   type PlannedRecord,
   recordOfPlan,
+  usualStateOf,
 } from '../../../src/state/runs/planned/planned-record.ts';
 import { isDealtWith, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
@@ -620,8 +620,11 @@ function changeJson(services: Reads, before: PlannedRecord | undefined, run: Pla
   return { ...plannedRunJson(services, run, timezone), changed: !isSame };
 }
 
-const phaseOf = ({ state }: Reads, { job, plan }: PlannedRecord): PlanState =>
-  (readOwn(state, plan) ?? planOfKey(state, job, plan.id))?.state ?? 'planned';
+/** A run's own record has its state. While the run is open, the index has it. */
+function phaseOf({ state }: Reads, run: PlannedRecord): PlanState {
+  if (isApart(run) || !hasBegun(run)) return run.plan.state ?? usualStateOf(run);
+  return planOfKey(state, run.job, run.plan.id)?.state ?? usualStateOf(run);
+}
 
 function attemptsJson(services: Reads, run: PlannedRecord, zoned: (atMs: WallMs) => string) {
   const { state } = services;

@@ -49,7 +49,7 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     records += hasPurposes ? 1 : completeJob(ledger, name, nowMs);
     const job = ledger.job(name);
     if (job !== undefined && !hasDays) records += beginDays(ledger, job, nowMs);
-    if (job !== undefined) completeProblems(ledger, reader, job, nowMs);
+    completeProblems(ledger, reader, job, nowMs);
     if (!hasPlanStates) records += convertBegunPlans(ledger, name);
     records += completeInstances(ledger, reader, name);
     deriveDecision(ledger, name, nowMs);
@@ -115,8 +115,8 @@ function completeInstances(ledger: Ledger, reader: StateReader, name: JobName): 
   return job?.perNode === true ? recountInstances(ledger.overlay, reader, name) : 0;
 }
 
-function completeProblems(ledger: Ledger, reader: StateReader, job: JobRecord, nowMs: WallMs): void {
-  if (!reader.single('lacksProblems')) return;
+function completeProblems(ledger: Ledger, reader: StateReader, job: JobRecord | undefined, nowMs: WallMs): void {
+  if (job === undefined || !reader.single('lacksProblems')) return;
   const ranges = reader.list('history', `${job.name}\0`).flatMap((page) => page.ranges);
   recordPastTroubles(ledger, job, nowMs, ranges);
 }

@@ -101,6 +101,7 @@ export const reads: readonly Probe[] = [
   'GET /v1/not-repeated-runs?limit=5&by_job&fold',
   'GET /v1/not-repeated-runs?limit=5&problem=<problem>',
   'GET /v1/not-repeated-runs?limit=10000',
+  'GET /v1/attention?limit=5',
   'GET /v1/problems?_end=5&fold',
   'GET /v1/problems/<problem>',
   'GET /v1/resolved-problems',

@@ -86,7 +86,7 @@ export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
     'env_secrets',
     ...ofExecutors(`shell env env_file cwd payload timeout mem_limit success_codes su image entrypoint user mounts network cpus pull
       registry_user registry_password template namespace cluster url method headers body expectCode expectBody debug
-      tlsNoVerifyPeer tlsRootCAsFile tlsCertificateFile tlsCertificateKeyFile brokerAddress topic key message tlsEnable
+      tlsNoVerifyPeer tlsRootCAsFile tlsCertificateFile tlsCertificateKeyFile brokerAddress topic key message partitioner tlsEnable
       tlsInsecureSkipVerify saslUsername saslPassword saslMechanism subject userName password exchange queue.name
       queue.create queue.durable queue.auto_delete queue.exclusive message.body message.base64Body message.content_type
       message.delivery_mode message.messageId project data attributes sign proxy`),

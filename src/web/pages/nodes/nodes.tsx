@@ -22,7 +22,7 @@ const nameOrder = new Intl.Collator(locale, { numeric: true });
  */
 export default function NodesPage() {
   useTitle('Nodes');
-  const mayOperate = useRefusal('operator') === null;
+  const mayOperate = useRefusal('operator', '') === null;
   const [isAdding, setAdding] = useState(false);
   const members = useLiveQuery(
     'GET /v1/members',
