@@ -95,11 +95,12 @@ const findInOutputs = route('GET /v1/executions/matches', {
       jobIndex((jobs) => {
         const { job } = query;
         const isAll = isListed(caller, '') && asked.owner === '' && job === undefined;
-        const own = ownJobs(jobs, asked.owner, asked.since, caller)
-          .flatMap((name) => (state.get('perNodeJobs', name) === undefined ? [name] : instanceNames(state, name)))
-          .filter((name) => job === undefined || belongsToJob(name, job));
+        const named = ownJobs(jobs, asked.owner, asked.since, caller);
         function* search() {
           try {
+            const own = named
+              .flatMap((name) => (state.get('perNodeJobs', name) === undefined ? [name] : instanceNames(state, name)))
+              .filter((name) => job === undefined || belongsToJob(name, job));
             const outputs = yield* searchOutputs(state, { ...asked, jobs: isAll ? null : own, isOver, isCancelled });
             return { outputs, incomplete: yield* findIncompleteJobs(state, isAborted ? [] : own, asked) };
           } finally {

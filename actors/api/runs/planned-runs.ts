@@ -49,6 +49,7 @@ import { triesOf } from '../../../src/state/runs/planned/plan-tries.ts';
 import {
   hasBegun,
   hasFailedToStart,
+  hasLastAttempt,
   isApart,
   isCancelled,
   isEndedByOperator,
@@ -56,9 +57,8 @@ import {
   isSamePlan,
   type PlannedRecord,
   recordOfPlan,
-  usualStateOf,
 } from '../../../src/state/runs/planned/planned-record.ts';
-import { isDealtWith, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
+import { isDealtWith, phaseOf, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { dueOutcomes, keyOfRun, type PlannedRun } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
@@ -375,7 +375,7 @@ function* readByKey(services: Reads, job: JobName, range: KeyRange, phase: PlanS
   let { after } = range;
   while (found.length < most) {
     const runs = plansWithPrefix(services.state, job, { ...range, after, limit: KEYS_PER_SLICE });
-    const wanted = runs.filter((run) => phase === 'all' || phaseOf(services, run) === phase);
+    const wanted = runs.filter((run) => phase === 'all' || phaseOf(services.state, run) === phase);
     found.push(...wanted.slice(0, most - found.length).map((run) => listedByKey(services, run)));
     const last = runs.at(-1);
     if (last === undefined) break;
@@ -588,7 +588,7 @@ const cancelPlannedRun = route('DELETE /v1/jobs/:job/planned-runs/:run', {
     const concludeRefused = () => {
       const run = planIn(services, path);
       if (isCancelled(run)) return shown();
-      const isLast = run.plan.cancelledBy !== undefined && run.result !== 'succeeded';
+      const isLast = hasLastAttempt(run) && run.result !== 'succeeded';
       return refuse('planned_run_started', isLast ? lastAttemptMessage : '');
     };
     const cancelAfterAttempt = () =>
@@ -614,21 +614,15 @@ function changeJson(services: Reads, before: PlannedRecord | undefined, run: Pla
   const isSame =
     before?.scheduledAtMs === run.scheduledAtMs &&
     isCancelled(before) === isCancelled(run) &&
-    before.plan.cancelledBy === run.plan.cancelledBy &&
+    hasLastAttempt(before) === hasLastAttempt(run) &&
     (before.result === null || run.result !== null) &&
     isSamePlan(run, before.input ?? null);
   return { ...plannedRunJson(services, run, timezone), changed: !isSame };
 }
 
-/** A run's own record has its state. While the run is open, the index has it. */
-function phaseOf({ state }: Reads, run: PlannedRecord): PlanState {
-  if (isApart(run) || !hasBegun(run)) return run.plan.state ?? usualStateOf(run);
-  return planOfKey(state, run.job, run.plan.id)?.state ?? usualStateOf(run);
-}
-
 function attemptsJson(services: Reads, run: PlannedRecord, zoned: (atMs: WallMs) => string) {
   const { state } = services;
-  const phase = phaseOf(services, run);
+  const phase = phaseOf(services.state, run);
   if (!hasBegun(run)) return { phase };
   const tries = triesOf(state.executionsOfRun(run), run.plan.tries);
   const waiting = phase === 'retrying' ? waitingAttemptsOfRun(state, run) : [];

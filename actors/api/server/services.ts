@@ -27,7 +27,7 @@ import type { ClusterView } from '../nodes/cluster-view.ts';
 import type { FollowOptions } from '../outputs/followers.ts';
 import type { OpenOutputs } from '../outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from '../outputs/output-finder.ts';
-import type { UndoneJobs } from '../problems/attention/undone-jobs.ts';
+import type { UndoneByJob } from '../problems/attention/undone-job.ts';
 import type { OpenProblems } from '../problems/open-problems.ts';
 import type { RunReports } from '../runs/report/reports.ts';
 import type { ActiveWork } from '../runs/running.ts';
@@ -103,7 +103,7 @@ export interface Services extends Clock {
   readonly runReports: RunReports;
   /** Jobs that need attention, cached by the prefix of job names to which they are limited. */
   readonly problems: Pick<OpenProblems, 'read'>;
-  readonly undoneJobs: Pick<UndoneJobs, 'read'>;
+  readonly undoneJobs: { read(done: (undone: UndoneByJob) => void): void };
   readonly forecast: DueForecast;
   readonly jobLoads: JobLoads;
   readonly activeWork: ActiveWork;

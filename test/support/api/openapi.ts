@@ -75,6 +75,7 @@ function closed(schema: unknown): unknown {
 
 /** Documented headers that are not in every response. */
 const sometimes: ReadonlySet<string> = new Set([
+  'Carillon-Attention',
   'Carillon-Job-Id',
   'Carillon-Warning',
   'Carillon-Change',

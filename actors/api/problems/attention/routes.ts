@@ -24,7 +24,7 @@ import { causeJson, type Situation } from '../problem-views.ts';
 import type { ProblemServices } from '../routes.ts';
 import { type AttentionGroup, attentionGroups } from './groups.ts';
 import { type Attention, type AttentionRow, type AttentionServices, readAttention } from './rows.ts';
-import type { UndoneJob } from './undone-jobs.ts';
+import type { UndoneJob } from './undone-job.ts';
 
 const limits = {
   /** Maximum number of rows of each group in a response. */

@@ -6,7 +6,7 @@ import { readCurrentOutage } from '../leaderless.ts';
 import type { OwnedJob } from '../open-problems.ts';
 import { selectProblems } from '../problems-json.ts';
 import { type AttentionGroup, attentionGroups } from './groups.ts';
-import type { UndoneByJob, UndoneJob } from './undone-jobs.ts';
+import type { UndoneByJob, UndoneJob } from './undone-job.ts';
 
 /** More jobs with the same error share a row. */
 const MAX_SEPARATE_JOBS = 3;

@@ -2,29 +2,13 @@ import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices
 import type { JobName } from '../../../../src/common/units.ts';
 import { jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../../src/state/jobs/job-selector.ts';
-import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { UnreadPlans } from '../../../../src/state/runs/unrepeated/unread-plans.ts';
 import { awaitsListedWork } from '../../reruns/blocked-rows.ts';
 import { endsOfList, JobTally, selectUnrepeated, splitByAge } from '../../reruns/not-repeated.ts';
 import type { Clock } from '../../server/clock.ts';
 import { PacedReads } from '../../server/shared-reads.ts';
 import type { JobSources } from '../open-problems.ts';
-
-/** The runs of a job, or of all its instances, that are not done. */
-export interface UndoneJob {
-  readonly job: JobName;
-  readonly owner: string;
-  readonly runs: number;
-  /** How many of them are from before a success. */
-  readonly earlier: number;
-  /** How many of them a rerun starts itself. */
-  readonly repeatable: number;
-  readonly oldest: UnrepeatedRun;
-  /** The jobs for whose listed work the runs wait. Null if some of them wait for no such work. */
-  readonly awaited: readonly JobName[] | null;
-}
-
-export type UndoneByJob = ReadonlyMap<JobName, UndoneJob>;
+import type { UndoneByJob, UndoneJob } from './undone-job.ts';
 
 interface Sources extends JobSources, Clock {
   /** Returns a text that is different whenever the state has changed. */

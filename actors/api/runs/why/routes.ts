@@ -227,8 +227,9 @@ function instanceToExplain(
   });
   const nodes = due.length > 0 ? due : all;
   // One paused node says nothing about the next run of the others.
-  const urgent = atMs !== null && atMs > nowMs() ? 'fine' : troubleOf(nodes)?.state;
-  const chosen = nodes.find(({ work }) => work === urgent) ?? nodes[0];
+  const isAhead = atMs !== null && atMs > nowMs();
+  const urgent = troubleOf(nodes)?.state;
+  const chosen = nodes.find(({ work }) => (isAhead ? work === 'fine' : work === urgent)) ?? nodes[0];
   return chosen === undefined ? name : instanceName(name, chosen.row.node);
 }
 

@@ -32,6 +32,9 @@ export const isOpenRun = (run: Pick<Run, 'result' | 'plan'>): boolean => run.res
 
 export const isCancelled = ({ reason }: Run): boolean => reason?.code === 'cancelled';
 
+/** Whether a run was cancelled during an attempt, which is then its last one. */
+export const hasLastAttempt = ({ plan }: PlannedRecord): boolean => plan.cancelledBy !== undefined;
+
 /** Whether a planned run could not start, and nobody has cancelled it. */
 export const hasFailedToStart = (run: Run): boolean =>
   run.result !== null && !isRunResult(run.result) && !isCancelled(run);

@@ -4,7 +4,8 @@ import { StoredOutcomes } from '../history/stored-outcomes.ts';
 import { isFailedResult } from '../results/run-results.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { planOfKey } from './find-plan.ts';
-import { isApart, type PlannedRecord, workOfPlan } from './planned-record.ts';
+import type { PlanState } from './plan-state.ts';
+import { hasBegun, isApart, type PlannedRecord, usualStateOf, workOfPlan } from './planned-record.ts';
 
 /* What users see of a planned run that a rerun has repeated. */
 
@@ -40,4 +41,10 @@ export function withLatestTry(sources: Sources, run: PlannedRecord): PlannedReco
   if (listed?.runStamp !== undefined && listed.runStamp !== run.runStamp)
     return { ...run, runStamp: listed.runStamp, endedAtMs: listed.recordedMs };
   return run.plan.doneBy === undefined ? run : { ...run, runStamp: run.plan.doneBy };
+}
+
+/** A run's own record has its state. While the run is open, the index has it. */
+export function phaseOf(state: StateReads, run: PlannedRecord): PlanState {
+  if (isApart(run) || !hasBegun(run)) return run.plan.state ?? usualStateOf(run);
+  return planOfKey(state, run.job, run.plan.id)?.state ?? usualStateOf(run);
 }

@@ -135,7 +135,7 @@ function Rerun({ job, work }: RowProps) {
 function LastResult({ job, work }: RowProps) {
   const running = work.running.rows.find(isOf(job));
   const result = work.results?.find(isOf(job));
-  const { state = 'fine' } = work.states?.find(isOf(job)) ?? {};
+  const state = work.states?.find(isOf(job))?.state;
   const overdue = state === 'overdue' && <State state="late" label="Overdue" />;
   if (running !== undefined)
     return (
@@ -150,6 +150,10 @@ function LastResult({ job, work }: RowProps) {
   if (overdue) return overdue;
   if (state === 'missed' || state === 'blocked' || state === 'stopped' || state === 'paused')
     return <State state={state} />;
+  if (state === 'unaccounted') return <State state="lost" label="Unaccounted" />;
+  if (state === 'partly_done') return <State state="unrepeated" label="Partly done" />;
+  if (state === 'dismissed') return <State state="skipped" label="Dismissed" />;
+  if (state === 'disabled' || state === 'skipped') return <State state={state} />;
   if (result === undefined) return null;
   const shown = shownRun(result);
   return (

@@ -176,6 +176,13 @@ export const deviations: readonly Deviation[] = [
     quote: 'The job is disabled | Planned runs that become due are listed as not done',
   },
   {
+    actions: ['delete', 'restore'],
+    kinds: ['a heartbeat'],
+    fates: { waiting: 'listed' },
+    page: 'reference/pings-and-webhooks.md',
+    quote: 'a ping that was already due is still expected',
+  },
+  {
     actions: ['repeat'],
     kinds: ['a heartbeat'],
     fates: { 'not done': 'listed' },

@@ -133,7 +133,7 @@ export class Verdict {
       parts: this.#parts,
       starts: this.#kind.runsElsewhere ? [] : startsBetween(beforeAction, afterAction),
       listed: countListed(afterAction),
-      newlyListed: countListed(afterAction) - countListed(beforeAction),
+      newlyListed: countListed(afterAction) - countListed(beforeAction) - this.#countMissedPings(),
       hasPlannedRuns: this.#cell.kind === 'planned runs',
       runsElsewhere: this.#kind.runsElsewhere === true,
     };
@@ -151,6 +151,12 @@ export class Verdict {
     const isTold = this.#seen.afterAction.messages > this.#seen.beforeAction.messages;
     if (action.startsWith('stop')) this.#demand(!isTold, 'people are told of their own stop');
     else this.#demand(isTold, 'nobody is told');
+  }
+
+  /** A restore doesn't list an expected ping. The end of its grace time does, which passes during the action. */
+  #countMissedPings(): number {
+    const { action, phase } = this.#cell;
+    return Number(this.#kind.runsElsewhere === true && action === 'restore' && phase === 'waiting');
   }
 
   #checkNextWork(): void {

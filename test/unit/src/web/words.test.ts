@@ -252,16 +252,16 @@ describe('the state shown for a job', () => {
     ...more,
   });
   it.each([
-    ['running', 'success', true, [run('running')]],
+    ['running', 'fine', true, [run('running')]],
     ['disabled', 'failed', true, [run('failed')]],
-    ['lost', 'failed', false, [run('lost')]],
-    ['stopped', 'success', false, [run('failed', { stop: 'request' })]],
+    ['lost', 'lost', false, [run('lost')]],
+    ['stopped', 'stopped', false, [run('failed', { stop: 'request' })]],
     ['failed', 'failed', false, [run('failed')]],
-    ['partly', 'partially_failed', false, [run('succeeded')]],
-    ['succeeded', 'success', false, [run('succeeded')]],
-    ['fresh', '', false, []],
-  ] as const)('is %s', (state, status, disabled, runs) => {
-    expect(jobState({ status, disabled, runs: [...runs] })).toBe(state);
+    ['unrepeated', 'partly_done', false, [run('succeeded')]],
+    ['succeeded', 'fine', false, [run('succeeded')]],
+    ['fresh', 'new', false, []],
+  ] as const)('is %s', (state, verdict, disabled, runs) => {
+    expect(jobState({ status: 'success', verdict, disabled, runs: [...runs] })).toBe(state);
   });
 });
 
