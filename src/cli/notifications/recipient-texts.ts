@@ -15,8 +15,8 @@ export async function readUnheardText(client: ApiClient): Promise<string> {
   const { count, dismissed } = objectIn(answer);
   if (count === 0 || dismissed) return '';
   const jobs = listOf(objectIn(answer), 'jobs').map(visible);
-  const names = jobs.length === 0 ? '' : ` (${jobs.join(', ')}${count > jobs.length ? ', …' : ''})`;
-  return `Nobody is notified about failures of ${quantity(count, 'job')}${names}: run 'carillon alerts default'\n  with a recipient, and add default to notify.to of jobs that have others.\n  To hide this hint: carillon alerts dismiss\n`;
+  const names = jobs.length === 0 ? '' : `  The jobs: ${jobs.join(', ')}${count > jobs.length ? ', …' : ''}\n`;
+  return `Nobody is notified about failures of ${quantity(count, 'job')}: run 'carillon alerts default'\n  with a recipient, and add default to notify.to of jobs that have others.\n${names}  To hide this hint: carillon alerts dismiss\n`;
 }
 
 /** Says who hears of the job's failures. Empty if neither the job nor the cluster has any recipients. */

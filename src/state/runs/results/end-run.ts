@@ -8,8 +8,9 @@ import { hasSucceeded, lastAttempts, reasonOfParts, withResult } from './run-res
 /** Stores the result of a run, or corrects it after the `late` report of an attempt. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: ExecutionRecord): EndedRun {
   const { runs } = ledger;
-  const run = withResult(withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open)), late), atMs);
-  planEnded(ledger.runs, withTries(ledger, run));
+  const counted = withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open)), late);
+  const run = withTries(ledger, withResult(counted, atMs));
+  planEnded(ledger.runs, run);
   runs.put(run);
   return run;
 }

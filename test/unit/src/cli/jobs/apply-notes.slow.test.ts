@@ -153,7 +153,7 @@ describe('in a cluster with default recipients', () => {
 
   it('status names the jobs that tell nobody', async () => {
     const { api } = await outputsFor('notify: { on: [missed] }');
-    expect((await api.cli(['status'])).out).toContain('Nobody is notified about failures of 1 job (a)');
+    expect((await api.cli(['status'])).out).toContain('  The jobs: a\n');
   });
 });
 

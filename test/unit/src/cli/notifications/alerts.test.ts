@@ -27,7 +27,7 @@ it.each([['default', 'ann@b.c'], ['dismiss']])(
     expect((await run('status')).out).not.toContain('Nobody');
     api.create({ name: 'a' });
     expect((await run('status')).out).toContain(
-      "Nobody is notified about failures of 1 job (a): run 'carillon alerts default",
+      "Nobody is notified about failures of 1 job: run 'carillon alerts default",
     );
     expect((await run('alerts', ...args)).exitCode).toBe(0);
     expect((await run('status')).out).not.toContain('Nobody');
