@@ -136,9 +136,21 @@ export function refuseWaitForInstances({ query }: RunningInput, job: JobRecord):
     );
 }
 
+/** The leader creates the instances of a new job within this time. */
+const MATCHING_MS = 10_000;
+
+/** A script that saves a job and runs it at once must not be told that no node matches. */
+const awaitsInstances = ({ state, cluster, nowMs }: Running, job: JobRecord): boolean =>
+  job.parentJob === '' &&
+  state.get('nodeTotals', job.name) === undefined &&
+  nowMs() < job.effectiveFromMs + MATCHING_MS &&
+  noNodeReason(job, liveTags(cluster.regionMembers())) === null;
+
 /** Starts the instances of a job with `per_node`, and responds with the job. */
 function runEachNode(request: RunningInput, services: Running, job: JobRecord, { nodes, input, key }: Wish) {
   refuseWaitForInstances(request, job);
+  if (awaitsInstances(services, job))
+    refuse('overloaded', `The nodes of job ${job.name} are still being set up: try again in a moment.`);
   const { call } = request;
   const { node, ...shared } = input ?? { params: {} };
   const chosen = node === undefined ? nodes : [node];

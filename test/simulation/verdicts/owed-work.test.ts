@@ -394,3 +394,12 @@ it.each([
   for (const hour of [6, 6.1, 12, 12.1]) await nights.at(hour);
   expect(await nights.listed()).toHaveLength(3);
 });
+
+it('a job with per_node can be run as soon as it is saved', async () => {
+  const nights = await Nights.with(onServer);
+  const { cluster } = nights;
+  await cluster.ask('POST', '/v1/jobs', { ...perNode, name: 'fresh' });
+  expect((await cluster.request('POST', '/v1/jobs/fresh')).status).toBe(503);
+  await cluster.runFor(2_000);
+  expect((await cluster.request('POST', '/v1/jobs/fresh')).status).toBe(200);
+});
