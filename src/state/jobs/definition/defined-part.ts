@@ -16,6 +16,8 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'not_repeated',
   'undone_due_time',
   'undone_for',
+  'attention',
+  'runs_not_done',
   'paused_steps',
   'runs_after_pause',
   'keeps_offsets',

@@ -33,7 +33,7 @@ describe('the time of a planned run', () => {
     const first = textOf(post());
     expect(Date.parse(JSON.parse(first).at)).toBe(api.state.nowMs);
     api.state.nowMs = wallMs(api.state.nowMs + 5_000);
-    expect(textOf(post())).toBe(first);
+    expect(JSON.parse(textOf(post()))).toEqual({ ...JSON.parse(first), changed: false });
   });
 
   it.each(['-5m', '2035-12-24 09:00:00 CST', '2035-12-24T09:00:00+1'])("can't be %s", (at) => {

@@ -887,6 +887,7 @@ const plannedCases: Case[] = [
     withGiven(withPlannedRun),
   ),
   { ask: 'DELETE /v1/jobs/ended/planned-runs/none', code: 'planned_run_not_found' },
+  { ask: 'DELETE /v1/jobs/ended/planned-runs/none', given: withFormerName, code: 'job_not_found' },
   ...failing('DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', ['servers_too_old', ...writes]).map(
     withGiven(withPlannedRun),
   ),

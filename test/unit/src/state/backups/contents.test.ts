@@ -110,7 +110,7 @@ function setUpEverything(): StateHarness {
   apply({
     type: 'matchNodes',
     nowMs: state.nowMs,
-    jobs: [{ job: fragile, matched: [], unmatched: [nodeName('m1')], removed: [] }],
+    jobs: [{ job: jobName('fleet'), matched: [], unmatched: [nodeName('m1')], removed: [] }],
   });
   return state;
 }
