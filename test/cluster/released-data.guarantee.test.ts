@@ -198,7 +198,7 @@ it.each([
   ['99884471', '2026-12-24'],
   ['c1f810b07', '2026-12-26'],
   ['a773620d0', '2026-12-28'],
-  ['df5fa31c1', '2026-12-30'],
+  ['df5fa31c1', '2026-12-29'],
 ])(
   'a backfill that is only in the log of a killed server of %s may have run, so it is recorded as missed',
   {

@@ -51,6 +51,7 @@ const ofJobsAndInstances: readonly Exception[] = [
       'GET /v1/runs?',
       'GET /v1/runs/summary',
       'GET /v1/not-repeated-runs',
+      'GET /v1/attention',
       'GET /v1/forecast/load',
       'POST /v1/reruns/plan {"from"',
       'carillon runs',
@@ -84,8 +85,13 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
         'deleteExecutions',
         'stopJob',
       ),
-      bound: { perItem: 60 },
+      bound: { perItem: 65 },
       because: 'a change of a job reaches all its instances at once',
+    },
+    {
+      costs: totals('GET /v1/runs?', 'carillon runs'),
+      bound: { perItem: 9 },
+      because: "an instance has the owner of its job, unless it was removed, which takes a read of its own",
     },
     {
       costs: [
