@@ -91,7 +91,7 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
     {
       costs: totals('GET /v1/runs?', 'carillon runs'),
       bound: { perItem: 9 },
-      because: "an instance has the owner of its job, unless it was removed, which takes a read of its own",
+      because: 'an instance has the owner of its job, unless it was removed, which takes a read of its own',
     },
     {
       costs: [
