@@ -12,8 +12,8 @@ import { type Fleet, within } from './fleet.ts';
 const READY_LIMIT_MS = 300_000;
 const ROUNDS = 9;
 const VISITS_PER_ROUND = 20;
-/** Each job has its own time on the next 29 February. */
-const schedule = 'H H 29 2 *';
+/** No job is due before the next 29 February. */
+const schedule = '0 0 3 29 2 *';
 const fleetJobs = { 'each-node': { schedule, per_node: true }, 'all-nodes': { schedule } };
 
 const pages = {
