@@ -218,13 +218,6 @@ export const deviations: readonly Deviation[] = [
     quote: 'A start without an end is lost',
   },
   {
-    actions: ['delete', 'restore'],
-    kinds: ['a heartbeat'],
-    fates: { waiting: 'dropped' },
-    page: 'reference/pings-and-webhooks.md',
-    quote: 'After a restore or an undone deletion, a ping that was already due is no longer expected',
-  },
-  {
     actions: ['restore'],
     kinds: ['a backfill'],
     fates: { 'later step': 'dropped' },

@@ -251,7 +251,8 @@ describe('status of the cluster', () => {
       world.end('failed', 'broken');
     }
     const { out } = await cli('status');
-    expect(out.match(/^(?!Nobody is notified).*broken/gm)).toHaveLength(1);
+    const [tables] = out.split('Nobody is notified');
+    expect(tables?.match(/broken/g)).toHaveLength(1);
     expect(out).toMatch(/^a .* failed .*order=1\nand 4 more\nTo repeat all 5 runs/m);
   });
 });
