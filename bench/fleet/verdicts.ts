@@ -17,7 +17,11 @@ const schedule = '0 0 3 29 2 *';
 const fleetJobs = { 'each-node': { schedule, per_node: true }, 'all-nodes': { schedule } };
 
 const pages = {
-  jobs: ['/v1/jobs?_sort=id&_order=ASC&_start=0&_end=50&runs=20', '/v1/problems'],
+  jobs: [
+    '/v1/jobs?_sort=id&_order=ASC&_start=0&_end=50&runs=20&attention=true',
+    '/v1/problems?_end=0&fold=true',
+    '/v1/attention?limit=0',
+  ],
   instances: ['/v1/jobs/each-node?health=true', '/v1/jobs/each-node/nodes'],
   sharedRuns: ['/v1/jobs/all-nodes?health=true', '/v1/jobs/all-nodes/nodes'],
 } as const;
@@ -57,13 +61,26 @@ async function measureIdle(fleet: Fleet, idleMs: number): Promise<Pick<VerdictCo
   return { idleMs: usedMs / (idleMs / 1_000), idleEntries: (await appliedIndexOf(fleet)) - before };
 }
 
+/** The pages of a release don't request routes that it lacks. */
+async function servedPaths({ leader }: Fleet, paths: readonly string[]): Promise<readonly string[]> {
+  const served: string[] = [];
+  for (const path of paths) {
+    const { statusCode, body } = await request(`${leader.url}${path}`);
+    await body.dump();
+    if (statusCode !== 404) served.push(path);
+  }
+  return served;
+}
+
 /** The fleets take turns, so that a change of the machine's speed affects them alike. */
 async function measurePage(fleets: readonly Fleet[], paths: readonly string[]): Promise<readonly number[]> {
   const times = fleets.map((): number[] => []);
   for (let round = 0; round < ROUNDS; round += 1)
-    for (const [at, { leader }] of fleets.entries()) {
+    for (const [at, fleet] of fleets.entries()) {
+      const { leader } = fleet;
+      const served = await servedPaths(fleet, paths);
       const visit = async (): Promise<void> => {
-        for (let visits = 0; visits < VISITS_PER_ROUND; visits += 1) for (const path of paths) await call(leader, path);
+        for (let visits = 0; visits < VISITS_PER_ROUND; visits += 1) for (const path of served) await call(leader, path);
       };
       times[at]?.push((await processorMsOf([leader.pid], visit)) / VISITS_PER_ROUND);
     }
