@@ -12,6 +12,7 @@ import { stateMachineLimits } from '../../src/state/machine/limits.ts';
 import { decodeEntry, type Entry, splitEntry } from '../../src/state/machine/log-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../src/state/machine/state-writes.ts';
+import { refusedEventError } from '../../src/state/runs/planned/plan-ledger.ts';
 import {
   isStoreDamage,
   type Store,
@@ -410,6 +411,7 @@ class StateActor implements Applier {
         const result = applyCommand(this.#ledger, index, origin, command, changes);
         answers.push(...resultsOf(this.#nodeName, origin, index, command.type, result));
       }
+      for (const refusal of this.#ledger.runs.plans.takeRefusals()) this.#context.log.error(refusedEventError, refusal);
       entryEnds.push({ index, end: changes.length });
       // All servers store the hash of their state right after `checkState`, so later entries need another transaction.
       if (isMarked || changes.length >= limits.changesPerBatch) {

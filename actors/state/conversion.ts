@@ -7,6 +7,7 @@ import { convertNext } from '../../src/state/conversion/convert-state.ts';
 import { findPreviousDamage } from '../../src/state/conversion/previous-hash.ts';
 import { needsConversion } from '../../src/state/machine/keys.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { refusedEventError } from '../../src/state/runs/planned/plan-ledger.ts';
 import { type Store, StoreFull, withRecoverAdvice } from '../../src/store/port.ts';
 import { dayZones } from './day-zones.ts';
 import type { StateCommand } from './protocol.ts';
@@ -63,7 +64,8 @@ export class StateConversion {
   #convert(): void {
     this.#verification = null;
     try {
-      const { writes, jobs } = convertNext(this.#store, chooseOrigin(this.#context), dayZones);
+      const { writes, jobs, refusals = [] } = convertNext(this.#store, chooseOrigin(this.#context), dayZones);
+      for (const refusal of refusals) this.#context.log.error(refusedEventError, refusal);
       this.#store.publish(writes);
       this.#converted += jobs;
     } catch (error) {

@@ -136,3 +136,50 @@ it(
     ]);
   },
 );
+
+it('a cancellation by prefix only responds when all keys are cancelled, and paging still works', slow, async () => {
+  const { cluster } = await shop();
+  const path = '/v1/jobs/remind/planned-runs';
+  for (const part of ['a', 'b', 'c']) {
+    const runs = Array.from({ length: 835 }, (_, at) => ({ key: `z:${part}${at}`, at: '1h' }));
+    await cluster.ask('PUT', `${path}?create`, { runs });
+  }
+  const page = await cluster.ask<{ cursor: string; state: string }[]>('DELETE', `${path}?prefix=z:`);
+  expect([page.length, page.at(-1)?.state]).toEqual([1_000, 'cancelled']);
+  expect(await cluster.ask('GET', '/v1/jobs/remind/planned-counts')).toMatchObject({ later: 0 });
+  expect(await cluster.ask('DELETE', `${path}?prefix=z:&after=${page.at(-1)?.cursor}`)).toHaveLength(1_000);
+});
+
+it('keys that are not done stay one verdict with a rerun, while others run and succeed', slow, async () => {
+  const notify = { to: ['default', 'mail:ops@example.org'], on: ['failure', 'recovery'] };
+  const { cluster, plan, alerts } = await shop({ notify });
+  cluster.script = ({ key }) => ({ fails: key.startsWith('bad'), runMs: key === 'slow' ? 5 * MINUTE_MS : 100 });
+  for (const key of ['slow', 'bad-1', 'bad-2', 'bad-3']) await plan(key, '1s');
+  await cluster.runFor(MINUTE_MS);
+  const shown = async () => {
+    const { causes } = await cluster.ask<{ causes: { running: number; latest: object }[] }>('GET', '/v1/problems');
+    const { out } = await cluster.cli('status remind');
+    return [causes.map(({ running, latest }) => [running, 'failures' in latest]), out.split('\n')[0]];
+  };
+  expect(await shown()).toEqual([[[0, false]], expect.stringContaining('failed')]);
+  expect(alerts()[0]).toContain('3 planned runs that are not done so far, and others are still being tried');
+  await plan('good', '1s');
+  await cluster.runFor(20 * MINUTE_MS);
+  expect(await shown()).toEqual([[[0, false]], expect.stringContaining('failed')]);
+  expect(alerts().join()).not.toMatch(/succeeded/i);
+  cluster.script = () => ({ runMs: MINUTE_MS });
+  await cluster.must('jobs rerun --not-done --run');
+  expect((await shown())[0]).toEqual([[1, false]]);
+});
+
+it('a planned run of an instance can be cancelled while its job is deleted', slow, async () => {
+  const cluster = await Cluster.start({ agents: 1 });
+  await cluster.apply({ name: 'remind', schedule: '@manually', command: 'true', per_node: true, tags: { node: 'a1' } });
+  await cluster.runFor(2_000);
+  await cluster.ask('PUT', '/v1/jobs/remind@a1/planned-runs/ann?create', { at: '20s' });
+  await cluster.must('jobs delete remind --yes');
+  await cluster.ask('DELETE', '/v1/jobs/remind@a1/planned-runs/ann');
+  await cluster.must('jobs undo remind');
+  await cluster.runFor(MINUTE_MS);
+  expect(cluster.starts).toEqual([]);
+});

@@ -155,6 +155,21 @@ describe('a host that refuses calls', () => {
     expect(new Set(jobsOf(cluster.calls)).size).toBe(cluster.calls.length);
   });
 
+  it('is probed with a new planned run, although many that wait before it were cancelled', () => {
+    const cluster = new Callers(1, 1);
+    cluster.answer = () => 3_600_000;
+    cluster.addJobs('remind', 1, { schedule: '@manually' });
+    const path = '/v1/jobs/remind-0/planned-runs';
+    const runs = Array.from({ length: 200 }, (_, at) => ({ key: `ann:${at}`, at: '1s' }));
+    cluster.ask('PUT', `${path}?create`, { runs });
+    cluster.simulation.runFor(5_000);
+    cluster.ask('DELETE', `${path}?prefix=ann:`);
+    cluster.answer = () => null;
+    cluster.ask('PUT', `${path}/bob?create`, { at: 'now' });
+    cluster.simulation.runFor(11_000);
+    expect(cluster.accepted.map(({ key }) => key)).toEqual(['bob']);
+  });
+
   it.each(seeds)("holds a job's planned runs until another key succeeds, but no other job (seed %i)", (seed) => {
     const cluster = new Callers(seed, 1);
     cluster.answer = (job) => (job === 'remind-0' ? 120_000 : null);

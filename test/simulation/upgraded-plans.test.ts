@@ -6,16 +6,16 @@ import { readPlanBacklogs } from '../../src/state/runs/planned/plan-backlogs.ts'
 import { unrepeatedRuns } from '../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { startDuePlans } from '../support/state/due-plans.ts';
 import { StateHarness } from '../support/state/state-harness.ts';
-import { remind, undoneKeys, unsentKeys } from './support/plans-in-each-state.ts';
+import { remind, repeatedKeys, undoneKeys, unsentKeys } from './support/plans-in-each-state.ts';
 import { readRecordings } from './support/previous-release.ts';
 
 it.each([
-  { release: '0.11', lastRetry: 'retrying job', lastDue: 'queued own' },
-  { release: '0.12', lastRetry: 'retrying own', lastDue: 'planned own' },
+  { release: '0.11', lastRetry: 'retrying job', lastDue: 'queued own', repeated: [] },
+  { release: '0.12', lastRetry: 'retrying own', lastDue: 'planned own', repeated: repeatedKeys },
 ] as const)(
   'planned runs of release $release keep their states, and each is sent once',
   { timeout: 120_000 },
-  ({ release, lastRetry, lastDue }) => {
+  ({ release, lastRetry, lastDue, repeated }) => {
     const state = new StateHarness(readRecordings(`${release}-plans`)[0]?.stores[0]);
     const { reader } = state;
     const keys = ['sent', 'failed-1', 'asleep-1', 'asleep-3', 'running', 'later', 'cancelled', 'due-0', 'due-1009'];
@@ -27,15 +27,17 @@ it.each([
     state.adoptRules();
     state.nowMs = wallMs(state.nowMs + 2 * 3_600_000);
     const backlogOf = () => runToCompletion(readPlanBacklogs(reader, reader.list('work'), state.nowMs)).get(remind);
-    expect(backlogOf()).toMatchObject({ waiting: unsentKeys.length, notDone: undoneKeys.length });
+    expect(backlogOf()).toMatchObject({ waiting: unsentKeys.length, notDone: undoneKeys.length + repeated.length });
     for (let round = 0; round < 3; round += 1) {
       const command = startDuePlans(reader, state.nowMs);
       if (command !== null) state.apply(command);
       state.assignAll();
       state.finishAll(remind);
     }
-    const sent = state.changes.flatMap((change) => (change.type === 'executionOpened' ? change.start.planKey : []));
-    expect(sent.toSorted()).toEqual(unsentKeys.toSorted());
+    const starts = state.changes.flatMap((change) => (change.type === 'executionOpened' ? change.start : []));
+    expect(starts.flatMap(({ planKey }) => planKey ?? []).toSorted()).toEqual(unsentKeys.toSorted());
+    expect(starts).toHaveLength(unsentKeys.length + repeated.slice(1).length);
+    expect(repeated.map((key) => planOfKey(reader, remind, key)?.run.result)).toEqual(repeated.map(() => 'succeeded'));
     expect(unrepeatedRuns(reader, remind).map(({ purpose }) => purpose.key)).toEqual(undoneKeys);
     expect([backlogOf()?.waiting, state.job(remind).unrepeated?.listed, reader.list('unrepeated')]).toEqual([0, 2, []]);
   },

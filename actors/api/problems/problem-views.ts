@@ -14,6 +14,7 @@ import type {
   RunEvidence,
 } from '../../../src/state/problems/records.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { isAnyKeyRepeated } from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import type { Activity } from '../runs/activity.ts';
@@ -35,7 +36,9 @@ export interface Situation {
 }
 
 /** Whether a job is running, or will be started by a rerun. A run that can't start isn't running. */
-export function isRunning({ job, condition }: AffectedJob, { activity }: Situation): boolean {
+export function isRunning({ job, condition, plans }: AffectedJob, { activity, state }: Situation): boolean {
+  // The runs of other keys don't repair those that are not done.
+  if (plans !== undefined && plans.notDone > 0) return isAnyKeyRepeated(state, job);
   const isStuck = condition?.state === 'late' || condition?.state === 'never_runs';
   return (isStuck ? activity.executing : activity.jobs).has(job);
 }
@@ -156,7 +159,8 @@ function runDetails(
     attempt,
     duration_ms: evidence.durationMs,
     usual_ms: usualDurations(state)(job),
-    failures,
+    // Planned runs are independent, so their failures are no row.
+    failures: affected.plans === undefined ? failures : undefined,
     scheduled_at: timeOf(dueMs),
     changed_at: change ? timeOf(change.by.atMs) : undefined,
     error: errorOfRun(evidence) || undefined,

@@ -17,6 +17,8 @@ export const limits = {
   /** Minimum and maximum number of verdicts in each second. */
   minVerdictsPerSecond: 10,
   maxVerdictsPerSecond: 500,
+  /** Verdicts cost much less in a row than a few each second, because the code and its data are then in the caches. */
+  minVerdictsPerStep: 200,
   /** Work must lack evidence for this long, in seconds, because a leader first records the due times of an outage. */
   confirmingSeconds: 60,
   /** Maximum number of jobs and nodes that wait for this. The next round finds the others. */
@@ -48,7 +50,7 @@ export class VerdictWatch {
   #round: Iterator<Subject> | null = null;
   #perSecond: number = limits.minVerdictsPerSecond;
   #second = 0;
-  #nextRoundSecond = 0;
+  #nextStepSecond = 0;
 
   constructor(sources: Sources) {
     this.#sources = sources;
@@ -62,14 +64,17 @@ export class VerdictWatch {
   /** Must be called every second in which this server leads, and launches what is due. */
   check(): void {
     this.#second += 1;
-    if (this.#round === null && this.#second >= this.#nextRoundSecond) this.#beginRound();
     const findUnaccounted = unaccountedWorkIn(this.#sources);
     this.#confirm(findUnaccounted);
-    for (let left = this.#perSecond; left > 0 && this.#round !== null; left -= 1) {
-      const next = this.#round.next();
+    if (this.#second < this.#nextStepSecond) return;
+    const round = this.#round ?? this.#beginRound();
+    const stepSeconds = Math.ceil(limits.minVerdictsPerStep / this.#perSecond);
+    this.#nextStepSecond = this.#second + stepSeconds;
+    for (let left = this.#perSecond * stepSeconds; left > 0; left -= 1) {
+      const next = round.next();
       if (next.done === true) {
         this.#round = null;
-        this.#nextRoundSecond = this.#second + limits.restSeconds;
+        this.#nextStepSecond = this.#second + limits.restSeconds;
         return;
       }
       const found = findUnaccounted(next.value);
@@ -77,12 +82,13 @@ export class VerdictWatch {
     }
   }
 
-  #beginRound(): void {
+  #beginRound(): Iterator<Subject> {
     const { state } = this.#sources;
     const subjects = state.list('nodeTotals').reduce((sum, { nodes }) => sum + nodes, state.meta().jobCount);
     const needed = Math.ceil(subjects / limits.roundSeconds);
     this.#perSecond = Math.min(Math.max(needed, limits.minVerdictsPerSecond), limits.maxVerdictsPerSecond);
     this.#round = eachSubject(this.#sources);
+    return this.#round;
   }
 
   #suspect(subject: Omit<Suspect, 'checkAtSecond'>): void {

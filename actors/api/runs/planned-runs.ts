@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
+import { instantOfMs, type JobName, jobName, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
 import {
   constant,
@@ -19,13 +19,22 @@ import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { describeFailure } from '../../../src/notifications/ending-texts.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
+import {
+  instanceName,
+  isInstanceName,
+  jobOfInstance,
+  nodeOfInstance,
+} from '../../../src/state/jobs/instances/names.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { PlanSetting } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/launch/run-keys.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { otherTimeMessage, limits as requestLimits } from '../../../src/state/runs/planned/apply-planned-run.ts';
+import { cancellationsOf } from '../../../src/state/runs/planned/cancel-prefix.ts';
 import {
   findPlan,
   hasJob,
@@ -33,19 +42,21 @@ import {
   readPlan,
   waitingAttemptsOfRun,
 } from '../../../src/state/runs/planned/find-plan.ts';
-import { countPlansUntil } from '../../../src/state/runs/planned/plan-counts.ts';
+import { openRetriesOf } from '../../../src/state/runs/planned/hurry-retries.ts';
+import { entriesOfPhase, type IndexedPhase, isPhasePosition } from '../../../src/state/runs/planned/phase-lists.ts';
+import { countPlansUntil, countSleepers } from '../../../src/state/runs/planned/plan-counts.ts';
 import { isKeyFree } from '../../../src/state/runs/planned/plan-expiry.ts';
 import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import {
   countUpcoming,
   failedPlans,
   isPosition,
+  type KeyRange,
   plansWithPrefix,
   type UpcomingRef,
   upcomingRefs,
 } from '../../../src/state/runs/planned/plan-lists.ts';
 import { type PlanState, planStates } from '../../../src/state/runs/planned/plan-state.ts';
-import { triesOf } from '../../../src/state/runs/planned/plan-tries.ts';
 import {
   hasBegun,
   hasFailedToStart,
@@ -53,12 +64,17 @@ import {
   isApart,
   isCancelled,
   isEndedByOperator,
-  isPlanned,
   isSamePlan,
   type PlannedRecord,
   recordOfPlan,
 } from '../../../src/state/runs/planned/planned-record.ts';
-import { isDealtWith, phaseOf, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
+import {
+  enderOf,
+  isDealtWith,
+  phaseOf,
+  shownTries,
+  withLatestTry,
+} from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { dueOutcomes, keyOfRun, type PlannedRun } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
@@ -100,6 +116,7 @@ export const plannedRun = named(
     attempts: optional({ ...count, description: 'Number of attempts of the run, or of its latest rerun.' }),
     last_error: optional({ ...text, description: 'Why the latest attempt that has failed did so, in one line.' }),
     next_attempt_at: optional({ ...time, description: 'Only in the phase `retrying`.' }),
+    ended_by: optional({ ...text, description: 'Name of the token that has cancelled, stopped or dismissed the run.' }),
     changed: optional({ ...flag, description: 'Only in responses to changes: false if the request had no effect.' }),
     reason: { ...text, description: 'Why the run could not start when it was due. Empty if it is still planned.' },
     ...perhapsExplained,
@@ -318,7 +335,7 @@ const prefix = {
 
 const phase = {
   ...oneOf([...planStates, 'all']),
-  description: 'Only runs in this phase, or all runs that are stored, sorted by id.',
+  description: 'Only runs in this phase, or all runs that are stored.',
 };
 
 const listQuery = {
@@ -348,17 +365,15 @@ const listPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-runs', {
     if (query.from !== undefined || query._start !== undefined)
       reject(filter, `\`${filter}\` cannot be combined with \`from\` or \`_start\`: use \`after\` for the next page`);
     if (query.prefix !== undefined) checkPrefix(query.prefix);
-    const keys = { prefix: query.prefix ?? '', after: readKeyCursor(query.after) };
     const most = Math.min(query._end ?? limits.listedPlans, limits.listedPlans);
-    return ({ answer }) =>
-      runInSlices(readByKey(services, name, keys, query.phase ?? 'all', most), services.after, answer);
+    const { prefix = '', phase = 'all', after = '' } = query;
+    const isIndexed = prefix === '' && phase !== 'all' && phase !== 'settled';
+    const reading = isIndexed
+      ? readByPhase(services, name, phase, readPhaseCursor(phase, after), most)
+      : readByKey(services, name, { prefix, after: readKeyCursor(after) }, phase, most);
+    return ({ answer }) => runInSlices(reading, services.after, answer);
   },
 });
-
-interface KeyRange {
-  readonly prefix: string;
-  readonly after: string;
-}
 
 /** An application that has lost the number of its customer must not cancel the runs of all others. */
 function checkPrefix(prefix: string): void {
@@ -370,17 +385,44 @@ const readKeyCursor = (after = ''): string => (after === '' || isRunKey(after) ?
 /** Reading this many records takes a few milliseconds. */
 const KEYS_PER_SLICE = 250;
 
-function* readByKey(services: Reads, job: JobName, range: KeyRange, phase: PlanState | 'all', most: number) {
+function* readByKey(
+  services: Reads,
+  job: JobName,
+  range: Omit<KeyRange, 'limit'>,
+  phase: PlanState | 'all',
+  most: number,
+) {
   const found: ValueOf<typeof plannedRun>[] = [];
   let { after } = range;
   while (found.length < most) {
-    const runs = plansWithPrefix(services.state, job, { ...range, after, limit: KEYS_PER_SLICE });
+    const limit = phase === 'all' ? Math.min(most - found.length, KEYS_PER_SLICE) : KEYS_PER_SLICE;
+    const runs = plansWithPrefix(services.state, job, { ...range, after, limit });
     const wanted = runs.filter((run) => phase === 'all' || phaseOf(services.state, run) === phase);
     found.push(...wanted.slice(0, most - found.length).map((run) => listedByKey(services, run)));
     const last = runs.at(-1);
     if (last === undefined) break;
     after = last.plan.id;
     yield;
+  }
+  return found;
+}
+
+function readPhaseCursor(phase: IndexedPhase, cursor: string): string {
+  const position = Buffer.from(cursor, 'base64url').toString();
+  return cursor === '' || isPhasePosition(phase, position) ? position : reject('after', badCursor);
+}
+
+function* readByPhase(services: Reads, job: JobName, phase: IndexedPhase, first: string, most: number) {
+  const { state } = services;
+  const found: ValueOf<typeof plannedRun>[] = [];
+  for (let after: string | undefined = first; after !== undefined && found.length < most; yield) {
+    const entries = entriesOfPhase(state, job, phase, { after, limit: KEYS_PER_SLICE });
+    for (const { key, position } of entries) {
+      const run = key === null || found.length === most ? undefined : findPlan(state, job, key);
+      if (run !== undefined && phaseOf(state, run) === phase)
+        found.push({ ...plannedRunJson(services, run), cursor: cursorOf({ position }) });
+    }
+    after = entries[KEYS_PER_SLICE - 1]?.position;
   }
   return found;
 }
@@ -406,8 +448,8 @@ const cancelPlannedRuns = route('DELETE /v1/jobs/:job/planned-runs', {
       listOf(plannedRun),
     ],
   },
-  errors: ['job_not_found', 'query_invalid', 'servers_too_old', ...writeCodes],
-  handle({ path, query }, services: Listing & Pick<Services, 'writes'>) {
+  errors: ['job_not_found', 'query_invalid', 'limit_reached', 'servers_too_old', ...writeCodes],
+  handle({ path, query }, services: Listing & Pick<Services, 'writes' | 'nowMs'>) {
     const { state, writes } = services;
     const { name: job } = findJobOrInstance(services, path.job);
     const { prefix = '' } = query;
@@ -419,16 +461,80 @@ const cancelPlannedRuns = route('DELETE /v1/jobs/:job/planned-runs', {
         ...changeJson(services, before, findPlan(state, job, before.plan.id) ?? before),
         cursor: before.plan.id,
       }));
-    // The first request covers all keys, so the requests for later pages needn't search through the rest again.
+    // The first request covers all keys, so those for later pages needn't. Servers of release 0.12 have no such sweep.
     const cancelFrom = (runs: readonly PlannedRecord[]): Reply<readonly ValueOf<typeof plannedRun>[]> => {
       const last = runs.at(-1);
       if (last === undefined) return shown();
       const cancelRest = () => (query.after === undefined ? cancelFrom(pageAfter(last.plan.id)) : shown());
       return propose(writes, { type: 'cancelPlannedRuns', job, ids: runs.map(({ plan }) => plan.id) }, cancelRest);
     };
-    return cancelFrom(first);
+    if (query.after !== undefined || !hasCurrentRules(state)) return cancelFrom(first);
+    const command = { type: 'cancelPrefix', job, prefix, nowNs: wallNsOf(services.nowMs()) } as const;
+    return propose(writes, command, () => afterCancellation(services, job, prefix, shown));
   },
 });
+
+const SWEEP_POLL_MS = 50;
+const STALLED_SWEEP_MS = 10_000;
+
+/** Only the sweep makes a cancellation complete: until it has reached a key, that is still shown as planned, and is in backups. */
+function afterCancellation<Body>(services: Listing, job: JobName, prefix: string, respond: () => Body): Reply<Body> {
+  const { state, after } = services;
+  const jobId = state.get('jobIds', job) ?? '';
+  const check = (before: string, stalledMs: number): Reply<Body> => {
+    const cancellations = cancellationsOf(state, jobId);
+    if (!cancellations.some((one) => one.prefix === prefix)) return respond();
+    if (stalledMs >= STALLED_SWEEP_MS)
+      refuse('outcome_unknown', 'the cancellation has begun, but is not complete yet: send it again, which is safe');
+    const progress = cancellations.map((one) => one.after).join('/');
+    const checkAgain = () => check(progress, progress === before ? stalledMs + SWEEP_POLL_MS : 0);
+    return ({ reply }) => after(SWEEP_POLL_MS, () => reply(checkAgain));
+  };
+  return check('', 0);
+}
+
+const retryPlannedRuns = route('POST /v1/jobs/:job/planned-retries', {
+  id: 'retryPlannedRuns',
+  summary: 'Start the sleeping retries of planned runs now, for example after an outage.',
+  access: 'runner of the job',
+  body: named(
+    'PlannedRetryRequest',
+    objectOf({ key: optional({ ...text, description: 'Only the run with this id.' }) }),
+  ),
+  invalid: 'run_invalid',
+  answers: {
+    200: [
+      'The retries are due. A pause with `hold_planned` still holds them.',
+      named(
+        'PlannedRetries',
+        objectOf({ retrying: { ...count, description: 'Number of runs that waited for a retry.' }, changed: flag }),
+      ),
+    ],
+  },
+  errors: ['job_not_found', 'job_disabled', 'planned_run_not_found', 'servers_too_old', ...writeCodes],
+  handle({ path, body: { key } }, services: Reads & Pick<Services, 'writes' | 'nowMs'>) {
+    const { state, writes } = services;
+    const { name: job, disabled } = findJobOrInstance(services, path.job);
+    if (disabled) refuse('job_disabled', `job ${job} is disabled: enable it first`);
+    const retrying =
+      key === undefined
+        ? countRetrying(state, job)
+        : Number(phaseOf(state, planIn(services, { job, run: key })) === 'retrying');
+    if (retrying === 0) return { retrying, changed: false };
+    const command = {
+      type: 'hurryRetries',
+      job,
+      nowNs: wallNsOf(services.nowMs()),
+      ...(key !== undefined && { key }),
+    } as const;
+    return propose(writes, command, () => ({ retrying, changed: true }));
+  },
+});
+
+function countRetrying(state: Reads['state'], job: JobName): number {
+  const open = openRetriesOf(state, state.openWork(job)).map(({ runStamp }) => runStamp);
+  return countSleepers(state, job) + new Set(open).size;
+}
 
 const listPlannedRuns = route('GET /v1/planned-runs', {
   id: 'getPlannedRuns',
@@ -451,6 +557,7 @@ const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
         'PlannedRunCounts',
         objectOf({
           waiting: { ...count, description: 'Runs that are due, or wait for a retry.' },
+          retrying: { ...count, description: 'Those of them that wait for a retry.' },
           later: { ...count, description: 'Runs whose time has not come.' },
           held: { ...flag, description: 'Whether a pause with `hold_planned` keeps these runs from starting.' },
         }),
@@ -463,10 +570,13 @@ const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
     const job = findJobOrInstance(services, path.job);
     const held = state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
     const waitingRuns = new Set(state.openWork(job.name).map(({ runStamp }) => runStamp));
-    const open = [...waitingRuns].filter((runStamp) => isPlanned(state.get('runs', keyOfRun(job.name, runStamp))));
+    const open = [...waitingRuns].filter((runStamp) =>
+      planKeyOf(state.get('runs', keyOfRun(job.name, runStamp)) ?? {}),
+    );
+    const retrying = countRetrying(state, job.name);
     return ({ answer }) =>
       runInSlices(countPlans(state, job.name, nowMs()), after, ({ waiting, later }) =>
-        answer({ waiting: waiting + open.length, later, held }),
+        answer({ waiting: waiting + open.length, retrying, later, held }),
       );
   },
 });
@@ -543,7 +653,7 @@ function* countWanted(
   return total;
 }
 
-const cursorOf = ({ position }: UpcomingRef): string => Buffer.from(position).toString('base64url');
+const cursorOf = ({ position }: Pick<UpcomingRef, 'position'>): string => Buffer.from(position).toString('base64url');
 
 function readCursor(cursor: string): string {
   const position = Buffer.from(cursor, 'base64url').toString();
@@ -555,7 +665,8 @@ function planIn({ state }: Reads, path: { readonly job: string; readonly run: st
   if (!isJobOrInstanceName(path.job) || !isRunKey(path.run)) refuse('planned_run_not_found');
   const job = jobName(path.job);
   const ofDeleted = (): PlannedRecord | undefined => {
-    const jobId = state.deletedJob(job)?.id;
+    const ownerId = state.deletedJob(jobOfInstance(job))?.id;
+    const jobId = ownerId && isInstanceName(job) ? instanceName(ownerId, nodeOfInstance(job)) : ownerId;
     return jobId ? readPlan(state, { jobId, id: path.run }) : undefined;
   };
   return findPlan(state, job, path.run) ?? ofDeleted() ?? refuse('planned_run_not_found');
@@ -623,8 +734,7 @@ function changeJson(services: Reads, before: PlannedRecord | undefined, run: Pla
 function attemptsJson(services: Reads, run: PlannedRecord, zoned: (atMs: WallMs) => string) {
   const { state } = services;
   const phase = phaseOf(services.state, run);
-  if (!hasBegun(run)) return { phase };
-  const tries = triesOf(state.executionsOfRun(run), run.plan.tries);
+  const tries = shownTries(state, run);
   const waiting = phase === 'retrying' ? waitingAttemptsOfRun(state, run) : [];
   const [nextMs] = waiting.map(({ dueAtMs }) => dueAtMs).sort((a, b) => a - b);
   return {
@@ -632,6 +742,7 @@ function attemptsJson(services: Reads, run: PlannedRecord, zoned: (atMs: WallMs)
     attempts: tries?.count,
     last_error: tries?.failure && describeFailure(tries.failure),
     next_attempt_at: nextMs === undefined ? undefined : zoned(nextMs),
+    ended_by: enderOf(run),
   };
 }
 
@@ -682,4 +793,5 @@ export const plannedRunRoutes = [
   getPlannedRun,
   cancelPlannedRun,
   cancelPlannedRuns,
+  retryPlannedRuns,
 ];

@@ -30,7 +30,7 @@ import {
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
-import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { keyOfRun, workKey } from '../../../src/state/runs/records.ts';
 import { hasDefaultWindow } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
@@ -591,7 +591,12 @@ export class Placement {
   #takeProbe(host: string): WaitingWorkItem | undefined {
     const mayStart = ({ work }: WaitingWorkInput): boolean => !mayHaveRun(work, this.#unknownUntilMs);
     const byJob = this.#queued.ofHost(host).map((ofJob) => ofJob.filter(mayStart));
-    const probe = this.#holds.chooseProbe(host, byJob);
+    // Cancelled work stays in its queue until it is tried, and would use up one probe after another.
+    const exists = ({ work }: WaitingWorkInput): boolean =>
+      this.#stored.get('work', workKey(work.job, work.stamp)) !== undefined;
+    const first = this.#holds.chooseProbe(host, byJob);
+    const existing = () => byJob.map((ofJob) => ofJob.filter(exists));
+    const probe = first === undefined || exists(first) ? first : this.#holds.chooseProbe(host, existing());
     if (probe === undefined) return undefined;
     this.#queued.removeOfHost(host, probe);
     return this.#work.takeNow(probe);

@@ -41,6 +41,7 @@ import { noEvidence } from '../../../src/state/problems/run-troubles.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { countSleepers } from '../../../src/state/runs/planned/plan-counts.ts';
+import { hasDuePlans, hasOpenPlansOf } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { ExecutionRecord, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import {
@@ -180,6 +181,7 @@ export class NotifierCore {
       run: (job, runStamp, id) => (id === undefined ? this.#successOf(job, runStamp) : this.run(job, runStamp, id)),
       runningExecution: (job, id) => reads.openExecutions(job).find((one) => idOf(one) === id),
       countPlanRetries: (job) => countSleepers(reads.tables, job),
+      hasPlansUnderWay: (job, atMs) => hasOpenPlansOf(reads.tables, job) || hasDuePlans(reads.tables, job, atMs),
       rowsOf: (job) => this.#sharedRowsOf?.(job) ?? rowsOf(reads.tables, job),
       inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp)), reads),
     };

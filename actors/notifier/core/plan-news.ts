@@ -135,7 +135,8 @@ export function writePlanNews(
     news.sequel,
     news.isOver && first.affected.end?.how === 'succeeded',
   );
+  const growth = sources.hasPlansUnderWay(job, problem.lastMs) ? ' so far, and others are still being tried' : '';
   return plans.notDone === 0
     ? message
-    : { ...withRemark(message, `it ${state}`), hint: [message.hint ?? [], hint].flat().join('\n') };
+    : { ...withRemark(message, `it ${state}${growth}`), hint: [message.hint ?? [], hint].flat().join('\n') };
 }

@@ -1,6 +1,7 @@
 import {
   type ExecutionId,
   type JobName,
+  jobName,
   nodeOf,
   type Stamp,
   stamp,
@@ -54,6 +55,8 @@ export interface TextSources {
   inputOf(job: JobName, runStamp: Stamp): readonly string[];
   rowsOf(job: JobName): readonly NodeRow[];
   countPlanRetries(job: JobName): number;
+  /** Whether planned runs of the job are due, running or waiting for a retry. */
+  hasPlansUnderWay(job: JobName, atMs: WallMs): boolean;
   labelOf(job: JobName): JobLabel;
   compareTitles(a: string, b: string): number;
 }
@@ -209,7 +212,7 @@ export function writeNews(
           part: { problem, affected: first.affected },
         })
       : writeList(sources, problem, items, sequel);
-  const { times } = sources.labelOf(message.job);
+  const times = timesOf(sources, items.length === 1 ? message.job : undefined);
   const runbooks = new Set(
     items.slice(0, LISTED_JOBS).flatMap(({ affected }) => sources.job(affected.job)?.metadata?.runbook || []),
   );
@@ -364,6 +367,18 @@ function describeStarted(sources: TextSources, items: readonly NewsItem[]): read
   return names.length === 0 ? [] : [`${listNames(names)} ${names.length === 1 ? 'has' : 'have'} already started.`];
 }
 
+/** Without a job, returns the times of the cluster. */
+const timesOf = (sources: TextSources, job = jobName('')): LocalTimes | null => sources.labelOf(job).times;
+
+/** Several jobs can be in many time zones, so their title has that of the cluster, and names it. */
+function titleForJobs(sources: TextSources, problem: Problem, jobs: readonly { readonly job: JobName }[]): string {
+  const [only, other] = jobs;
+  const times = timesOf(sources, other === undefined ? only?.job : undefined);
+  const title = titleOfProblem(problem, times);
+  const hasTime = title !== titleOfProblem(problem, null);
+  return hasTime && other !== undefined ? `${title} (${times?.zone.name})` : title;
+}
+
 function writeList(sources: TextSources, problem: Problem, items: readonly NewsItem[], sequel: Sequel): Notification {
   // Jobs that are only counted needn't be read.
   const unread: TextSources = { ...sources, job: () => undefined, inputOf: () => [] };
@@ -382,7 +397,7 @@ function writeList(sources: TextSources, problem: Problem, items: readonly NewsI
     };
   });
   const sorted = sortedByTitle(news, sources.compareTitles);
-  const title = titleOfProblem(problem, sources.labelOf(sorted[0]?.job ?? ('' as JobName)).times);
+  const title = titleForJobs(sources, problem, sorted);
   const [error = title, ...variants] = kindOf(problem.cause) === 'failure' ? errorsOf(items) : [];
   const further =
     variants.length > 1 ? `, and ${variants.length} similar errors` : variants.map((one) => `; ${one}`).join('');
@@ -443,7 +458,7 @@ export function writeAllClear(
     return { job, event: 'recovery', verb: 'succeeded again', title, line: title && `${title} succeeded again` };
   });
   const sorted = sortedByTitle(news, sources.compareTitles);
-  const title = titleOfProblem(problem, first === undefined ? null : sources.labelOf(first.job).times);
+  const title = titleForJobs(sources, problem, jobs);
   // The title names the node of the latest miss, which needn't be one of those in the alert.
   const isAboutAway = problem.resolvedMs !== null && reasonOfCause(problem.cause)?.code === 'nodes_away';
   const cause = isAboutAway ? 'Not started on nodes that were away' : title;

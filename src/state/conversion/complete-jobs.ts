@@ -70,7 +70,8 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     ? (['check', 'convertedJob', 'convertedPlan', 'convertedWork', 'lacksProblems'] as const)
     : (['check'] as const);
   const writes = stateWrites({ tables, singles: { ...singles, counters } }, reader.appliedIndex());
-  return { writes: [...deleted.map((name) => ({ key: singleKey(name), value: null })), ...writes], jobs };
+  const refusals = ledger.runs.plans.takeRefusals();
+  return { writes: [...deleted.map((name) => ({ key: singleKey(name), value: null })), ...writes], jobs, refusals };
 }
 
 /** Returns the number of records that it has read. */

@@ -1,4 +1,5 @@
 import type { StoreWrite } from '../../store/port.ts';
+import type { RefusedPlanEvent } from '../runs/planned/plan-ledger.ts';
 
 export const limits = {
   /** Approximate number of records that one step converts or deletes, which takes some tens of milliseconds. */
@@ -11,4 +12,5 @@ export interface ConversionStep {
   readonly writes: readonly StoreWrite[];
   /** Number of jobs that it converts. */
   readonly jobs: number;
+  readonly refusals?: readonly RefusedPlanEvent[];
 }

@@ -3,7 +3,7 @@ import { amount, constant, later, listOf, long, record, text } from '../../encod
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release013Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyStop, applyStopRun } from './actions/apply-stop.ts';
@@ -35,6 +35,8 @@ import { applyLaunch, applyMissed } from './launch/apply-launch.ts';
 import { applyRun } from './launch/apply-run.ts';
 import { applyPlanRun, applySetPlannedRun, applySetPlannedRuns } from './planned/apply-planned-run.ts';
 import { applyCancelPlannedRun, applyCancelPlannedRuns } from './planned/cancel-plan.ts';
+import { applyCancelPrefix } from './planned/cancel-prefix.ts';
+import { applyHurryRetries } from './planned/hurry-retries.ts';
 import { applyStartPlannedRuns } from './planned/start-plans.ts';
 import { applySweepPlans } from './planned/sweep-plans.ts';
 import { plannedRun, rollback } from './records.ts';
@@ -218,6 +220,23 @@ export const runCommands = {
     audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
     isRoutine: () => true,
     apply: applyCancelPlannedRuns,
+  }),
+  cancelPrefix: command({
+    code: 231,
+    fields: record({ nowNs: long<WallNs>(), job, prefix: text() }),
+    level: release013Level,
+    purpose: 'deletion',
+    audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
+    isRoutine: () => true,
+    apply: applyCancelPrefix,
+  }),
+  hurryRetries: command({
+    code: 232,
+    fields: record({ nowNs: long<WallNs>(), job, key: later(text()) }),
+    level: release013Level,
+    purpose: 'change',
+    audit: ({ job: name }) => ({ action: 'job_run', about: name }),
+    apply: applyHurryRetries,
   }),
   markDone: command({
     code: 213,

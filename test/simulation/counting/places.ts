@@ -79,6 +79,8 @@ export const countedCommands: readonly Command['type'][] = [
   'assign',
   'cancelPlannedRun',
   'cancelPlannedRuns',
+  'cancelPrefix',
+  'hurryRetries',
   'skipNextRun',
   'resumeJob',
   'backfill',

@@ -1,3 +1,4 @@
+import { planStates } from '../../../src/state/runs/planned/plan-state.ts';
 import { timeText } from '../actions/harness/starts.ts';
 import { HOOK, PING } from './sizes.ts';
 
@@ -71,6 +72,7 @@ export const reads: readonly Probe[] = [
   'GET /v1/jobs/work/planned-runs?_end=5',
   `GET /v1/jobs/work/planned-runs?_end=5&from=${midnight}`,
   'GET /v1/jobs/work/planned-runs?_end=5&prefix=fails',
+  ...[...planStates, 'all'].map((phase): Probe => `GET /v1/jobs/work/planned-runs?_end=5&phase=${phase}`),
   'GET /v1/jobs/work/planned-counts',
   'GET /v1/jobs/work/executions',
   `GET ${attempt}?run`,
@@ -159,6 +161,7 @@ export const changes: readonly Probe[] = [
   'GET /v1/jobs/work/planned-runs/one',
   'DELETE /v1/jobs/work/planned-runs/one',
   'DELETE /v1/jobs/work/planned-runs?prefix=fails-too',
+  'POST /v1/jobs/work/planned-retries {"key":"fails-1"}',
   'POST /v1/jobs/work/skip',
   'DELETE /v1/jobs/work/skip',
   'POST /v1/jobs/work/resume',
@@ -221,6 +224,9 @@ export const changes: readonly Probe[] = [
   'GET /v1/deleted-jobs',
   'GET /v1/deleted-jobs/work',
   'POST /v1/jobs/work/changes/latest/undo',
+  // The prefixes cover up to a third of the planned runs.
+  ...['fails', 'hangs', 'succeeds'].map((outcome): Probe => `DELETE /v1/jobs/work/planned-runs?prefix=${outcome}-2`),
+  'POST /v1/jobs/work/planned-retries {}',
   'POST /v1/jobs/work/stop {"all":true}',
   'POST /v1/jobs/work/toggle',
   'POST /v1/not-repeated-runs/dismiss {"selector":{}}',

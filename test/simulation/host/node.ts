@@ -11,6 +11,7 @@ import type { HostEvent } from '../../../src/runtime/platform.ts';
 import { MAIN, type Placement, type PlacementKind, placeActors } from '../../../src/runtime/router.ts';
 import { Supervisor } from '../../../src/runtime/supervisor.ts';
 import type { AskOutcome, Ref, Replies } from '../../../src/runtime/types.ts';
+import { refusedEventError } from '../../../src/state/runs/planned/plan-ledger.ts';
 import type { Simulation } from './simulation.ts';
 import { SimulatedDisk } from './store.ts';
 import type { SimulationTable } from './table.ts';
@@ -270,12 +271,13 @@ export class SimulatedNode {
     return thread;
   }
 
-  /** Unaccounted work fails each simulation. The error is thrown outside the actor, which would only be restarted. */
+  /** Lines that report a bug fail each simulation. The error is thrown outside the actor, which would only be restarted. */
   #log(line: LogLine): void {
     this.logLines.push(line);
-    if (line.message !== unaccountedWarning || this.#simulation.options.dropsWork) return;
+    const isUnaccounted = line.message === unaccountedWarning && !this.#simulation.options.dropsWork;
+    if (!isUnaccounted && line.message !== refusedEventError) return;
     this.#simulation.after(0, () => {
-      throw new Error(`${this.name} has found unaccounted work: ${JSON.stringify(line.fields)}`);
+      throw new Error(`${this.name} has logged: ${line.message}: ${JSON.stringify(line.fields)}`);
     });
   }
 

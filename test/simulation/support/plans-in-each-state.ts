@@ -1,8 +1,11 @@
 import { epoch, jobName, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
-import { finishItem, StateHarness, submitted } from '../../support/state/state-harness.ts';
+import { stepOfListed } from '../../../src/state/reruns/listed-step.ts';
+import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { finishItem, StateHarness, submitted, T0 } from '../../support/state/state-harness.ts';
 import type { Entries } from './replica.ts';
 
 /** More are due than a job can open, so that the last ones wait in their own records. */
@@ -19,6 +22,8 @@ export const unsentKeys = [
   ...Array.from({ length: DUE_RUNS }, (_, at) => `due-${at}`),
 ];
 export const undoneKeys = ['failed-1', 'failed-2'];
+/** A rerun is calling the first one, and hasn't reached the second. */
+export const repeatedKeys = ['again-1', 'again-2'];
 
 /** Returns a log of the previous release after which a job has planned runs in each state, also one that is running. */
 export function logWithPlansInEachState(): Entries {
@@ -45,6 +50,9 @@ export function logWithPlansInEachState(): Entries {
   };
   const start = (id: string): void => {
     open([id]);
+    assign();
+  };
+  const assign = (): void => {
     const due = state.reader.list('work').filter(({ attempt }) => attempt === 1);
     const items = due.map(({ job, stamp }) => ({ job, stamp, targets: [{ node, epoch: epoch(1) }] }));
     apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
@@ -60,10 +68,15 @@ export function logWithPlansInEachState(): Entries {
   apply({ type: 'adoptRules', level: oldestLevel });
   save(0);
   send('sent', 'success');
-  for (const id of undoneKeys) send(id, 'failed');
+  for (const id of [...undoneKeys, ...repeatedKeys]) send(id, 'failed');
   save(1);
   for (const id of unsentKeys.filter((key) => key.startsWith('asleep'))) send(id, 'failed');
   start('running');
+  const repeated = unrepeatedRuns(state.reader, remind).filter(({ purpose }) => purpose.key?.startsWith('again'));
+  const steps = repeated.map((listed) => ({ ...stepOfListed(listed), after: [] }));
+  const request = { fromMs: T0, toMs: T0, causes: [], selector: everyJob, skipsRecovered: false };
+  apply({ type: 'startRerun', nowNs: wallNsOf(state.nowMs), plan: 'x', who: 'ann', request, atOnce: 1, steps });
+  assign();
   plan('later', HOUR_MS);
   apply({ type: 'cancelPlannedRun', ...plan('cancelled', HOUR_MS) });
   open(unsentKeys.filter((key) => key.startsWith('due')));

@@ -104,7 +104,7 @@ const silentSocket: WebSocketPort = {
  * when the test ends them, for example with `runToEnd`.
  */
 export class ApiHarness {
-  readonly state = new StateHarness();
+  readonly state: StateHarness;
   readonly warnings: string[] = [];
   readonly counts = new Map<string, number>();
   /** Whether runs end as soon as a request waits for one. */
@@ -128,9 +128,7 @@ export class ApiHarness {
   #problemWatch: ProblemWatch | undefined;
   #problemReads = 0;
   readonly #jobTexts = new JobJsonCache();
-  readonly #listing = new JobListing(this.state.reader, () => {
-    this.#after(0, () => this.#listing.readNextSlice());
-  });
+  readonly #listing: JobListing;
   hasRoom = true;
   hasStoodStill = false;
   /** Called before each consistent read. Tests use it to apply changes that only other servers have received so far. */
@@ -182,8 +180,12 @@ export class ApiHarness {
   readonly stopping = new Set<() => void>();
   readonly waiting = new Map<Stamp, (outcome: Result<Stamp>) => void>();
 
-  constructor(ui = true) {
-    this.state.nowMs = wallMs(Date.UTC(2026, 10, 21, 7, 5));
+  constructor(ui = true, state?: StateHarness) {
+    this.state = state ?? new StateHarness();
+    if (state === undefined) this.state.nowMs = wallMs(Date.UTC(2026, 10, 21, 7, 5));
+    this.#listing = new JobListing(this.state.reader, () => {
+      this.#after(0, () => this.#listing.readNextSlice());
+    });
     const calendars = new StoredCalendars(this.state.reader);
     const zonesOfCluster = new ZonesWithDefault(zones, () => this.state.reader.timezone());
     const rules = new ScheduleRules(zonesOfCluster, cronExtensions, calendars);

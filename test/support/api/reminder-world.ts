@@ -54,10 +54,10 @@ export class ReminderWorld {
   /** Lets time pass, and makes all calls that are due. A retry follows after an hour. */
   pass(ms: number): void {
     for (let running = this.start(ms); running.length > 0; running = this.start(1))
-      for (let at = 0; at < running.length; at += 100) this.#end(running.slice(at, at + 100));
+      for (let at = 0; at < running.length; at += 100) this.end(running.slice(at, at + 100));
   }
 
-  #end(attempts: readonly ExecutionRecord[]): void {
+  end(attempts: readonly ExecutionRecord[]): void {
     const { state } = this;
     state.nowMs = wallMs(state.nowMs + 1);
     const items = attempts.map((attempt) => {

@@ -2,11 +2,13 @@ import { Prng } from '../../../bench/support/prng.ts';
 import { epoch, jobName, monoMs, nodeName, type Stamp, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
-import { release012Level } from '../../../src/state/machine/command-levels.ts';
+import type { Change } from '../../../src/state/machine/changes.ts';
+import { release012Level, release013Level } from '../../../src/state/machine/command-levels.ts';
+import type { CommandResult } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
-import { repairing } from '../../../src/state/runs/launch/purposes.ts';
+import { isSameWork, repairing } from '../../../src/state/runs/launch/purposes.ts';
 import { readPlan } from '../../../src/state/runs/planned/find-plan.ts';
 import { SweepSteps } from '../../../src/state/runs/planned/sweep-steps.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
@@ -29,7 +31,7 @@ export class PlanHistory {
   /** The keys that were accepted, and those of them that have a cause to be settled. */
   readonly accepted = new Set<string>();
   readonly excused = new Set<string>();
-  afterCommand: (command: Command) => void = () => undefined;
+  afterCommand: (command: Command, result: CommandResult, changes: readonly Change[]) => void = () => undefined;
   readonly #random: Prng;
   readonly #level: number;
   readonly #settings: Partial<SubmittedJob>;
@@ -72,6 +74,7 @@ export class PlanHistory {
       this.#repair,
     ];
     const current = this.#level >= release012Level ? [this.#pause, this.#stopJob, this.#sweep, this.#restore] : [];
+    if (this.#level >= release013Level) current.push(this.#cancelPrefix, this.#hurryRetries, this.#sweep);
     for (let step = 0; step < steps; step += 1) {
       const minutes = this.#random.below(50) === 0 ? this.#pick(90, 1_500) : this.#pick(0, 0, 1);
       this.state.nowMs = wallMs(this.state.nowMs + minutes * MINUTE_MS + 1);
@@ -113,10 +116,12 @@ export class PlanHistory {
   #apply(command: Command, done: () => void = () => undefined): void {
     const origin = { node: NODE, actor: 'api', epoch: 1, sequence: this.entries.length + 1 };
     this.entries.push(encodeEntry(origin, command));
-    if (this.state.apply(command).type !== 'refused') done();
-    for (const change of this.state.changes.splice(0))
+    const result = this.state.apply(command);
+    if (result.type !== 'refused') done();
+    const changes = this.state.changes.splice(0);
+    for (const change of changes)
       if (change.type === 'launchBegan') this.#keys.set(change.runStamp, change.planKey ?? '');
-    this.afterCommand(command);
+    this.afterCommand(command, result, changes);
   }
 
   #save(fields: Partial<SubmittedJob>): void {
@@ -192,6 +197,18 @@ export class PlanHistory {
     this.#apply({ ...command, ...this.#by }, () => this.excused.add(id));
   }
 
+  #cancelPrefix(): void {
+    const prefix = this.#pick('k', 'k1');
+    this.#apply({ type: 'cancelPrefix', job: this.job, prefix, nowNs: this.#nowNs, ...this.#by }, () => {
+      for (const id of this.accepted) if (id.startsWith(prefix)) this.excused.add(id);
+    });
+  }
+
+  #hurryRetries(): void {
+    const key = this.#pick(undefined, this.#any(keys));
+    this.#apply({ type: 'hurryRetries', job: this.job, nowNs: this.#nowNs, ...(key && { key }) });
+  }
+
   #stop(): void {
     const run = this.#any(this.state.reader.openRuns(this.job));
     if (run !== undefined) this.#apply({ type: 'stopRun', job: this.job, runStamp: run.runStamp, nowNs: this.#nowNs });
@@ -212,7 +229,12 @@ export class PlanHistory {
 
   #repeat(): void {
     const { job } = this;
-    const steps = unrepeatedRuns(this.state.reader, job).map(
+    // Like the plan of a rerun, this leaves out the work that an earlier one is still repeating.
+    const open = this.state.reader.openRuns(job).flatMap(({ purpose }) => purpose ?? []);
+    const idle = unrepeatedRuns(this.state.reader, job).filter(
+      ({ purpose }) => !open.some((one) => isSameWork(one, purpose)),
+    );
+    const steps = idle.map(
       ({ atMs, purpose }) =>
         ({ job, scheduledAtMs: atMs, cause: 'failed', after: [], purpose: repairing(purpose) }) as const,
     );

@@ -29,6 +29,7 @@ import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import { stateWrites } from '../../../src/state/machine/state-writes.ts';
 import type { Measurements } from '../../../src/state/runs/attempts/execution-result.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
+import { refusedEventError } from '../../../src/state/runs/planned/plan-ledger.ts';
 import { upcomingPlans } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { ExecutionRecord, RunInput, RunSeries } from '../../../src/state/runs/records.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
@@ -111,6 +112,8 @@ export class StateHarness {
     const index = logIndex(this.#index);
     const before = this.changes.length;
     const result = applyCommand(this.#ledger, index, entry.origin, entry.command, this.changes);
+    const [refusal] = this.#ledger.runs.plans.takeRefusals();
+    if (refusal !== undefined) throw new Error(`${refusedEventError}: ${command.type} ${JSON.stringify(refusal)}`);
     // Throws an error if a change can't be sent to the other actors.
     encodeChanges(this.changes.slice(before), [{ index, end: this.changes.length - before }]);
     const writes = stateWrites(this.#ledger.drain(), index);

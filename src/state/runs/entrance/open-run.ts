@@ -14,6 +14,7 @@ import { checkRun } from '../launch/check-run.ts';
 import { defaultInput, isExclusive } from '../launch/launch-rules.ts';
 import { forPlan, forRequest, isPart, partOf, planKeyOf, wholeOf } from '../launch/purposes.ts';
 import { planOpened } from '../planned/plan-events.ts';
+import { repetitionBegan } from '../planned/plan-repetitions.ts';
 import { isPlanned } from '../planned/planned-record.ts';
 import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
@@ -227,6 +228,7 @@ function storeRun(
   const run = set.length === 0 ? plain : Object.assign(plain, Object.fromEntries(set));
   ledger.runs.add(run);
   if (isPlanned(run)) planOpened(ledger.runs, run);
+  else repetitionBegan(ledger, run);
   const counted = ledger.changeProgress(job, {
     openRuns: job.openRuns + 1,
     oldestOpenRun: job.openRuns === 0 ? runStamp : job.oldestOpenRun,

@@ -9,8 +9,10 @@ import { reusedKeyMessage } from '../launch/run-keys.ts';
 import type { PlannedRun } from '../records.ts';
 import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { cancelPlan } from './cancel-plan.ts';
+import { cancelAheadOfSweep, outsideCancellations } from './cancel-prefix.ts';
 import { planOfKey } from './find-plan.ts';
 import { isKeyFree, removeExpiredPlans } from './plan-expiry.ts';
+import { acceptsEvent } from './plan-state.ts';
 import {
   hasBegun,
   isEndedByOperator,
@@ -70,7 +72,8 @@ export const otherTimeMessage = 'this Idempotency-Key belongs to a run at anothe
 function storePlan(ledger: Ledger, holder: Plan | undefined, { run: given, timeText }: PlanRequest): CommandResult {
   const plain = { ...recordOfPlan(given, ledger.idOf(given.job)), ...runnableOf(ledger) };
   const run = timeText === undefined ? plain : { ...plain, plan: { ...plain.plan, timeText } };
-  if (!ledger.runs.plans.change(holder, 'plan', run)) return refused('planned_run_started', '');
+  if (!acceptsEvent(holder?.state ?? 'unknown', 'plan')) return refused('planned_run_started', '');
+  ledger.runs.plans.change(holder, 'plan', outsideCancellations(ledger, run));
   if (holder !== undefined) releaseKey(ledger, holder.run);
   removeExpiredPlans(ledger, wallMsOf(ledger.lastStampNs), EXPIRED_PER_PLAN);
   return DONE;
@@ -80,6 +83,7 @@ function storePlan(ledger: Ledger, holder: Plan | undefined, { run: given, timeT
 export function applySetPlannedRun(ledger: Ledger, request: PlanRequest, out: Change[]): CommandResult {
   const { reads } = ledger.runs;
   const { job, id } = request.run;
+  cancelAheadOfSweep(ledger, job, id, out);
   const holder = planOfKey(reads, job, id);
   const known = holder?.run;
   // Parameters that release 0.10 has stored keep their meaning when the run is moved.
@@ -92,7 +96,8 @@ export function applySetPlannedRun(ledger: Ledger, request: PlanRequest, out: Ch
   if (isEndedByOperator(holder.run) && isSameRequest(holder.run, request) && ledger.hasRules(release013Level))
     return DONE;
   if (!hasBegun(holder.run)) return storePlan(ledger, holder, { ...request, run });
-  if (isSameTime(holder.run, request) || !cancelPlan(ledger, holder, out)) return refused('planned_run_started', '');
+  if (isSameTime(holder.run, request) || !cancelPlan(ledger, holder, ledger.requester, out))
+    return refused('planned_run_started', '');
   return storePlan(ledger, planOfKey(reads, job, id), { ...request, run });
 }
 

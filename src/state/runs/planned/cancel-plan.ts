@@ -14,7 +14,7 @@ import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork, markRetryCancelled, repeatedBy } from '../waiting/drop-work.ts';
 import { findDue, hasJob, planOfKey, readOwn } from './find-plan.ts';
 import { redateCancellation } from './plan-expiry.ts';
-import { isEndedState, planTransitions } from './plan-state.ts';
+import { acceptsEvent, isEndedState } from './plan-state.ts';
 import {
   asOwnRecord,
   hasBegun,
@@ -35,10 +35,9 @@ export function applyCancelPlannedRun(
   const ofDeleted = jobId !== undefined ? readOwn(reads, { jobId, id: ref.id }) : undefined;
   const plan = ofDeleted ?? findDue(reads, ref) ?? planOfKey(reads, ref.job, ref.id);
   if (plan === undefined) return refused('planned_run_not_found', '');
-  return cancelPlan(ledger, plan, out) ? DONE : refused('planned_run_started', '');
+  return cancelPlan(ledger, plan, ledger.requester, out) ? DONE : refused('planned_run_started', '');
 }
 
-/** Cancels several runs. An attempt that is running goes on, but is the last one. */
 export function applyCancelPlannedRuns(
   ledger: Ledger,
   { job, ids }: { readonly job: JobName; readonly ids: readonly string[] },
@@ -46,50 +45,57 @@ export function applyCancelPlannedRuns(
 ): CommandResult {
   for (const id of ids) {
     const plan = planOfKey(ledger.runs.reads, job, id);
-    if (plan !== undefined && !cancelPlan(ledger, plan, out)) cancelAfterAttempt(ledger, plan, out);
+    if (plan !== undefined) cancelInAnyState(ledger, plan, ledger.requester, out);
   }
   return DONE;
 }
 
+/** An attempt that is running goes on, but is the last one. */
+export function cancelInAnyState(ledger: Ledger, plan: Plan, who: string, out: Change[]): void {
+  if (!cancelPlan(ledger, plan, who, out)) cancelAfterAttempt(ledger, plan, who, out);
+}
+
 /** Makes sure that no further attempt starts, not even through a rerun. Returns false if one is running or has succeeded. */
-export function cancelPlan(ledger: Ledger, plan: Plan, out: Change[]): boolean {
+export function cancelPlan(ledger: Ledger, plan: Plan, who: string, out: Change[]): boolean {
   const { run, state } = plan;
   if (isCancelled(run)) return true;
-  if (planTransitions[state].cancel === undefined || run.result === 'succeeded') return false;
+  if (!acceptsEvent(state, 'cancel') || run.result === 'succeeded') return false;
   const job = hasJob(ledger.runs.reads, run) ? ledger.job(run.job) : undefined;
-  if (!isEndedState(state) && (!hasBegun(run) || job === undefined)) return cancelUnopened(ledger, plan);
-  if (job === undefined) return cancelOfDeleted(ledger, plan);
+  if (!isEndedState(state) && (!hasBegun(run) || job === undefined)) return cancelUnopened(ledger, plan, who);
+  if (job === undefined) return cancelOfDeleted(ledger, plan, who);
   if (run.plan.retry !== undefined) reopenSleeper(ledger, plan, out);
   const open = openRunsFor(ledger, job, run);
   const waiting = waitingAttemptsOf(ledger, job.name, open);
   if (waiting.length < open.reduce((sum, { pending }) => sum + pending, 0)) return false;
-  for (const work of waiting) dropAttempt(ledger, work, out);
-  markCancelled(ledger, run, ledger.requester);
+  for (const work of waiting) dropAttempt(ledger, work, who, out);
+  markCancelled(ledger, run, who);
   return true;
 }
 
-function cancelUnopened(ledger: Ledger, plan: Plan): boolean {
+function cancelUnopened(ledger: Ledger, plan: Plan, who: string): boolean {
   const { run } = plan;
   const nowMs = ledger.nowMs;
-  ledger.runs.plans.change(plan, 'cancel', withoutStart(run, because('cancelled', ledger.requester), nowMs));
+  ledger.runs.plans.change(plan, 'cancel', withoutStart(run, because('cancelled', who), nowMs));
   redateCancellation(ledger.runs, run.plan, nowMs);
   return true;
 }
 
-function cancelOfDeleted(ledger: Ledger, plan: Plan): boolean {
+function cancelOfDeleted(ledger: Ledger, plan: Plan, who: string): boolean {
   takeUndoneOfDeleted(ledger.overlay, plan.run.plan.jobId, workOfPlan(plan.run));
-  return storeCancelled(ledger, plan, ledger.requester);
+  storeCancelled(ledger, plan, who);
+  return true;
 }
 
 /** If the running attempt fails, `reviewPlans` completes the cancellation. */
-function cancelAfterAttempt(ledger: Ledger, plan: Plan, out: Change[]): void {
+function cancelAfterAttempt(ledger: Ledger, plan: Plan, who: string, out: Change[]): void {
   const { run, home } = plan;
   const job = ledger.job(run.job);
   if (job === undefined || run.result === 'succeeded') return;
-  const marked = { ...run, plan: { ...run.plan, cancelledBy: ledger.requester } };
+  const marked = { ...run, plan: { ...run.plan, cancelledBy: who } };
   if (home === 'job') ledger.runs.put(marked);
   ledger.runs.plans.change(plan, 'annotate', marked, home);
-  for (const work of waitingAttemptsOf(ledger, job.name, openRunsFor(ledger, job, run))) dropAttempt(ledger, work, out);
+  for (const work of waitingAttemptsOf(ledger, job.name, openRunsFor(ledger, job, run)))
+    dropAttempt(ledger, work, who, out);
 }
 
 /** Returns the run itself while it is open, or else the runs of a rerun that repeat it. */
@@ -107,11 +113,11 @@ function waitingAttemptsOf(ledger: Ledger, job: JobName, runs: readonly Run[]): 
   return ledger.workOf(job).filter((work) => runs.some(({ runStamp }) => runStamp === work.runStamp));
 }
 
-function dropAttempt(ledger: Ledger, work: UnplacedWork, out: Change[]): void {
-  const { lastStampNs: nowNs, requester } = ledger;
+function dropAttempt(ledger: Ledger, work: UnplacedWork, who: string, out: Change[]): void {
+  const nowNs = ledger.lastStampNs;
   const failed = repeatedBy(ledger, work);
   if (failed !== undefined) markRetryCancelled(ledger, failed, 'request');
-  ledger.runs.change(work, (run) => ({ ...withStop(run, 'request'), reason: because('cancelled', requester) }));
+  ledger.runs.change(work, (run) => ({ ...withStop(run, 'request'), reason: because('cancelled', who) }));
   dropWork(ledger, work, null, nowNs, out);
   out.push({ type: 'workSetAside', stamp: work.stamp });
   settleRun(ledger, work, nowNs, out);
@@ -128,13 +134,9 @@ export function markCancelled(ledger: Ledger, run: PlannedRecord, who: string): 
   if (ended !== undefined) storeCancelled(ledger, ended, who);
 }
 
-function storeCancelled(ledger: Ledger, ended: Plan, who: string): boolean {
+function storeCancelled(ledger: Ledger, ended: Plan, who: string): void {
   const plan = { ...ended.run.plan, settledMs: ledger.nowMs };
-  return ledger.runs.plans.change(
-    ended,
-    'cancel',
-    asOwnRecord({ ...ended.run, plan, reason: because('cancelled', who) }),
-  );
+  ledger.runs.plans.change(ended, 'cancel', asOwnRecord({ ...ended.run, plan, reason: because('cancelled', who) }));
 }
 
 /**

@@ -85,6 +85,13 @@ export function planSettled(stores: PlanStores, job: JobName, work: RunPurpose, 
   if (before !== undefined) stores.plans.change(before, 'settle', asSettled(before.run, nowMs, doneBy));
 }
 
+/** Called after `planSettled`, if a person has dismissed the work. */
+export function planDismissed(stores: PlanStores, job: JobName, work: RunPurpose, endedBy: string): void {
+  const settled = endedPlanFor(stores, stores.reads.get('jobIds', job) ?? '', work);
+  if (settled !== undefined)
+    stores.plans.change(settled, 'annotate', { ...settled.run, plan: { ...settled.run.plan, endedBy } });
+}
+
 /** Called when an attempt has done work from the saved list of a deleted job. Release 0.11 keeps the earlier result. */
 export function planDoneAfterDeletion(
   stores: PlanStores,

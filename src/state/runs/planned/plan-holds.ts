@@ -14,7 +14,7 @@ import { allUndoneTotals, beforeTime } from '../unrepeated/undone-plans.ts';
 import { type Lists, shortLists } from '../unrepeated/unrepeated-reads.ts';
 import { countUpcoming, hasDuePlans } from './plan-lists.ts';
 import { isPlanned, type PlannedRecord, type PlanRef } from './planned-record.ts';
-import type { GivenUpRuns } from './records.ts';
+import type { GivenUpRuns, PlanSweep } from './records.ts';
 
 /*
  * What keeps the planned runs of a job from starting: a pause that holds them, or a sweep. A sweep lets an action on a
@@ -86,6 +86,14 @@ export function releasePlans(ledger: Ledger, job: JobName, given?: GivenUpRuns):
   ledger.runs.plans.isSweeping = true;
 }
 
+/** Begins a sweep that holds no runs back, or gives the job's current sweep more to do. */
+export function addToSweep(ledger: Ledger, job: JobName, task: Partial<PlanSweep>): void {
+  const sweeps = ledger.overlay.table('planSweeps');
+  const jobId = ledger.idOf(job);
+  sweeps.put(jobId, { job, action: 'unlist', steps: 0, ...sweeps.get(jobId), ...task });
+  ledger.runs.plans.isSweeping = true;
+}
+
 /** Ends the runs of a job that aren't open, and are due or sleep before a retry. Those for later stay. */
 export function stopDuePlans(ledger: Ledger, job: JobName, nowMs: WallMs): void {
   if (!hasDuePlans(ledger.runs.reads, job, nowMs)) return;
@@ -134,14 +142,12 @@ export function unlistPlansInSteps(
 ): Lists {
   const lists = shortLists(ledger.runs.reads, job);
   if (lists === 'all') return lists;
-  const sweeps = ledger.overlay.table('planSweeps');
-  const known = sweeps.get(ledger.idOf(job));
+  const known = ledger.runs.reads.get('planSweeps', ledger.idOf(job));
   const { forMs, id } =
     known?.unlists !== undefined && isEarlierWork(work, known.unlists.before) ? known.unlists.before : work;
   const sinceMs = Math.max(ledger.nowMs, wallMsOf(ledger.lastStampNs));
   const unlists = { after: beforeTime(0), before: { forMs, id }, sinceMs, reason, doneOn: doneOn() };
-  sweeps.put(ledger.idOf(job), { job, action: 'unlist', steps: 0, ...known, unlists });
-  ledger.runs.plans.isSweeping = true;
+  addToSweep(ledger, job, { unlists });
   return lists;
 }
 
@@ -149,25 +155,18 @@ export function unlistPlansInSteps(
 export function forgetNodeInSteps(ledger: Ledger, job: JobName, node: NodeName): Lists {
   const lists = shortLists(ledger.runs.reads, job);
   if (lists === 'all') return lists;
-  const sweeps = ledger.overlay.table('planSweeps');
-  const known = sweeps.get(ledger.idOf(job));
+  const known = ledger.runs.reads.get('planSweeps', ledger.idOf(job));
   const nodes = [...(known?.forgets?.nodes ?? []), node];
   const sinceMs = Math.max(ledger.nowMs, wallMsOf(ledger.lastStampNs));
   const forgets = { nodes, after: beforeTime(0), sinceMs };
-  sweeps.put(ledger.idOf(job), { job, action: 'unlist', steps: 0, ...known, forgets });
-  ledger.runs.plans.isSweeping = true;
+  addToSweep(ledger, job, { forgets });
   return lists;
 }
 
 /** Called when the cluster leaves the rules of release 0.11, whose children don't copy the results of their parents. */
 export function copyResultsInSteps(ledger: Ledger): void {
-  const sweeps = ledger.overlay.table('planSweeps');
-  for (const { job, withoutCopies } of allUndoneTotals(ledger.runs.reads)) {
-    if (withoutCopies === 0) continue;
-    const jobId = ledger.idOf(job);
-    sweeps.put(jobId, { job, action: 'unlist', steps: 0, ...sweeps.get(jobId), copiesAfter: beforeTime(0) });
-    ledger.runs.plans.isSweeping = true;
-  }
+  for (const { job, withoutCopies } of allUndoneTotals(ledger.runs.reads))
+    if (withoutCopies > 0) addToSweep(ledger, job, { copiesAfter: beforeTime(0) });
 }
 
 /** Until that sweep is complete, the parents of the job keep all of their runs. */

@@ -43,6 +43,9 @@ export const allBegun = 'begun\0';
 export const begunOfJob = (jobId: string): string => `${allBegun}${jobId}\0`;
 export const begunKey = ({ jobId, id }: PlanRef): string => `${begunOfJob(jobId)}${id}`;
 
+/** The entries of the keys that a rerun repeats. */
+export const repeatedOfJob = (jobId: string): string => `repeated\0${jobId}\0`;
+
 export function parseBegun(value: string): { readonly runStamp: Stamp; readonly state: PlanState } {
   const [digits = '', name] = value.split(' ');
   // Until the conversion has reached an entry, it only has the stamp.
@@ -83,7 +86,7 @@ export type IndexEntry = readonly [key: string, value: string];
 export function entriesOfPlan({ state, home, run }: Plan): readonly IndexEntry[] {
   const { plan, scheduledAtMs, runStamp } = run;
   if (home === 'job') return [[begunKey(plan), `${runStamp} ${state}`]];
-  if (isEndedState(state)) return [];
+  if (isEndedState(state)) return plan.repetition === undefined ? [] : [[repeatedOfJob(plan.jobId) + plan.id, '']];
   const timer = state === 'planned' ? planLists.due : planLists.retries;
   const next =
     state === 'queued'

@@ -12,16 +12,23 @@ import {
   planLists,
   sleepersKey,
 } from './plan-keys.ts';
-import { isEndedState, type PlanEvent, planTransitions } from './plan-state.ts';
+import { isEndedState, type KeyState, type PlanEvent, planTransitions } from './plan-state.ts';
 import { hasBegun, type Plan, type PlannedRecord, usualStateOf } from './planned-record.ts';
 
 /** These events give a run another end, or take it back. The others leave the time at which its expiry is checked. */
 const redatingEvents: ReadonlySet<PlanEvent> = new Set(['plan', 'succeed', 'fail', 'cancel']);
 
+export const refusedEventError = 'the state of a planned run has refused a change: report this as a bug';
+
+export type RefusedPlanEvent = Readonly<{ job: JobName; key: string; state: KeyState; event: PlanEvent }>;
+
 /** Writes planned runs and their indexes. The time that a change takes doesn't depend on their number. */
 export class PlanLedger {
   /** The keys whose runs or entries in the list of work that is not done have changed in the current command. */
   readonly unreviewed = new Map<string, { readonly job: JobName; readonly id: string; readonly work: WorkRef }>();
+
+  /** The events that states have refused although their callers relied on them. They are bugs, and the shell logs them. */
+  readonly #refusals: RefusedPlanEvent[] = [];
 
   /** Whether the current command does a step of the sweeps. */
   isSweeping = false;
@@ -37,11 +44,15 @@ export class PlanLedger {
 
   /**
    * The one writer of planned runs. Gives a key the state that follows from the event, and `run` as its record. If that is
-   * among the runs of its job, the caller stores it. Returns false, and changes nothing, if the state refuses the event.
+   * among the runs of its job, the caller stores it. A caller that expects a refusal must ask `acceptsEvent` first.
    */
-  change(before: Plan | undefined, event: PlanEvent, run: PlannedRecord, home: Plan['home'] = 'own'): boolean {
-    const state = planTransitions[before?.state ?? 'unknown'][event];
-    if (state === undefined) return false;
+  change(before: Plan | undefined, event: PlanEvent, run: PlannedRecord, home: Plan['home'] = 'own'): void {
+    const known = before?.state ?? 'unknown';
+    const state = planTransitions[known][event];
+    if (state === undefined) {
+      this.#refusals.push({ job: run.job, key: run.plan.id, state: known, event });
+      return;
+    }
     const after = state === 'unknown' ? undefined : { state, home, run };
     if (after?.home === 'own') this.#runs.put(planKey(run.plan), withState(after));
     else if (before?.home === 'own') this.#runs.delete(planKey(run.plan));
@@ -49,10 +60,13 @@ export class PlanLedger {
     this.#count(run.plan.jobId, upcomingIn(after) - upcomingIn(before));
     this.#countMinutes(before, after);
     this.#countSleepers(run.plan.jobId, sleepersIn(after) - sleepersIn(before));
-    if (before !== undefined && !redatingEvents.has(event)) return true;
+    if (before !== undefined && !redatingEvents.has(event)) return;
     if (before !== undefined && isEndedState(before.state)) this.#index.delete(expiryKeyOf(before.run));
     if (after !== undefined && isEndedState(after.state)) this.awaitExpiry(expiryKeyOf(run));
-    return true;
+  }
+
+  takeRefusals(): readonly RefusedPlanEvent[] {
+    return this.#refusals.splice(0);
   }
 
   /** Adds an entry to one of the lists for expiry. Such an entry only causes a check, so it may outlive its run. */

@@ -6,7 +6,7 @@ import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
 import { findPlan, firstKeys, hasJob, readPlan } from './find-plan.ts';
 import { countSleepers, firstPlanDueMs } from './plan-counts.ts';
-import { begunOfJob, countKey, parseListKey, planLists, plansOfJob, sleepersKey } from './plan-keys.ts';
+import { begunOfJob, countKey, parseListKey, planLists, plansOfJob, repeatedOfJob, sleepersKey } from './plan-keys.ts';
 import { isPlanned, type PlannedRecord, sleepingAttemptOf } from './planned-record.ts';
 import type { PlanSweep } from './records.ts';
 
@@ -165,6 +165,11 @@ export function nextRetries(state: Reads, job: JobName, limit: number): readonly
 export const hasDuePlans = (state: Reads, job: JobName, nowMs: WallMs): boolean =>
   countSleepers(state, job) > 0 || firstPlanDueMs(state, state.get('jobIds', job) ?? '') <= nowMs;
 
+export function hasOpenPlansOf(state: Reads, job: JobName): boolean {
+  const jobId = state.get('jobIds', job) ?? '';
+  return [begunOfJob(jobId), repeatedOfJob(jobId)].some((list) => firstKeys(state, 'planIndex', list, 1).length > 0);
+}
+
 /** Returns the first sweeps that can go on, by the IDs of their jobs. That of a deleted job waits for the undo. */
 export function activeSweeps(state: Reads, limit: number): ReadonlyMap<string, PlanSweep> {
   const sweeps = new Map<string, PlanSweep>();
@@ -175,12 +180,14 @@ export function activeSweeps(state: Reads, limit: number): ReadonlyMap<string, P
   return sweeps;
 }
 
-/** Returns the first runs of a job whose keys begin with `prefix` and follow `after`, whatever their state is. */
-export function plansWithPrefix(
-  state: Reads,
-  job: JobName,
-  { prefix, after, limit }: { readonly prefix: string; readonly after: string; readonly limit: number },
-): readonly PlannedRecord[] {
+export interface KeyRange {
+  readonly prefix: string;
+  readonly after: string;
+  readonly limit: number;
+}
+
+/** Returns the first keys of a job that begin with `prefix` and follow `after`, whatever their state is. */
+export function keysWithPrefix(state: Reads, job: JobName, { prefix, after, limit }: KeyRange): readonly string[] {
   const jobId = state.get('jobIds', job) ?? '';
   const idsIn = (table: 'runs' | 'planIndex', list: string): readonly string[] => {
     const ids: string[] = [];
@@ -189,11 +196,11 @@ export function plansWithPrefix(
     return ids;
   };
   const ids = new Set([...idsIn('runs', plansOfJob(jobId)), ...idsIn('planIndex', begunOfJob(jobId))]);
-  return [...ids]
-    .sort()
-    .slice(0, limit)
-    .flatMap((id) => findPlan(state, job, id) ?? []);
+  return [...ids].sort().slice(0, limit);
 }
+
+export const plansWithPrefix = (state: Reads, job: JobName, range: KeyRange): readonly PlannedRecord[] =>
+  keysWithPrefix(state, job, range).flatMap((id) => findPlan(state, job, id) ?? []);
 
 /** Returns the first of these runs. Reads at most `runLimits.listedLaunches` of them. */
 export function upcomingPlans(state: Reads, { job, fromMs, limit, isWanted }: PlanQuery): readonly PlannedRecord[] {

@@ -5,6 +5,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { planKeyOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
+import { repetitionRetries } from './plan-repetitions.ts';
 import { planOnlyAwaiting, setAside } from './sleeping-retries.ts';
 
 /*
@@ -30,7 +31,9 @@ export function retryWaits(ledger: Ledger, retry: UnplacedWork, nowNs: WallNs, o
   const job = ledger.job(retry.job);
   if (job === undefined) return;
   const retried = ledger.runs.open(retry);
-  if (retried !== undefined && planKeyOf(retried) !== undefined) ledger.reruns.releasePlace(retried, nowNs);
+  if (retried === undefined || planKeyOf(retried) === undefined) return;
+  ledger.reruns.releasePlace(retried, nowNs);
+  repetitionRetries(ledger, retried);
   const plan = retry.dueAtMs - wallMsOf(nowNs) > SHORTEST_SLEEP_MS ? planOnlyAwaiting(ledger, retry) : undefined;
   if (plan !== undefined) setAside(ledger, plan, retry, out);
 }

@@ -3,7 +3,7 @@
  * - `queued`: it is open, and waits for a pool, an absent node, or its turn among the runs of other jobs.
  * - `running`: an attempt is running.
  * - `retrying`: an attempt has failed, and the next one hasn't started.
- * - `not_done`: its work is listed. It keeps this state while a rerun repeats it.
+ * - `not_done`: its work is listed. It keeps this state while a rerun repeats it, and users see the phase of that run.
  * - `settled`: it has succeeded, or a person, its application or `latest_only` has decided that it needn't.
  */
 export const planStates = ['planned', 'queued', 'running', 'retrying', 'not_done', 'settled'] as const;
@@ -80,5 +80,7 @@ export const planTransitions: Readonly<Record<KeyState, Readonly<Partial<Record<
     erase: 'unknown',
   },
 };
+
+export const acceptsEvent = (state: KeyState, event: PlanEvent): boolean => planTransitions[state][event] !== undefined;
 
 export const isEndedState = (state: PlanState): boolean => state === 'not_done' || state === 'settled';

@@ -2,11 +2,9 @@ import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
-import type { RunPlan } from './records.ts';
+import type { RunPlan, Tries } from './records.ts';
 
 /* The key of a planned run outlives its attempts, so its record says how many there were, and how the last one failed. */
-
-type Tries = NonNullable<RunPlan['tries']>;
 
 /** `known`: what the record says so far. Retention may have deleted some of the attempts. */
 export function triesOf(attempts: readonly ExecutionRecord[], known: Tries | undefined): Tries | undefined {
@@ -20,10 +18,26 @@ export function triesOf(attempts: readonly ExecutionRecord[], known: Tries | und
   return { count, ...(failure && { failure }) };
 }
 
+/** A repetition counts its attempts anew. The earlier failure stays until it has one of its own. */
+export function triesOfRepetition(attempts: readonly ExecutionRecord[], plan: RunPlan): Tries | undefined {
+  const own = plan.repetition?.tries;
+  if (attempts.length === 0) return own ?? plan.tries;
+  return triesOf(attempts, own ?? { ...plan.tries, count: 0 });
+}
+
+/** Undefined unless a person has stopped the run. */
+export function stopperOf({ requester }: Ledger, run: Run, attempts: readonly ExecutionRecord[]): string | undefined {
+  if (run.reason?.code === 'run_stopped') return run.reason.values[0];
+  if (run.stop !== 'request' || run.result === 'succeeded') return undefined;
+  return attempts.findLast(({ stoppedBy }) => stoppedBy !== undefined)?.stoppedBy ?? requester;
+}
+
 /** Called before a run ends or sleeps. Other runs than planned ones stay as they are. */
 export function withTries<Some extends Run>(ledger: Ledger, run: Some): Some {
   const { plan } = run;
   if (plan === undefined || !ledger.hasRules(release013Level)) return run;
-  const tries = triesOf(ledger.runs.executionsOf(run), plan.tries);
-  return tries === undefined ? run : { ...run, plan: { ...plan, tries } };
+  const attempts = ledger.runs.executionsOf(run);
+  const tries = triesOf(attempts, plan.tries);
+  const endedBy = plan.endedBy ?? stopperOf(ledger, run, attempts);
+  return { ...run, plan: { ...plan, ...(tries && { tries }), ...(endedBy !== undefined && { endedBy }) } };
 }

@@ -16,6 +16,13 @@ import { endingCodes } from '../attempts/endings.ts';
 import { reasonShape } from '../reasons/reasons.ts';
 import { planStates } from './plan-state.ts';
 
+/** The number of a run's attempts, and the last failure among them. */
+const tries = record({
+  count: count(),
+  failure: later(record({ code: oneOf(...endingCodes), value: text(), error: text(), line: text() })),
+});
+export type Tries = Static<typeof tries>;
+
 /** What only a run has that a user has requested for a later time. */
 export const runPlan = record({
   /** The client's `Idempotency-Key`, or a random text. */
@@ -48,13 +55,14 @@ export const runPlan = record({
   cancelledBy: later(text()),
   /** When a run that may be not done was restored from a backup. */
   restoredMs: later(amount<WallMs>()),
-  /** The number of its attempts, and the last failure among them, as of its end or of its latest sleep. */
-  tries: later(
-    record({
-      count: count(),
-      failure: later(record({ code: oneOf(...endingCodes), value: text(), error: text(), line: text() })),
-    }),
-  ),
+  /** As of its latest sleep, its end, or the end of its latest repetition. */
+  tries: later(tries),
+  /** Who has stopped or dismissed the run. */
+  endedBy: later(text()),
+  /** Only while a rerun repeats it: that run, and its attempts as of its latest retry. */
+  repetition: later(record({ runStamp: long<Stamp>(), tries: later(tries) })),
+  /** Set if it was planned while a sweep cancelled its prefix: the stamp of that cancellation. */
+  plannedAfter: later(long<Stamp>()),
 });
 export type RunPlan = Static<typeof runPlan>;
 
@@ -66,6 +74,10 @@ const givenUpRuns = record({ reason: reasonShape, dueUntilMs: amount(), retriesU
 export type GivenUpRuns = Static<typeof givenUpRuns>;
 
 const listPosition = record({ forMs: amount<WallMs>(), id: text() });
+
+/** The keys with this prefix that follow `after` are cancelled, if they were planned before `stamp` was allotted. */
+const cancellation = record({ prefix: text(), after: text(), by: text(), stamp: long<Stamp>() });
+export type Cancellation = Static<typeof cancellation>;
 
 /** An action on any number of a job's planned runs, which takes several commands. */
 export const planSweep = record({
@@ -92,5 +104,8 @@ export const planSweep = record({
   forgets: later(record({ nodes: listOf(text<NodeName>()), after: listPosition, sinceMs: amount() })),
   /** The listed work after this may still lack its copies of the results of parents. */
   copiesAfter: later(listPosition),
+  cancels: later(listOf(cancellation)),
+  /** The sleeping retries that follow `after` in their list become due at `atMs`, if they are older than `stamp`. */
+  wakes: later(record({ after: text(), atMs: amount<WallMs>(), stamp: long<Stamp>() })),
 });
 export type PlanSweep = Static<typeof planSweep>;

@@ -6,6 +6,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import type { PlanLaunch } from '../command-fields.ts';
 import { enterRun } from '../entrance/enter-run.ts';
+import { cancelAheadOfSweep } from './cancel-prefix.ts';
 import { findDue, hasJob } from './find-plan.ts';
 import { checkDeletion, holdPlans } from './plan-holds.ts';
 import { isQueueFull } from './plan-queue.ts';
@@ -26,8 +27,12 @@ export function applyStartPlannedRuns(ledger: Ledger, { nowNs, runs }: DuePlans,
   for (const launch of runs) {
     const plan = findDue(reads, launch);
     if (plan === undefined) continue;
-    if (!hasJob(reads, plan.run)) checkDeletion(ledger, plan.run);
-    else if (mayStartPlans(ledger, launch.job)) startPlan(ledger, plan, nowNs, out, launch);
+    if (!hasJob(reads, plan.run)) {
+      checkDeletion(ledger, plan.run);
+      continue;
+    }
+    const isCancelled = cancelAheadOfSweep(ledger, launch.job, launch.id, out);
+    if (!isCancelled && mayStartPlans(ledger, launch.job)) startPlan(ledger, plan, nowNs, out, launch);
   }
   return DONE;
 }

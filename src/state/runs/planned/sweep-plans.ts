@@ -1,5 +1,6 @@
 import { type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
@@ -8,7 +9,8 @@ import { settleRun } from '../entrance/enter-run.ts';
 import { turnAwayPlan } from '../entrance/turn-away.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isEarlierWork } from '../launch/purposes.ts';
-import type { UnplacedWork } from '../records.ts';
+import type { Reason } from '../reasons/reasons.ts';
+import type { Run, UnplacedWork } from '../records.ts';
 import { withStop } from '../results/run-results.ts';
 import { owingNodes } from '../unrepeated/each-node.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
@@ -16,7 +18,9 @@ import { forgetNodes, settle } from '../unrepeated/settle-work.ts';
 import { firstUndonePlans, replaceUndonePlan, takeUndoneOfDeleted } from '../unrepeated/undone-plans.ts';
 import { takeUnrepeated } from '../unrepeated/unrepeated-ledger.ts';
 import { dropWork } from '../waiting/drop-work.ts';
+import { cancelNextKeys } from './cancel-prefix.ts';
 import { firstKeys, readOwn } from './find-plan.ts';
+import { hurryNextSleepers } from './hurry-retries.ts';
 import { removeExpiredPlans } from './plan-expiry.ts';
 import { canHoldAttempt, holdPlans } from './plan-holds.ts';
 import { expiryKeyOf, parseListKey, planLists, renamedKey } from './plan-keys.ts';
@@ -51,15 +55,15 @@ export function continueSweeps(ledger: Ledger, nowNs: WallNs, out: Change[]): vo
   let left: number = limits.plansPerSweep;
   for (const [jobId, sweep] of activeSweeps(ledger.runs.reads, left / COST_OF_RELEASE)) {
     const step = { jobId, sweep, most: left, nowNs };
-    left -= sweep.action === 'erase' ? erase(ledger, step) : giveUp(ledger, step, out);
-    const unlisted = unlist(ledger, { ...step, most: left });
-    left -= unlisted.examined;
-    const forgotten = forget(ledger, { ...step, sweep: unlisted.sweep, most: left });
-    left -= forgotten.examined;
-    const copied = copyResults(ledger, { ...step, sweep: forgotten.sweep, most: left });
-    left -= copied.examined;
+    let rest = sweep;
+    for (const task of [cancel, endRuns, wake, unlist, forget, copyResults]) {
+      const { sweep: advanced, examined } = task(ledger, { ...step, sweep: rest, most: left }, out);
+      rest = advanced;
+      left -= examined;
+      if (left <= 0) break;
+    }
     if (left <= 0) {
-      sweeps.put(jobId, { ...copied.sweep, steps: sweep.steps + 1 });
+      sweeps.put(jobId, { ...rest, steps: sweep.steps + 1 });
       return;
     }
     sweeps.delete(jobId);
@@ -89,10 +93,27 @@ function erase(ledger: Ledger, { jobId, most }: Step): number {
   return orphans.length + listed.length;
 }
 
-/** A sweep with its new position in the list of what is not done. */
+/** A sweep with the new position of one of its tasks. */
 interface Examined {
   readonly sweep: PlanSweep;
   readonly examined: number;
+}
+
+function endRuns(ledger: Ledger, step: Step, out: Change[]): Examined {
+  const { sweep } = step;
+  return { sweep, examined: sweep.action === 'erase' ? erase(ledger, step) : giveUp(ledger, step, out) };
+}
+
+function cancel(ledger: Ledger, { sweep, most }: Step, out: Change[]): Examined {
+  if (sweep.cancels === undefined) return { sweep, examined: 0 };
+  const { cancels, examined } = cancelNextKeys(ledger, sweep, most, out);
+  return { sweep: { ...sweep, cancels }, examined };
+}
+
+function wake(ledger: Ledger, { jobId, sweep, most }: Step): Examined {
+  if (sweep.wakes === undefined) return { sweep, examined: 0 };
+  const { after, examined } = hurryNextSleepers(ledger, jobId, sweep.wakes, most);
+  return { sweep: { ...sweep, wakes: { ...sweep.wakes, after } }, examined };
 }
 
 function unlist(ledger: Ledger, { sweep, most }: Step): Examined {
@@ -148,7 +169,7 @@ function giveUp(ledger: Ledger, { jobId, sweep: { job, givesUp }, most, nowNs }:
       .filter(({ atMs }) => atMs <= untilMs);
   const drop = (work: UnplacedWork): void => {
     if (ledger.work(job, work.stamp) === undefined) return;
-    if (reason.code === 'run_stopped') ledger.runs.change(work, (run) => withStop(run, 'request'));
+    if (reason.code === 'run_stopped') ledger.runs.change(work, (run) => withStopper(ledger, run, reason));
     dropWork(ledger, work, isFirstAttempt(work.reason) ? reason : null, nowNs, out);
     settleRun(ledger, work, nowNs, out);
   };
@@ -161,6 +182,13 @@ function giveUp(ledger: Ledger, { jobId, sweep: { job, givesUp }, most, nowNs }:
     else turnAwayPlan(ledger, plan.run, reason, wallMsOf(nowNs), out);
   }
   return open.length + others.length;
+}
+
+/** Later steps of a sweep have no requester, so the run must name the person who has stopped it. */
+function withStopper(ledger: Ledger, run: Run, { values: [endedBy = ''] }: Reason): Run {
+  const stopped = withStop(run, 'request');
+  if (run.plan === undefined || !ledger.hasRules(release013Level)) return stopped;
+  return { ...stopped, plan: { ...run.plan, endedBy } };
 }
 
 function release(ledger: Ledger, { jobId, sweep, nowNs }: Step, out: Change[]): void {

@@ -1,6 +1,7 @@
 import type { WallMs } from '../../../common/units.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { planEnded } from '../planned/plan-events.ts';
+import { repetitionEnded } from '../planned/plan-repetitions.ts';
 import { withTries } from '../planned/plan-tries.ts';
 import type { EndedRun, ExecutionRecord, Run } from '../records.ts';
 import { hasSucceeded, lastAttempts, reasonOfParts, withResult } from './run-results.ts';
@@ -11,6 +12,7 @@ export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: Execution
   const counted = withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open)), late);
   const run = withTries(ledger, withResult(counted, atMs));
   planEnded(ledger.runs, run);
+  repetitionEnded(ledger, run);
   runs.put(run);
   return run;
 }

@@ -6,7 +6,7 @@ import { awaySinceMsOf } from '../../nodes/away-since.ts';
 import { childrenOf } from '../chains/after.ts';
 import { partsEnded } from '../chains/partly-done-steps.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../launch/purposes.ts';
-import { planSettled } from '../planned/plan-events.ts';
+import { planDismissed, planSettled } from '../planned/plan-events.ts';
 import { forgetNodeInSteps, unlistPlansInSteps } from '../planned/plan-holds.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { EndedRun, RunInput, RunPurpose, WorkRef } from '../records.ts';
@@ -32,6 +32,8 @@ export function settle(ledger: Ledger, name: JobName, runs: readonly UnrepeatedR
     const taken = takeUnrepeated(ledger, name, purpose);
     if (taken === undefined) ledger.quarantine(name, 'some work that is not done is not counted');
     planSettled(ledger.runs, name, purpose, ledger.nowMs);
+    if (reason.code === 'dismissed' && ledger.hasRules(release013Level))
+      planDismissed(ledger.runs, name, purpose, reason.values[0] ?? '');
   }
   const times = runs.map(({ atMs }) => atMs).sort((a, b) => a - b);
   const range = { firstMs: times[0] ?? wallMs(0), lastMs: times.at(-1) ?? wallMs(0), count: times.length };

@@ -21,6 +21,7 @@ import {
   missingNodeReason,
 } from '../launch/launch-rules.ts';
 import { planKeyOf } from '../launch/purposes.ts';
+import { cancelAttemptAheadOfSweep } from '../planned/cancel-prefix.ts';
 import { holdPlannedAttempt } from '../planned/plan-holds.ts';
 import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
@@ -45,7 +46,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       dropUnplaced(ledger, work, because('rolled_back'), command.nowNs, out);
       continue;
     }
-    if (holdPlannedAttempt(ledger, job, work)) continue;
+    if (cancelAttemptAheadOfSweep(ledger, work, out) || holdPlannedAttempt(ledger, job, work)) continue;
     if (item.refusingHost !== undefined) {
       missForHost(ledger, work, item.refusingHost, command.nowNs, out);
       continue;

@@ -58,6 +58,7 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
   'PUT /v1/jobs/:job/planned-runs/:run': 'planned runs',
   'DELETE /v1/jobs/:job/planned-runs/:run': onlyFor('planned runs'),
   'DELETE /v1/jobs/:job/planned-runs': onlyFor('planned runs'),
+  'POST /v1/jobs/:job/planned-retries': onlyFor('planned runs'),
   'POST /v1/jobs/:job/done': onlyFor('a step of a chain'),
   'POST /v1/jobs/:job/resume': 'resume after failures',
   'POST /v1/jobs/:job/skip': 'skip',

@@ -1,5 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { jobName } from '../../../../../src/common/units.ts';
+import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';
+import { startDuePlans } from '../../../../support/state/due-plans.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -69,16 +72,16 @@ describe('an identical request', () => {
 });
 
 describe('a cancellation', () => {
-  it('covers all keys with a prefix, although the response only has the first page', () => {
+  it('by prefix starts none of the keys that its sweep has yet to reach, and spares later ones', () => {
     const world = new ReminderWorld();
-    const runs = Array.from({ length: 1_005 }, (_, at) => ({ key: `z:${at}`, at: '1m' }));
-    for (const part of [runs.slice(0, 1_000), runs.slice(1_000)])
-      world.ask('PUT', `${plansPath}?create`, { runs: part });
+    const runs = Array.from({ length: 1_000 }, (_, at) => ({ key: `z:${at}`, at: 'now', params: { text: 'old' } }));
+    world.ask('PUT', `${plansPath}?create`, { runs });
     world.put('other');
-    const [, page] = world.ask('DELETE', `${plansPath}?prefix=z:`);
+    expect(world.api.request('DELETE', `${plansPath}?prefix=z:`)).toBeNull();
+    for (const key of ['z:999', 'z:new']) world.put(key);
     world.pass(MINUTE_MS);
-    expect([page.length, world.called]).toEqual([1_000, ['other']]);
-    expect(world.ask('DELETE', `${plansPath}?prefix=z:&after=${page.at(-1).cursor}`)[1]).toHaveLength(5);
+    expect(world.called.sort()).toEqual(['other', 'z:999', 'z:new']);
+    expect(world.read('z:998')).toMatchObject({ state: 'cancelled', phase: 'settled' });
   });
 
   it('makes a running attempt the last one', () => {
@@ -113,4 +116,83 @@ it('a pause that holds planned runs also holds their reruns', () => {
   world.ask('DELETE', `/v1/schedule-pauses/${id}`);
   world.pass(MINUTE_MS);
   expect(world.delivered).toEqual(['ann', 'bob']);
+});
+
+it('the record of a key follows its repetition, and says who has ended it', () => {
+  const world = new ReminderWorld({ retries: 1, retention: { count: 1, age: null } });
+  world.fails = (text) => text === 'ann';
+  world.put('ann');
+  for (const ms of [MINUTE_MS, HOUR_MS]) world.pass(ms);
+  const first = world.read('ann');
+  world.rerun();
+  expect(world.read('ann')).toMatchObject({ phase: 'queued', at: first.at });
+  world.start(1);
+  expect(world.read('ann')).toMatchObject({ phase: 'running', attempts: 1, last_error: first.last_error });
+  expect(world.read('ann').run).not.toBe(first.run);
+  for (let at = 0; at < 5; at += 1) world.put(`other-${at}`);
+  world.pass(MINUTE_MS);
+  expect(world.read('ann')).toMatchObject({ phase: 'retrying', attempts: 1, next_attempt_at: expect.any(String) });
+  expect([keysIn(world, 'phase=retrying'), keysIn(world, 'phase=not_done')]).toEqual([['ann'], []]);
+  expect(world.ask('GET', '/v1/jobs/remind/planned-counts')[1]).toMatchObject({ waiting: 1, retrying: 1 });
+  world.pass(HOUR_MS);
+  expect(world.read('ann')).toMatchObject({ phase: 'not_done', attempts: 2 });
+  expect(world.read('ann').ended_by).toBeUndefined();
+  const [listed] = unrepeatedRuns(world.state.reader, jobName('remind'));
+  const items = [{ job: jobName('remind'), works: listed ? [listed.purpose] : [], includesCounted: false }];
+  const { nowMs } = world.state;
+  world.state.apply({ type: 'dismiss', items, nowMs, by: { who: 'support', from: '', atMs: nowMs } });
+  expect(world.read('ann')).toMatchObject({ phase: 'settled', ended_by: 'support' });
+});
+
+describe('retrying now', () => {
+  const retryNow = (world: ReminderWorld, body = {}) => world.ask('POST', '/v1/jobs/remind/planned-retries', body)[1];
+
+  it('starts each sleeping retry once, even if it fails again during the sweep', () => {
+    const world = new ReminderWorld({ retries: 5 });
+    world.fails = () => true;
+    world.ask('PUT', `${plansPath}?create`, {
+      runs: Array.from({ length: 450 }, (_, at) => ({ key: `k${at}`, at: '1m' })),
+    });
+    world.pass(MINUTE_MS);
+    expect(retryNow(world)).toEqual({ retrying: 450, changed: true });
+    world.state.apply(startDuePlans(world.state.reader, world.state.nowMs) ?? expect.fail('the first step is due'));
+    world.state.assignAll();
+    world.end(world.state.running('remind'));
+    world.pass(MINUTE_MS);
+    expect(world.called).toHaveLength(900);
+  });
+
+  it('can be limited to one key, and includes repetitions', () => {
+    const world = new ReminderWorld({ retries: 1 });
+    world.fails = () => true;
+    for (const key of ['ann', 'bob']) world.put(key);
+    world.pass(MINUTE_MS);
+    expect(retryNow(world, { key: 'bob' })).toEqual({ retrying: 1, changed: true });
+    world.pass(1);
+    expect(retryNow(world, { key: 'bob' })).toEqual({ retrying: 0, changed: false });
+    world.rerun();
+    world.pass(1);
+    world.fails = () => false;
+    expect([world.called, retryNow(world).retrying]).toEqual([['ann', 'bob', 'bob', 'bob'], 2]);
+    world.pass(1);
+    expect(world.delivered.sort()).toEqual(['ann', 'bob']);
+  });
+});
+
+it('a list that was only partly stored gets 504, and an untouched one 503', () => {
+  const world = new ReminderWorld();
+  const { writes } = world.api.services;
+  const submit = writes.submit.bind(writes);
+  const runs = Array.from({ length: 300 }, (_, at) => ({ key: `k${at}`, at: '1m' }));
+  world.api.failNext = 'overloaded';
+  expect([world.ask('PUT', `${plansPath}?create`, { runs })[0], keysIn(world, 'phase=all')]).toEqual([503, []]);
+  vi.spyOn(writes, 'submit').mockImplementationOnce((command, done) =>
+    submit(command, (outcome) => {
+      world.api.failNext = 'overloaded';
+      done(outcome);
+    }),
+  );
+  const [status, { message }] = world.ask('PUT', `${plansPath}?create`, { runs });
+  expect([status, message]).toEqual([504, expect.stringContaining('only the first 200')]);
+  expect(keysIn(world, 'phase=all')).toHaveLength(200);
 });
