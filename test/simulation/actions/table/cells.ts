@@ -14,7 +14,7 @@ function exists(cell: Cell): boolean {
   const { phase } = cell;
   const action = actions[cell.action];
   const kind = kinds[cell.kind];
-  if (action.onlyIf?.(kind, phase) === false) return false;
+  if (action.onlyIf?.(kind, phase) === false || kind.phases?.includes(phase) === false) return false;
   if (phase === 'sleeping') return kind.runsElsewhere !== true;
   // An action only meets a later request if it lasts, and if the job is there to get the request.
   if (phase === 'upcoming' && kind.request !== undefined)

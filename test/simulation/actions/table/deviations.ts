@@ -19,13 +19,28 @@ export interface Deviation {
 
 const stops = ['stop', 'stop --waiting'] as const;
 const pauses = ['pause', 'pause --hold-planned', 'pause --on-resume skip', 'stop --waiting during a pause'] as const;
+const plannedRuns = ['planned runs', 'planned runs without a node', 'repeated planned runs'] as const;
 const manualRuns = ['a manual run', 'a manual run on all nodes', 'a manual run with per_node'] as const;
 
 /** The first one that names the state of a part applies. */
 export const deviations: readonly Deviation[] = [
   {
+    actions: ['dismiss'],
+    kinds: ['repeated planned runs'],
+    fates: { waiting: 'dropped', sleeping: 'dropped' },
+    page: 'api/reruns.md',
+    quote: 'A run is cancelled or dismissed before its turn | It counts as `cancelled`',
+  },
+  {
+    actions: ['delete'],
+    kinds: ['repeated planned runs'],
+    fates: { waiting: 'listed', sleeping: 'listed' },
+    page: 'api/reruns.md',
+    quote: 'A step is cancelled if its job was deleted or disabled in the meantime',
+  },
+  {
     actions: ['stop'],
-    kinds: ['planned runs'],
+    kinds: [...plannedRuns],
     phases: ['running'],
     fates: { waiting: 'done' },
     page: 'reference/stopped-runs.md',
@@ -40,14 +55,14 @@ export const deviations: readonly Deviation[] = [
   },
   {
     actions: stops,
-    kinds: ['a delivery', 'planned runs'],
+    kinds: ['a delivery', ...plannedRuns],
     fates: { waiting: 'listed', running: 'listed' },
     page: 'reference/stopped-runs.md',
     quote: 'A run that you stop is listed as not done if a webhook started it, if it is a planned run',
   },
   {
     actions: ['stop --waiting during a pause'],
-    kinds: ['a delivery', 'planned runs', 'a step of a chain'],
+    kinds: ['a delivery', ...plannedRuns, 'a step of a chain'],
     fates: { upcoming: 'listed' },
     page: 'guide/stop-a-job.md',
     quote: 'Webhook deliveries, planned runs and steps of a chain that you stop are listed as not done',
@@ -98,7 +113,7 @@ export const deviations: readonly Deviation[] = [
   },
   {
     actions: ['pause'],
-    kinds: ['planned runs'],
+    kinds: [...plannedRuns],
     fates: { upcoming: 'done', waiting: 'done' },
     page: 'reference/pauses.md',
     quote: 'A planned run, or its retry | It starts',
@@ -120,14 +135,14 @@ export const deviations: readonly Deviation[] = [
   },
   {
     actions: ['pause --hold-planned'],
-    kinds: ['planned runs'],
+    kinds: [...plannedRuns],
     fates: { sleeping: 'held' },
     page: 'reference/pauses.md',
     quote: 'A planned run, or its retry | It starts. With `--hold-planned` (`hold_planned`), it is accepted, and waits',
   },
   {
     actions: ['pause --on-resume skip'],
-    kinds: ['planned runs'],
+    kinds: [...plannedRuns],
     fates: { upcoming: 'listed', waiting: 'listed', sleeping: 'listed' },
     page: 'reference/pauses.md',
     quote: 'With `--on-resume skip`, they are listed as not done instead',
@@ -170,7 +185,7 @@ export const deviations: readonly Deviation[] = [
   },
   {
     actions: ['disable'],
-    kinds: ['planned runs'],
+    kinds: [...plannedRuns],
     fates: { upcoming: 'listed', waiting: 'listed' },
     page: 'reference/planned-runs.md',
     quote: 'The job is disabled | Planned runs that become due are listed as not done',
@@ -198,7 +213,7 @@ export const deviations: readonly Deviation[] = [
   },
   {
     actions: ['delete'],
-    kinds: ['planned runs'],
+    kinds: [...plannedRuns],
     fates: { upcoming: 'held', waiting: 'held', sleeping: 'held' },
     page: 'reference/planned-runs.md',
     quote: 'They wait. After an undone deletion, runs that are up to an hour late start',

@@ -63,7 +63,7 @@ export class Verdict {
     const latest = this.#startsOf(part, this.#seen.beforeAction).at(-1);
     if (latest?.end === 'success') return 'done';
     if (latest?.end === 'running') return 'running';
-    if (this.#isListed(part, this.#seen.beforeAction)) return 'not done';
+    if (this.#isListed(part, this.#seen.beforeAction) && this.#kind.isRepeated !== true) return 'not done';
     if (latest !== undefined) return 'sleeping';
     if (phase === 'upcoming') return 'upcoming';
     const steps = this.#kind.hasSteps ? (this.#kind.parts ?? whole).names : [];
@@ -134,7 +134,8 @@ export class Verdict {
       starts: this.#kind.runsElsewhere ? [] : startsBetween(beforeAction, afterAction),
       listed: countListed(afterAction),
       newlyListed: countListed(afterAction) - countListed(beforeAction) - this.#countMissedPings(),
-      hasPlannedRuns: this.#cell.kind === 'planned runs',
+      wasListed: this.#kind.isRepeated === true,
+      hasPlannedRuns: this.#kind.isPlanned === true,
       runsElsewhere: this.#kind.runsElsewhere === true,
     };
     const text = printed.map((one) => one.text).join('');
@@ -145,9 +146,9 @@ export class Verdict {
 
   /** No later run makes up for a planned one. So people are told if it is not done, except after their own stop. */
   #checkAlert(): void {
-    const { action, kind } = this.#cell;
+    const { action } = this.#cell;
     const isNews = this.#parts.some(({ state, fate }) => state !== 'not done' && fate === 'listed');
-    if (kind !== 'planned runs' || !isNews) return;
+    if (this.#kind.isPlanned !== true || this.#kind.isRepeated === true || !isNews) return;
     const isTold = this.#seen.afterAction.messages > this.#seen.beforeAction.messages;
     if (action.startsWith('stop')) this.#demand(!isTold, 'people are told of their own stop');
     else this.#demand(isTold, 'nobody is told');

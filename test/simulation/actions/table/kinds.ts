@@ -2,6 +2,7 @@ import type { Cluster, NotDone } from '../harness/cluster.ts';
 import { msOfTime, type Start, timeText } from '../harness/starts.ts';
 import { heartbeat } from './heartbeat.ts';
 import { type Kind, nodes, type Stage, URL_SECRET } from './stage.ts';
+import { times } from './terms.ts';
 
 const DAY_MS = 86_400_000;
 const onAllNodes = { tags: { kind: 'agent' } };
@@ -27,6 +28,21 @@ const keys = Array.from({ length: 115 }, (_, at) => `customer-${at}`);
 
 const plan = (cluster: Cluster, key: string, atMs: number) =>
   cluster.ask('PUT', `/v1/jobs/work/planned-runs/${key}?create`, { at: timeText(atMs), params: { order: key } });
+
+const fewKeys = keys.slice(0, 5);
+
+/** All keys have the same time. */
+const plannedRuns = (names: readonly string[]) =>
+  ({
+    keys: withParameter,
+    isPlanned: true,
+    parts: { names, ofStart: ({ key }) => key, ofListed: ({ params }) => [params?.order ?? ''] },
+    paramsOf: (key) => ({ order: key }),
+    prepare: async ({ cluster, dueMs, nextMs }) => {
+      for (const key of names) await plan(cluster, key, dueMs);
+      await plan(cluster, 'next', nextMs);
+    },
+  }) satisfies Kind;
 
 const pastNoons = [2.5, 1.5, 0.5].map((days) => timeText(-days * DAY_MS));
 
@@ -54,14 +70,33 @@ const columns = {
     request: ({ cluster }) =>
       cluster.request('POST', `/hooks/${URL_SECRET}`, order(), { 'idempotency-key': `push-${cluster.nowMs}` }),
   },
-  'planned runs': {
-    keys: withParameter,
-    poolSize: 10,
-    parts: { names: keys, ofStart: ({ key }) => key, ofListed: ({ params }) => [params?.order ?? ''] },
-    paramsOf: (key) => ({ order: key }),
-    prepare: async ({ cluster, dueMs, nextMs }) => {
-      for (const key of keys) await plan(cluster, key, dueMs);
+  'planned runs': { ...plannedRuns(keys), poolSize: 10 },
+  'planned runs without a node': {
+    ...plannedRuns(fewKeys),
+    poolSize: fewKeys.length,
+    phases: ['upcoming', 'waiting'],
+    prepare: async (stage) => {
+      const { cluster } = stage;
+      await cluster.ask('POST', '/v1/members/a1/cordon');
+      // A restore brings the cordon back.
+      for (const atMs of [times.releaseMs, times.undoMs + 1_000])
+        stage.at(atMs, () => cluster.request('DELETE', '/v1/members/a1/cordon'));
+      await plannedRuns(fewKeys).prepare(stage);
+    },
+  },
+  'repeated planned runs': {
+    ...plannedRuns(fewKeys),
+    poolSize: 2,
+    isRepeated: true,
+    phases: ['waiting', 'running', 'sleeping'],
+    dateOf: () => 0,
+    prepare: async (stage) => {
+      const { cluster, dueMs, nextMs } = stage;
+      await cluster.must('pause work --until 1h --hold-planned --on-resume skip');
+      for (const key of fewKeys) await plan(cluster, key, 0);
+      await cluster.must('resume work');
       await plan(cluster, 'next', nextMs);
+      stage.at(dueMs, () => cluster.must(`jobs rerun --not-done --at-once ${fewKeys.length} --run`));
     },
   },
   'a backfill': {

@@ -17,7 +17,7 @@ export const containing =
   (sentence: string): Check =>
   ({ text, isRefused }) => ({ [`it says "${sentence}"`]: !isRefused && text.includes(sentence) });
 
-export const ofStop: Check = ({ text, isRefused }, { parts, listed, hasPlannedRuns, runsElsewhere }) => {
+export const ofStop: Check = ({ text, isRefused }, { wasListed, parts, listed, hasPlannedRuns, runsElsewhere }) => {
   const due = parts.filter((part) => (runsElsewhere ? part.state === 'running' : isDue(part)));
   if (due.length === 0) return { 'it names nothing as stopped': !text.includes('was stopped') };
   const continuing = due.filter(({ fate }) => fate === 'done');
@@ -26,7 +26,8 @@ export const ofStop: Check = ({ text, isRefused }, { parts, listed, hasPlannedRu
   return {
     'it names what it has stopped': !isRefused && text.includes('was stopped'),
     'it counts the due work that continues': remaining === continuing.length,
-    'it counts the runs that are not done': numberIn(text, /Not done: (\d+)/) === listed,
+    'it counts the runs that are not done':
+      numberIn(text, /Not done: (\d+)/) === listed + (wasListed ? continuing.length : 0),
     'it counts the run that is planned for later': text.includes('Planned for later: 1 run') === hasPlannedRuns,
   };
 };
@@ -75,7 +76,8 @@ export const ofRename: Check = ({ text }, { starts }) => ({
   'later attempts have the new name': starts.every(({ job }) => job === 'renamed'),
 });
 
-export const ofRestore: Check = ({ text }, { newlyListed }) => ({
+export const ofRestore: Check = ({ text }, { listed, newlyListed, wasListed }) => ({
   'it restores as many jobs as were saved': numberIn(text, /Restored (\d+)/) === numberIn(text, /Wrote (\d+)/),
-  'it counts the runs that it lists as not done': numberIn(text, /([\d,]+) runs? that it shows/) === newlyListed,
+  'it counts the runs that it lists as not done':
+    numberIn(text, /([\d,]+) runs? that it shows/) === (wasListed ? listed : newlyListed),
 });

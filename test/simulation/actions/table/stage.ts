@@ -31,6 +31,11 @@ export interface Kind {
   readonly keysIfFailing?: object;
   /** Whether each part only gets its run when the previous one has ended. */
   readonly hasSteps?: true;
+  readonly isPlanned?: true;
+  /** Whether a rerun does the work, which stays listed until it has succeeded. */
+  readonly isRepeated?: true;
+  /** By default, all phases. */
+  readonly phases?: readonly Phase[];
   readonly agents?: number;
   readonly poolSize?: number;
   /** Whether the schedule belongs to the job `parent`. */

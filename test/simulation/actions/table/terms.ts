@@ -38,6 +38,8 @@ export interface Effects {
   readonly listed: number;
   readonly newlyListed: number;
   readonly hasPlannedRuns: boolean;
+  /** Whether the work was listed from the beginning, because a rerun does it. */
+  readonly wasListed: boolean;
   readonly runsElsewhere: boolean;
 }
 
