@@ -1,3 +1,4 @@
+import { plusWeekdays, weekdayNames, withoutPlus } from './both-days.ts';
 import { type FieldKind, fieldKinds, parseField } from './parse.ts';
 import { wrappedRange, writeValues } from './wrapped-ranges.ts';
 
@@ -6,7 +7,6 @@ export type FieldName = keyof typeof fieldKinds;
 /** The number of Sunday: 0 in cron and Carillon, 1 in Quartz and AWS. */
 export type SundayNumber = 0 | 1;
 
-const weekdays = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
 const longNames =
   /^(?:(?:sun|mon|tues|wednes|thurs|fri|satur)day|(?:jan|febr)uary|march|april|june|july|august|(?:septem|octo|novem|decem)ber)$/i;
 
@@ -15,8 +15,18 @@ const longNames =
  * have ranges that end before they start, such as `22-5`, full names, and 7 or 24 for Sunday and midnight.
  */
 export function convertField(text: string, name: FieldName, sunday: SundayNumber = 0): string | null {
+  const plusless = name === 'dayOfWeek' ? withoutPlus(text) : null;
+  if (plusless !== null) return withPlus(convertField(plusless, name, sunday));
   const items = text.split(',').map((item) => convertItem(item, name, sunday));
   return items.includes(null) ? null : items.join(',');
+}
+
+/** Returns weekdays such as `1-5` as `+MON-FRI`, so that the day of the month must match too. Null if that is impossible. */
+export function withPlus(weekdays: string | null): string | null {
+  if (weekdays === null) return null;
+  if (withoutPlus(`+${weekdays}`) !== null) return `+${weekdays}`;
+  const parsed = parseField(weekdays, fieldKinds.dayOfWeek);
+  return parsed.ok && parsed.field.values.length > 0 ? plusWeekdays(parsed.field.values) : null;
 }
 
 function convertItem(item: string, name: FieldName, sunday: SundayNumber): string | null {
@@ -25,12 +35,12 @@ function convertItem(item: string, name: FieldName, sunday: SundayNumber): strin
   if (/^\?(?:\/\d+)?$/.test(item)) return item.replace('?', '*');
   if (!isNumbered && item !== '' && parseField(item, kind).ok) return item;
   if (/^H(?:\(\d+-\d+\))?(?:\/\d+)?$/.test(item)) return item;
-  if (name === 'dayOfMonth' && /^(?:LW?|L-\d+|\d+W)$/i.test(item)) return item.toUpperCase();
+  if (name === 'dayOfMonth' && /^(?:L[WB]?|L-\d+|\d+[WB])$/i.test(item)) return item.toUpperCase();
   if (name === 'dayOfWeek' && sunday === 1 && item.toUpperCase() === 'L') return 'SAT';
   const [, day = '', suffix = ''] = (name === 'dayOfWeek' && /^(\w+?)(L|#[1-5])$/i.exec(item)) || [];
   if (suffix !== '') {
     const weekday = readValue(day, name, sunday);
-    return weekday === null ? null : `${weekdays[weekday % 7]}${suffix.toUpperCase()}`;
+    return weekday === null ? null : `${weekdayNames[weekday % 7]}${suffix.toUpperCase()}`;
   }
   return convertRange(item, name, sunday);
 }
@@ -50,7 +60,7 @@ function convertRange(item: string, name: FieldName, sunday: SundayNumber): stri
   if (values.length === size) return '*';
   const isNamed = name === 'dayOfWeek' && (sunday === 1 || /[a-z]/i.test(fromText));
   const written = writeValues(values);
-  return isNamed ? written.replace(/\d/g, (day) => weekdays[Number(day)] ?? day) : written;
+  return isNamed ? written.replace(/\d/g, (day) => weekdayNames[Number(day)] ?? day) : written;
 }
 
 /** Returns the value as a number, with 0 for Sunday. Sunday can also be 7, and midnight 24. */

@@ -31,7 +31,8 @@ export function translateSchedule(written: string): Translation | null {
 
 /**
  * Converts the cron expressions with five fields in a schedule to six fields that are due when cron would run them.
- * Expressions for which there are no such fields stay the same, so they are rejected.
+ * Expressions for which there are no such fields stay the same, so they are rejected. So do those that would need a plus,
+ * because few people know that cron combines their days differently.
  */
 export function withSecondsField(schedule: string): string {
   const parts = schedule.split(';').map((part) => {
@@ -41,7 +42,9 @@ export function withSecondsField(schedule: string): string {
     const fields = words.slice(from, to);
     if (fields.length !== 5 || !/^[\d*H~]/.test(fields[0] ?? '') || fields.includes('?')) return part;
     const translated = sixFields(fields);
-    return translated.ok ? [...words.slice(0, from), translated.schedule, ...words.slice(to)].join(' ') : part;
+    return translated.ok && !translated.hasAddedPlus
+      ? [...words.slice(0, from), translated.schedule, ...words.slice(to)].join(' ')
+      : part;
   });
   return parts.join(';');
 }
@@ -78,25 +81,12 @@ function translateCrontab(fields: readonly string[]): Translation | null {
   const translated = fields.includes('?') ? null : sixFields(fields);
   const schedule = translated?.ok ? translated.schedule : convertFields(['0', ...fields], 0);
   // With a field for seconds, the same fields would be valid, but due on other days.
-  if (translated?.ok === false && translated.reason === bothDaysReason) return withBothDays(fields);
+  if (translated?.ok && translated.hasAddedPlus) return { schedule, cause: bothDaysReason, note: '' };
+  if (translated?.ok === false && translated.reason.startsWith(bothDaysReason))
+    return { schedule: null, cause: bothDaysReason, note: 'Write days such as +MON-FRI' };
   if (schedule === null) return null;
   const cause = translated?.ok === false ? { cause: translated.reason } : {};
   return { schedule, note: 'The first field is for seconds', ...cause };
-}
-
-/** For a day of the month such as a star with a step, gives the schedule and the check that together do what cron does. */
-function withBothDays([minute, hour, day = '', month, weekday]: readonly string[]): Translation {
-  const step = Number(/^\*\/([1-9]\d?)$/.exec(day)?.[1] ?? 0);
-  if (step === 0)
-    return {
-      schedule: null,
-      cause: bothDaysReason,
-      note: `Write "${minute} ${hour} ${day} ${month} *", and check the weekday with date +%w`,
-    };
-  const days = Array.from({ length: Math.ceil(31 / step) }, (_, at) => String(1 + at * step).padStart(2, '0'));
-  const check = `case $(date +%d) in ${step === 2 ? '?[13579]' : days.join('|')}) ;; *) exit 0 ;; esac;`;
-  const note = `Write "${minute} ${hour} * ${month} ${weekday}", and begin the command with: ${check}`;
-  return { schedule: null, cause: bothDaysReason, note };
 }
 
 /** Converts seven fields. The last one is the year, which Carillon doesn't have. */

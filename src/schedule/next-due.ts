@@ -1,13 +1,14 @@
 import { assert } from '../common/assert.ts';
 import { type CivilDay, civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY, weekday } from '../encoding/calendar.ts';
 import type { CronFields, FieldValues } from './parse.ts';
+import { workingDayBits } from './working-days.ts';
 import type { ZoneTable } from './zone-table.ts';
 
 /**
  * How many years to search for the next due time. As in Dkron, a schedule counts as never due if it has no due time
  * before the end of the fifth year.
  */
-const HORIZON_YEARS = 5;
+export const HORIZON_YEARS = 5;
 
 /**
  * Returns the first due time at or after `local`. Both `local` and the result are local times in seconds. The result is
@@ -22,7 +23,7 @@ function nextLocalSecond(table: CronTable, local: number, lastYear?: number): nu
   if ((table.months & (1 << (month - 1))) === 0) {
     return nextDay(table, year, month, dayOfMonth, firstDay, lastYear ?? year + HORIZON_YEARS);
   }
-  const admitted = table.days[daysIndex(daysInMonth(year, month), weekday(firstDay))] ?? 0;
+  const admitted = dueDayBits(table, firstDay, daysInMonth(year, month));
   if ((admitted & (1 << (dayOfMonth - 1))) === 0) {
     return nextDay(table, year, month, dayOfMonth, firstDay, lastYear ?? year + HORIZON_YEARS);
   }
@@ -66,7 +67,7 @@ function nextDay(
   while (year <= lastYear) {
     const length = daysInMonth(year, month);
     if ((table.months & (1 << (month - 1))) !== 0) {
-      const day = nextBit(table.days[daysIndex(length, weekday(first))] ?? 0, passed);
+      const day = nextBit(dueDayBits(table, first, length), passed);
       if (day >= 0) {
         return (first + day) * SECONDS_PER_DAY + table.firstHour * 3600 + table.firstMinute * 60 + table.firstSecond;
       }
@@ -248,8 +249,7 @@ class CronWalk {
 
   #admitsDay(): boolean {
     const { year, month, day } = this.#date;
-    const index = daysIndex(daysInMonth(year, month), weekday(this.#dayNumber - day + 1));
-    return ((this.#table.days[index] ?? 0) & (1 << (day - 1))) !== 0;
+    return (dueDayBits(this.#table, this.#dayNumber - day + 1, daysInMonth(year, month)) & (1 << (day - 1))) !== 0;
   }
 
   #cutTo(local: number): void {
@@ -343,6 +343,8 @@ export interface CronTable {
    * length and the weekday of its first day (see `daysIndex`).
    */
   readonly days: Int32Array;
+  /** Returns the further days that match as working days, which depend on calendars. Null if the schedule has none. */
+  readonly workingDays: ((firstDay: number, length: number) => number) | null;
   readonly firstSecond: number;
   readonly firstMinute: number;
   readonly firstHour: number;
@@ -357,20 +359,31 @@ export interface CronTable {
   readonly isSteady: boolean;
 }
 
-export const daysIndex = (length: number, firstWeekday: number): number => (length - 28) * 7 + firstWeekday;
+const daysIndex = (length: number, firstWeekday: number): number => (length - 28) * 7 + firstWeekday;
 
-export function cronTable(fields: CronFields, isSteady: boolean): CronTable {
+/** Returns the matching days of the month that begins with `firstDay`, as bits. Bit 0 is the first day. */
+export function dueDayBits({ days, workingDays }: CronTable, firstDay: number, length: number): number {
+  const fixed = days[daysIndex(length, weekday(firstDay))] ?? 0;
+  return workingDays === null ? fixed : fixed | workingDays(firstDay, length);
+}
+
+/** Returns the days that aren't working days, by calendar. The table outlives edits of calendars, so it asks each time. */
+export type Holidays = () => readonly ReadonlySet<number>[];
+
+export function cronTable(fields: CronFields, isSteady: boolean, holidays: Holidays): CronTable {
   const seconds = sixtyBits(fields.second);
   const minutes = sixtyBits(fields.minute);
   const hours = bits(fields.hour.values);
   const months = bits(fields.month.values.map((month) => month - 1));
-  const days = dayMasks(fields);
+  const days = dayMasks((day, length, weekday) => admits(fields, day, length, weekday));
+  const workingDays = workingDaysOf(fields, holidays);
   const table: CronTable = {
     seconds,
     minutes,
     hours,
     months,
     days,
+    workingDays,
     firstSecond: nextOfSixty(seconds, 0),
     firstMinute: nextOfSixty(minutes, 0),
     firstHour: nextBit(hours, 0),
@@ -383,7 +396,7 @@ export function cronTable(fields: CronFields, isSteady: boolean): CronTable {
     table.firstMinute < 0 ||
     table.firstHour < 0 ||
     months === 0 ||
-    days.every((day) => day === 0);
+    (workingDays === null && days.every((day) => day === 0));
   return { ...table, empty };
 }
 
@@ -401,13 +414,23 @@ const sixtyBits = (field: FieldValues): SixtyBits => ({
   high: bits(field.values.filter((value) => value >= 30).map((value) => value - 30)),
 });
 
-function dayMasks(fields: CronFields): Int32Array {
+function workingDaysOf(fields: CronFields, holidays: Holidays): CronTable['workingDays'] {
+  const numbers = fields.monthRelative.flatMap(({ workingDays }) => workingDays);
+  if (numbers.length === 0) return null;
+  const allowed = dayMasks(
+    (day, length, weekday) => !fields.needsBothDays || admitsWeekday(fields, day, length, weekday),
+  );
+  return (firstDay, length) =>
+    workingDayBits(numbers, holidays(), firstDay, length) & (allowed[daysIndex(length, weekday(firstDay))] ?? 0);
+}
+
+function dayMasks(matches: (day: number, length: number, weekday: number) => boolean): Int32Array {
   const masks = new Int32Array(28);
   for (let length = 28; length <= 31; length += 1) {
     for (let firstWeekday = 0; firstWeekday < 7; firstWeekday += 1) {
       let mask = 0;
       for (let day = 1; day <= length; day += 1) {
-        if (admits(fields, day, length, (firstWeekday + day - 1) % 7)) mask |= 1 << (day - 1);
+        if (matches(day, length, (firstWeekday + day - 1) % 7)) mask |= 1 << (day - 1);
       }
       masks[daysIndex(length, firstWeekday)] = mask;
     }
@@ -415,12 +438,9 @@ function dayMasks(fields: CronFields): Int32Array {
   return masks;
 }
 
-/**
- * Whether the schedule matches a day. If one of the two day fields is `*`, both have to match. Otherwise, it is enough
- * if one of them does, as in cron.
- */
+/** Whether the schedule matches a day, apart from its working days. */
 function admits(fields: CronFields, day: number, length: number, weekday: number): boolean {
-  const { dayOfMonth, dayOfWeek, monthRelative } = fields;
+  const { dayOfMonth, monthRelative } = fields;
   const byDay =
     dayOfMonth.values.includes(day) ||
     monthRelative.some(
@@ -430,16 +450,26 @@ function admits(fields: CronFields, day: number, length: number, weekday: number
         daysBeforeLast.includes(length - day) ||
         nearestWorkdays.some((wanted) => isNearestWorkday(day, weekday, wanted || length, length)),
     );
+  const byWeekday = admitsWeekday(fields, day, length, weekday);
+  return fields.needsBothDays ? byDay && byWeekday : byDay || byWeekday;
+}
+
+function admitsWeekday(
+  { dayOfWeek, monthRelative }: CronFields,
+  day: number,
+  length: number,
+  weekday: number,
+): boolean {
   const nth = Math.ceil(day / 7);
-  const byWeekday =
+  return (
     dayOfWeek.values.includes(weekday) ||
     monthRelative.some(
       ({ weekdays, lastWeekdays, nthWeekdays }) =>
         weekdays.includes(weekday) ||
         (day + 7 > length && lastWeekdays.includes(weekday)) ||
         nthWeekdays.some((wanted) => wanted.weekday === weekday && wanted.nth === nth),
-    );
-  return dayOfMonth.star || dayOfWeek.star ? byDay && byWeekday : byDay || byWeekday;
+    )
+  );
 }
 
 /** Whether `day` is the closest weekday (Monday to Friday) to the day `wanted` of the same month, as in `15W`. */

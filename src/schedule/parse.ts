@@ -2,6 +2,8 @@ import type { Instant } from '../common/units.ts';
 import { parseRfc3339 } from '../encoding/calendar.ts';
 import { parseGoDuration, quoteAsGo, splitAtBlanks, trimBlanks } from '../encoding/go-text.ts';
 import { intervalAfterEndSeconds } from './after-end.ts';
+import { plusWeekdays, withoutPlus } from './both-days.ts';
+import { readWorkingDay } from './working-days.ts';
 
 /** Describes one of the six fields of a schedule: its range and the names for its values. */
 export interface FieldKind {
@@ -127,7 +129,8 @@ const notAnInteger = (text: string, reason: string): string =>
   `failed to parse int from ${text}: strconv.Atoi: parsing ${quoteAsGo(text)}: ${reason}`;
 
 export type Translated =
-  | { readonly ok: true; readonly schedule: string }
+  /** `hasAddedPlus`: whether the weekdays have got a plus, because cron requires both day fields to match. */
+  | { readonly ok: true; readonly schedule: string; readonly hasAddedPlus?: true }
   /** Explains why the crontab entry can't be converted. */
   | { readonly ok: false; readonly reason: string };
 
@@ -145,7 +148,7 @@ const kinds = [
 const sunday = 7;
 
 export const bothDaysReason =
-  'cron runs this only if the day of the month and the weekday both match, but Carillon runs it if either matches: put one of them into the schedule, and check the other in the command';
+  'cron runs this only if the day of the month and the weekday both match, which Carillon writes with a plus before the name of the weekday';
 
 /**
  * Converts a schedule from a crontab, with five fields or a name such as `@daily`, to six fields that are due at the
@@ -159,19 +162,31 @@ export function sixFields(written: readonly string[]): Translated {
   if (first.startsWith('@')) {
     return same.has(first) ? { ok: true, schedule: first } : { ok: false, reason: `cron does not support ${first}` };
   }
-  const fields = written.map((text, at) => fieldOf(text, kinds[at] ?? fieldKinds.minute));
-  // If a day field starts with a star, as in `*/2`, cron requires both day fields to match. Carillon only requires this
-  // if the field is a plain `*`.
-  const days = [2, 4];
-  if (days.some((at) => written[at]?.startsWith('*')) && !days.some((at) => fields[at] === '*')) {
-    return { ok: false, reason: bothDaysReason };
-  }
+  const plusless = withoutPlus(written[4] ?? '');
+  const fields = written.map((text, at) =>
+    fieldOf((at === 4 ? plusless : null) ?? text, kinds[at] ?? fieldKinds.minute),
+  );
   const never = fields.indexOf('');
-  if (never < 0) return { ok: true, schedule: ['0', ...fields].join(' ') };
+  if (never < 0) return joinDays(written, fields, plusless);
   const isWeekday = kinds[never] === fieldKinds.dayOfWeek;
   const advice = isWeekday ? '. In a crontab, sun is 0: for a range up to Sunday, write 7, as in fri-7' : '';
   const reason = `cron never runs this, because the range ${written[never]} ends before it starts${advice}`;
   return { ok: false, reason };
+}
+
+/** Joins the converted fields. `plusless`: the weekdays without their plus, if they were written with one. */
+function joinDays(written: readonly string[], fields: readonly string[], plusless: string | null): Translated {
+  const scheduleWith = (weekdays: readonly string[]): string => ['0', ...fields.slice(0, 4), ...weekdays].join(' ');
+  if (plusless === fields[4]) return { ok: true, schedule: scheduleWith(written.slice(4)) };
+  // If a day field starts with a star, as in `*/2`, cron requires both day fields to match. Without a plus, Carillon only
+  // requires this if the field is a plain `*`.
+  const days = [2, 4];
+  const needsPlus = days.some((at) => written[at]?.startsWith('*')) && !days.some((at) => fields[at] === '*');
+  if (plusless === null && !needsPlus) return { ok: true, schedule: scheduleWith(fields.slice(4)) };
+  const weekdays = parseField(fields[4] ?? '', fieldKinds.dayOfWeek);
+  if (!weekdays.ok) return { ok: false, reason: `${bothDaysReason}: replace ${written[4]} with days such as +MON-FRI` };
+  const schedule = scheduleWith([plusWeekdays(weekdays.field.values)]);
+  return { ok: true, schedule, ...(plusless === null && { hasAddedPlus: true }) };
 }
 
 /** Converts one field. Returns an empty string if it never matches. */
@@ -290,7 +305,7 @@ function plainItem(item: string, kind: FieldKind, hash: number): string | null {
   return step === 0 ? null : `${low + (hash % Math.min(step, count))}-${high}/${step}`;
 }
 
-/** Days that depend on the month, from the extensions `L`, `W` and `#`. Weekdays start with 0 for Sunday. */
+/** Days that depend on the month, from the extensions `L`, `W`, `B` and `#`. Weekdays start with 0 for Sunday. */
 export interface MonthRelativeDays {
   readonly days: readonly number[];
   readonly weekdays: readonly number[];
@@ -307,6 +322,8 @@ export interface MonthRelativeDays {
   readonly nearestWorkdays: readonly number[];
   /** For each number n in this list, the day that is n days before the last day of the month matches. */
   readonly daysBeforeLast: readonly number[];
+  /** The numbers of the working days that match, or `LAST_WORKING_DAY`. */
+  readonly workingDays: readonly number[];
 }
 
 export const noRelativeDays: MonthRelativeDays = {
@@ -317,6 +334,7 @@ export const noRelativeDays: MonthRelativeDays = {
   nthWeekdays: [],
   nearestWorkdays: [],
   daysBeforeLast: [],
+  workingDays: [],
 };
 
 /**
@@ -336,6 +354,8 @@ export interface CronFields {
   readonly month: FieldValues;
   readonly dayOfWeek: FieldValues;
   readonly monthRelative: readonly MonthRelativeDays[];
+  /** Whether a day has to match both day fields. Otherwise, one of them is enough. */
+  readonly needsBothDays: boolean;
   /**
    * Whether neither the minute field nor the hour field starts with a star. Cron only compensates for daylight saving
    * time in such schedules.
@@ -501,6 +521,7 @@ function dailyAt(hours: readonly number[], minutes: readonly number[]): CronFiel
     month: every(fieldKinds.month),
     dayOfWeek: every(fieldKinds.dayOfWeek),
     monthRelative: [],
+    needsBothDays: true,
     isFixedTime: true,
   };
 }
@@ -521,8 +542,9 @@ function parseCron(spec: string, zoneName: string | null, options: ParseOptions)
   }
   const plain: Partial<Record<FieldName, FieldValues>> = {};
   const monthRelative: MonthRelativeDays[] = [];
+  const plusless = withoutPlus(texts[5] ?? '');
   for (const [index, name] of fieldOrder.entries()) {
-    const parsed = parseCronField(texts[index] ?? '', name, options);
+    const parsed = parseCronField((name === 'dayOfWeek' ? plusless : null) ?? texts[index] ?? '', name, options);
     if (!parsed.ok) return parsed;
     plain[name] = parsed.value.values;
     monthRelative.push(...parsed.value.relative);
@@ -530,9 +552,10 @@ function parseCron(spec: string, zoneName: string | null, options: ParseOptions)
   const { second, minute, hour, dayOfMonth, month, dayOfWeek } = plain;
   if (!second || !minute || !hour || !dayOfMonth || !month || !dayOfWeek) return fail('empty spec string');
   const isFixedTime = !texts[1]?.startsWith('*') && !texts[2]?.startsWith('*');
+  const needsBothDays = dayOfMonth.star || dayOfWeek.star || plusless !== null;
   return done({
     type: 'cron',
-    fields: [{ second, minute, hour, dayOfMonth, month, dayOfWeek, monthRelative, isFixedTime }],
+    fields: [{ second, minute, hour, dayOfMonth, month, dayOfWeek, monthRelative, needsBothDays, isFixedTime }],
     zoneName,
     isByClock: false,
   });
@@ -566,16 +589,19 @@ function parseCronField(text: string, name: FieldName, options: ParseOptions): S
   return fail(plain.error);
 }
 
-/** Separates items such as `15W`, `LW` and `L-2` from the other items of a field. Null if there are none. */
+/** Separates items such as `15W`, `LW`, `3B` and `L-2` from the other items of a field. Null if there are none. */
 function countedDays(text: string): { readonly relative: MonthRelativeDays; readonly others: string } | null {
   const nearestWorkdays: number[] = [];
   const daysBeforeLast: number[] = [];
+  const workingDays: number[] = [];
   const others = text.split(',').filter((item) => {
+    const workingDay = readWorkingDay(item);
+    if (workingDay !== null) workingDays.push(workingDay);
     const [, day, before] = /^(?:([1-9]|[12]\d|3[01]|L)W|L-([1-9]|[12]\d|30))$/.exec(item) ?? [];
     if (day !== undefined) nearestWorkdays.push(day === 'L' ? 0 : Number(day));
     if (before !== undefined) daysBeforeLast.push(Number(before));
-    return day === undefined && before === undefined;
+    return day === undefined && before === undefined && workingDay === null;
   });
-  if (nearestWorkdays.length + daysBeforeLast.length === 0) return null;
-  return { relative: { ...noRelativeDays, nearestWorkdays, daysBeforeLast }, others: others.join(',') };
+  if (nearestWorkdays.length + daysBeforeLast.length + workingDays.length === 0) return null;
+  return { relative: { ...noRelativeDays, nearestWorkdays, daysBeforeLast, workingDays }, others: others.join(',') };
 }

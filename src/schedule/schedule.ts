@@ -6,7 +6,7 @@ import { type CalendarRule, type CalendarSource, findClosingCalendar, noCalendar
 import type { Schedule } from './compiled-schedule.ts';
 import type { ScheduleKind } from './kinds.ts';
 import { scheduleKinds } from './kinds.ts';
-import { countBitsBelow, cronTable } from './next-due.ts';
+import { countBitsBelow, cronTable, type Holidays } from './next-due.ts';
 import { type CronFields, type DayExtensions, type ParsedSpec, parseSpec, replaceTildes } from './parse.ts';
 import { explainScheduleError } from './schedule-errors.ts';
 import { nextDayInWeeks, splitWeeks } from './weeks.ts';
@@ -113,6 +113,8 @@ export interface ScheduleSpec {
   /** Null for the default rule. */
   readonly clockChange?: ClockChangeRule | null;
   readonly calendars?: CalendarRule | null;
+  /** If set, the calendars exclude no due times. They still determine the working days. */
+  readonly includesClosedDays?: true;
 }
 
 interface CompileOptions {
@@ -203,10 +205,13 @@ function compileOne(spec: ScheduleSpec, { jobName, zones, extensions, calendars 
   const name = zoneName ?? (value.type === 'cron' && isByDescriptor ? '' : spec.timezone);
   const found = zones.find(name);
   if (!found.ok) return found;
-  const schedule =
-    value.type === 'cron' ? cronSchedule(value.fields, found.zone, clockChangeOf(spec, zones)) : plainSchedule(value);
   const rule = spec.calendars ?? null;
-  const hasCalendars = rule !== null && rule.except.length + rule.only.length > 0;
+  const holidays: Holidays = () => (rule?.except ?? []).map((calendar) => calendars.days(calendar));
+  const schedule =
+    value.type === 'cron'
+      ? cronSchedule(value.fields, found.zone, clockChangeOf(spec, zones), holidays)
+      : plainSchedule(value);
+  const hasCalendars = rule !== null && !spec.includesClosedDays && rule.except.length + rule.only.length > 0;
   if ((!hasCalendars && weeks === null) || schedule.type === 'manually')
     return compiledAs(schedule, value.type === 'cron' && isDefaultZone(name));
   const nextDay = (day: number): number => {
@@ -220,9 +225,14 @@ function compileOne(spec: ScheduleSpec, { jobName, zones, extensions, calendars 
 export const clockChangeOf = ({ clockChange }: Pick<ScheduleSpec, 'clockChange'>, zones: ZoneSource): ClockChangeRule =>
   clockChange ?? zones.defaultClockChange?.() ?? 'wall_clock';
 
-function cronSchedule(fields: readonly CronFields[], zone: ZoneTable, clockChange: ClockChangeRule): Schedule {
+function cronSchedule(
+  fields: readonly CronFields[],
+  zone: ZoneTable,
+  clockChange: ClockChangeRule,
+  holidays: Holidays,
+): Schedule {
   const schedules = fields.map((each): Schedule => {
-    return { type: 'cron', table: cronTable(each, clockChange === 'once'), zone };
+    return { type: 'cron', table: cronTable(each, clockChange === 'once', holidays), zone };
   });
   const [first] = schedules;
   return schedules.length === 1 && first !== undefined ? first : { type: 'union', schedules };
@@ -259,7 +269,7 @@ export class ScheduleInterner {
     // A single time is rarely shared and quickly compiled. Many of them would displace the schedules that are shared.
     if (schedule.length > LONGEST_KEPT || schedule.startsWith('@at '))
       return compileSchedule(spec, { jobName, ...this.#options });
-    const days = calendars ? JSON.stringify(calendars) : '';
+    const days = calendars ? `${JSON.stringify(calendars)}${spec.includesClosedDays ?? ''}` : '';
     const zone = this.#defaultZoneName();
     const key = `${zone}\0${timezone}\0${named ? jobName : ''}\0${schedule}\0${clockChange}\0${days}`;
     const known = this.#results.get(key);

@@ -1,4 +1,4 @@
-import { convertField, type FieldName } from './foreign-fields.ts';
+import { convertField, type FieldName, withPlus } from './foreign-fields.ts';
 
 const shorthands: ReadonlyMap<string, string> = new Map([
   ['minutely', '0 * * * * *'],
@@ -60,10 +60,12 @@ function joinFields(
   if (day === null || month === null || weekday === null || time.includes(null)) return null;
   const start = time.join(' ');
   if (day === '*' || weekday === '*') return `${start} ${day} ${month} ${weekday}`;
-  // In systemd, both must match. This is only possible here if the days are one week, as in `Sat *-*-1..7`.
+  // In systemd, both must match. If the days are one week, as in `Sat *-*-1..7`, `SAT#1` is easier to read.
   const [, first = 0, last = 0] = /^(\d+)-(\d+)$/.exec(day) ?? [];
   const isWeek = Number(last) - Number(first) === 6 && Number(first) % 7 === 1;
-  return isWeek && /^\w+$/.test(weekday) ? `${start} * ${month} ${weekday}#${Number(last) / 7}` : null;
+  if (isWeek && /^\w+$/.test(weekday)) return `${start} * ${month} ${weekday}#${Number(last) / 7}`;
+  const weekdays = withPlus(weekday);
+  return weekdays === null ? null : `${start} ${day} ${month} ${weekdays}`;
 }
 
 /** Converts a day that is counted from the end of the month: `~1` is the last day. */

@@ -1,9 +1,11 @@
 import { keepRecent } from '../common/caches.ts';
 import { type WallMs, wallMs } from '../common/units.ts';
 import { civilDay } from '../encoding/calendar.ts';
+import { requiresBothDays } from './both-days.ts';
 import { type CalendarSource, noCalendars } from './calendars.ts';
 import type { Schedule } from './compiled-schedule.ts';
 import { cronExtensions } from './cron-extensions.ts';
+import { HORIZON_YEARS } from './next-due.ts';
 import { compileSchedule, nextDueMs, type ScheduleSpec } from './schedule.ts';
 import { ZoneTable } from './zone-table.ts';
 
@@ -30,7 +32,10 @@ export function countYearly(schedule: string): number {
   const known = counts.get(schedule);
   if (known !== undefined) return known;
   const compiled = compileSchedule({ schedule, timezone: '' }, options);
-  const count = compiled.ok ? countOf(compiled.schedule, referenceYear) : 0;
+  let count = compiled.ok ? countOf(compiled.schedule, referenceYear) : 0;
+  // A date such as Monday the 31st doesn't occur in each year.
+  if (count === 0 && compiled.ok && requiresBothDays(schedule))
+    count = countOf(compiled.schedule, daysFrom(FIRST_DAY, (HORIZON_YEARS + 1) * DAYS)) / (HORIZON_YEARS + 1);
   keepRecent(counts, schedule, count, CACHED_SCHEDULES);
   return count;
 }
@@ -53,8 +58,9 @@ function monthOf(day: number): number {
   return 12 * year + month;
 }
 
-const yearFrom = (firstDay: number): readonly number[] => Array.from({ length: DAYS }, (_, at) => firstDay + at);
-const referenceYear = yearFrom(FIRST_DAY);
+const daysFrom = (firstDay: number, length: number): readonly number[] =>
+  Array.from({ length }, (_, at) => firstDay + at);
+const referenceYear = daysFrom(FIRST_DAY, DAYS);
 
 /** `days` must be sorted. */
 function countOf(schedule: Schedule, days: readonly number[]): number {
@@ -67,7 +73,7 @@ function countOf(schedule: Schedule, days: readonly number[]): number {
       return schedule.schedules.reduce((sum, one) => sum + countOf(one, days), 0);
     case 'onDays': {
       // Such a schedule may only begin after the reference year.
-      const dueDays = yearFrom(schedule.firstDay ?? FIRST_DAY).filter((day) => schedule.nextDay(day) === day);
+      const dueDays = daysFrom(schedule.firstDay ?? FIRST_DAY, DAYS).filter((day) => schedule.nextDay(day) === day);
       return (countOf(schedule.schedule, days) * dueDays.length) / DAYS;
     }
     default:

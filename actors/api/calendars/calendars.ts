@@ -6,6 +6,7 @@ import {
   listOf,
   named,
   objectOf,
+  optional,
   readJson,
   type Schema,
   stringMap,
@@ -16,6 +17,7 @@ import { calendarEndWarning, dayOfDate } from '../../../src/schedule/calendars.t
 import { calendarLimits } from '../../../src/state/calendars/limits.ts';
 import type { CalendarRecord } from '../../../src/state/calendars/records.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import { mayAccessJob } from '../access/authentication.ts';
 import { filePart } from '../backups/backup.ts';
 import { fileContent, writeCodes } from '../server/documentation.ts';
 import { describeError, headerText } from '../server/errors.ts';
@@ -23,11 +25,17 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import { checkCapacity, type Services } from '../server/services.ts';
 import { calendarChange } from './calendar-change.ts';
+import { calendarEffects } from './calendar-effects.ts';
 
 const limits = {
   /** Maximum size of a request that creates or changes a calendar, in bytes. */
   calendarBytes: 1 << 20,
 } as const;
+
+const effects = {
+  ...listOf(text),
+  description: 'A sentence for each job with working days that repeats or leaves out a run.',
+};
 
 const calendar = named(
   'Calendar',
@@ -35,6 +43,7 @@ const calendar = named(
     name: text,
     days: { ...stringMap, description: 'Names of the days, by date.' },
     jobs: count,
+    effects: optional({ ...effects, description: `Only after a change that has any. ${effects.description}` }),
   }),
 );
 
@@ -81,21 +90,42 @@ const givenDays: Schema<StringMap> = {
   },
 };
 
+const daysBody = { ...lenient(objectOf({ days: givenDays })), example: '{"days":{"2026-12-25":"Christmas Day"}}' };
+
+function checkName(name: string): void {
+  if (!isJobName(name)) reject('name', 'the name of a calendar must consist of lower-case letters, digits, - and _');
+}
+
 const setCalendar = route('PUT /v1/calendars/:calendar', {
   id: 'setCalendar',
   tag: 'settings',
   summary: 'Set the days of a calendar: a list of dates, or an object with a name for each date.',
   access: 'admin',
   bodyBytes: limits.calendarBytes,
-  body: { ...lenient(objectOf({ days: givenDays })), example: '{"days":{"2026-12-25":"Christmas Day"}}' },
+  body: daysBody,
   invalid: 'calendar_invalid',
   answers: { 200: ['The calendar.', calendar] },
   errors: ['limit_reached', 'servers_too_old', ...writeCodes],
   handle({ path, body }, services: Changing) {
-    if (!isJobName(path.calendar))
-      reject('name', 'the name of a calendar must consist of lower-case letters, digits, - and _');
+    checkName(path.calendar);
     checkCapacity(services, 'calendars', path.calendar);
     return changeDays(services, path.calendar, body.days);
+  },
+});
+
+const previewCalendar = route('POST /v1/calendars/:calendar/preview', {
+  id: 'previewCalendar',
+  tag: 'settings',
+  summary: 'Show which jobs would repeat or leave out a run if a calendar got these days. Nothing is saved.',
+  access: 'viewer of their jobs',
+  needsLatestState: () => false,
+  bodyBytes: limits.calendarBytes,
+  body: daysBody,
+  invalid: 'calendar_invalid',
+  answers: { 200: ['The effects.', objectOf({ effects })] },
+  handle({ path: { calendar: name }, body: { days }, caller }, services: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
+    checkName(name);
+    return { effects: calendarEffects(services, { name, days }, (job) => mayAccessJob(caller, job)) };
   },
 });
 
@@ -116,10 +146,14 @@ type Changing = Pick<Services, 'state' | 'rules' | 'nowMs' | 'writes'>;
 
 function changeDays(services: Changing, name: string, days: StringMap | null): Reply<ValueOf<typeof calendar>> {
   const { state, nowMs, writes } = services;
+  const moved = days === null ? [] : calendarEffects(services, { name, days });
   return propose(writes, calendarChange(services, name, days), () => ({ answer }) => {
     const warning = days === null ? null : calendarEndWarning(name, days, nowMs());
     const stored = calendarJson(services, state.get('calendars', name) ?? { name, days: {} });
-    answer(stored, warning === null ? {} : { headers: [['Carillon-Warning', headerText(warning)]] });
+    answer(
+      { ...stored, effects: moved.length === 0 ? undefined : moved },
+      warning === null ? {} : { headers: [['Carillon-Warning', headerText(warning)]] },
+    );
   });
 }
 
@@ -170,4 +204,4 @@ const readCalendarFile = route('POST /v1/calendar-files', {
     },
 });
 
-export const calendarRoutes = [listCalendars, setCalendar, removeCalendar, readCalendarFile];
+export const calendarRoutes = [listCalendars, setCalendar, previewCalendar, removeCalendar, readCalendarFile];

@@ -1,8 +1,12 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { jobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { count, flag, listOf, nullable, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
+import { countsWorkingDays } from '../../../src/schedule/working-days.ts';
+import { describeMovedWorkingDays } from '../../../src/state/calendars/moved-working-days.ts';
 import { explain, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
 import { nameError } from '../../../src/state/jobs/definition/job-rules.ts';
+import { intervalMsOf } from '../../../src/state/jobs/definition/time-notes.ts';
 import { nameForTimes } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import {
@@ -12,7 +16,7 @@ import {
   rehearse,
   rehearsedDays,
 } from '../../../src/state/jobs/rehearsal.ts';
-import { describeTransition } from '../../../src/state/jobs/schedule-transition.ts';
+import { describeRestart, describeTransition } from '../../../src/state/jobs/schedule-transition.ts';
 import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { LocalTimes, startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
@@ -122,7 +126,7 @@ function* rehearseBoth(
     needs_confirmation: needsConfirmation(before, after),
     effects: [
       ...describeRehearsal({ before, after, job, poolSize }),
-      ...transitionOf(services, stored, job, anchorMs),
+      ...[transitionOf(services, stored, job, anchorMs) ?? []].flat(),
       ...warnOfInvalidPlans(state, job),
     ],
   };
@@ -133,25 +137,26 @@ function transitionOf(
   stored: JobRecord | undefined,
   job: SubmittedJob,
   anchorMs: WallMs,
-): readonly string[] {
-  if (stored === undefined) return [];
-  if ([stored, job].some((one) => one.disabled || !hasSchedule(one))) return [];
-  if (stored.schedule === job.schedule && stored.timezone === job.timezone) return [];
-  // The first interval of `@every` begins with the change, so it has no time of day that could move.
-  if (job.schedule.includes('@every')) return [];
+): string | null {
+  if (stored === undefined) return null;
+  if ([stored, job].some((one) => one.disabled || !hasSchedule(one))) return null;
   const timed = state.job(jobName(nameForTimes(state, stored.name))) ?? stored;
-  if (timed.highWaterMs === 0) return [];
-  const [nextMs] = rules.dueTimes(timed, timed.anchorMs, wallMs(Math.max(nowMs(), stored.movedUntilMs)));
-  if (nextMs === undefined) return [];
-  const times = new LocalTimes(zoneOfJob(rules, job), nowMs(), 'minute');
-  const sentence = describeTransition({
-    nowMs: nowMs(),
-    lastMs: timed.highWaterMs,
-    nextMs,
-    dueAfter: (afterMs) => rules.dueTimes({ ...job, name: timed.name }, anchorMs, afterMs),
-    describe: (atMs) => times.at(atMs),
-  });
-  return sentence === null ? [] : [sentence];
+  const zone = zoneOfJob(rules, job);
+  const before = (afterMs: WallMs): Iterable<WallMs> => rules.dueTimes(timed, timed.anchorMs, afterMs);
+  const after = (afterMs: WallMs): Iterable<WallMs> => rules.dueTimes({ ...job, name: timed.name }, anchorMs, afterMs);
+  if (stored.schedule === job.schedule && stored.timezone === job.timezone) {
+    const change = { job: { ...job, highWaterMs: timed.highWaterMs }, zone, nowMs: nowMs(), before, after };
+    return countsWorkingDays(job.schedule) ? describeMovedWorkingDays(change) : null;
+  }
+  const [nextMs] = before(wallMs(Math.max(nowMs(), stored.movedUntilMs)));
+  if (nextMs === undefined) return null;
+  const times = new LocalTimes(zone, nowMs(), 'minute');
+  const transition = { nowMs: nowMs(), nextMs, dueAfter: after, describe: (atMs: WallMs) => times.at(atMs) };
+  if (intervalMsOf(job.schedule) !== null || isDueAfterEnd(job.schedule))
+    return describeRestart({ ...transition, lastMs: timed.highWaterMs || timed.effectiveFromMs });
+  // An interval among other schedules begins with the change too, so it has no time of day that could move.
+  if (job.schedule.includes('@every') || timed.highWaterMs === 0) return null;
+  return describeTransition({ ...transition, lastMs: timed.highWaterMs });
 }
 
 function* rehearseOne(

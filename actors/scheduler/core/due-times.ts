@@ -1,12 +1,12 @@
 import { type Instant, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
-import { civilDay, daysInMonth, SECONDS_PER_DAY, weekday } from '../../../src/encoding/calendar.ts';
+import { civilDay, daysInMonth, SECONDS_PER_DAY } from '../../../src/encoding/calendar.ts';
 import type { Schedule } from '../../../src/schedule/compiled-schedule.ts';
 import {
   bitCount,
   bitsFrom,
   type CronTable,
   countBitsBelow,
-  daysIndex,
+  dueDayBits,
   firstSecondAt,
   hasBit,
   MARGIN_SECONDS,
@@ -209,7 +209,7 @@ function admittedDays(table: CronTable, first: number, beyond: number): number {
     const firstOfMonth = day - date.day + 1;
     const stop = Math.min(beyond, firstOfMonth + length);
     if ((table.months & (1 << (date.month - 1))) !== 0) {
-      const mask = table.days[daysIndex(length, weekday(firstOfMonth))] ?? 0;
+      const mask = dueDayBits(table, firstOfMonth, length);
       count += bitCount(mask & bitsFrom(date.day - 1) & ~bitsFrom(stop - firstOfMonth));
     }
     day = stop;

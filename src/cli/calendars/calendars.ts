@@ -12,7 +12,7 @@ import { IntlZones } from '../../schedule/time-zones.ts';
 import type { ZoneTable } from '../../schedule/zone-table.ts';
 import { calendarLimits } from '../../state/calendars/limits.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { objectIn, objectsIn, withApi } from '../client/api-client.ts';
+import { listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { labelledDaysOf } from '../jobs/job-notes.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, InputFileError, messageOf } from '../program/types.ts';
@@ -153,6 +153,7 @@ async function change(
         ? `Deleted the calendar ${visible(name)}`
         : `The calendar ${visible(name)} now has ${quantity(Object.keys(days).length, 'day')}`;
     host.output.out(json ? `${answer.text}\n` : `${done}\n`);
+    for (const effect of listOf(objectIn(answer), 'effects')) host.output.error(`Note: ${visible(effect)}\n`);
     if (body !== null) warnOfEnd(name, days, host);
   });
 }

@@ -1,5 +1,6 @@
 import { SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import type { JsonObject } from '../../encoding/json-object.ts';
+import { plusWeekdays, weekdayNames } from '../../schedule/both-days.ts';
 import { writeValues } from '../../schedule/wrapped-ranges.ts';
 import { sharedTexts, withoutEmpty } from '../foreign-jobs.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
@@ -79,12 +80,7 @@ function cronOf(timing: TrackedValue): string {
   return ['0', field('minutes', 0, 59), field('hours', 0, 23), days, field('months', 1, 12), weekdays].join(' ');
 }
 
-const weekdayNames = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
-
-/**
- * Converts days that must both match. This is possible if one of the lists contains all values, or if the days of the
- * month are whole weeks, such as 1 to 7 for the first Monday.
- */
+/** Converts days that must both match. Whole weeks, such as 1 to 7 for the first Monday, become `MON#1`. */
 function daysOf(
   days: readonly number[] | null,
   weekdays: readonly number[] | null,
@@ -93,9 +89,6 @@ function daysOf(
   const weeks = [1, 2, 3, 4].filter((week) =>
     Array.from({ length: 7 }, (_, index) => (week - 1) * 7 + index + 1).every((day) => days.includes(day)),
   );
-  if (weeks.length * 7 !== days.length)
-    throw new Refusal(
-      'Cronicle runs this only if the day of the month and the weekday both match, but Carillon runs it if either matches: put one of them into the schedule, and check the other in the command',
-    );
+  if (weeks.length * 7 !== days.length) return [fieldOf(days), plusWeekdays(weekdays)];
   return ['*', weekdays.flatMap((day) => weeks.map((week) => `${weekdayNames[day]}#${week}`)).join(',')];
 }

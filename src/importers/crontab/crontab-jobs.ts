@@ -40,10 +40,16 @@ export function lineIds(entries: readonly CronEntry[]): readonly string[] {
   // can't be imported and therefore have no mark.
   const commands = new Set(entries.filter(hasOldMark).map(({ command }) => command));
   const wasNumbered = (entry: CronEntry): boolean =>
-    commands.has(entry.command) && (entry.isSwitched || !sixFields(entry.schedule).ok);
+    commands.has(entry.command) && (entry.isSwitched || !wasImportable(entry));
   const oldFirst = [...entries].sort((a, b) => Number(wasNumbered(b)) - Number(wasNumbered(a)));
   for (const entry of oldFirst) ids.set(entry, entry.markedId ?? newId(entry.command));
   return entries.map((entry) => ids.get(entry) ?? '');
+}
+
+/** The releases that wrote marks without IDs couldn't require both day fields to match. */
+function wasImportable({ schedule }: CronEntry): boolean {
+  const translated = sixFields(schedule);
+  return translated.ok && !translated.hasAddedPlus;
 }
 
 /** Treats the lines that `--switch` commented out as normal lines with the same IDs, so that they can be converted. */

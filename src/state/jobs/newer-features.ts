@@ -1,3 +1,5 @@
+import { requiresBothDays } from '../../schedule/both-days.ts';
+import { countsWorkingDays } from '../../schedule/working-days.ts';
 import { hasPartitioner } from './definition/kafka-config.ts';
 import type { JobDefinition } from './records.ts';
 
@@ -14,6 +16,11 @@ interface NewerFeature {
  * one. Each stored job is checked, so `settingOf` must be fast.
  */
 const newerFeatures: readonly NewerFeature[] = [
+  {
+    settingOf: ({ schedule }) =>
+      countsWorkingDays(schedule) || requiresBothDays(schedule) ? `schedule: ${schedule}` : null,
+    replacement: () => ({ schedule: '@manually' }),
+  },
   {
     settingOf: (job) => (hasPartitioner(job) ? `partitioner: ${job.executorConfig?.partitioner}` : null),
     replacement({ executorConfig }) {

@@ -110,7 +110,7 @@ export function readLocalTime(
   return dayNumber === null ? null : timeOn(dayNumber);
 }
 const weekdays = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'] as const;
-const months = [
+export const monthNames = [
   'January',
   'February',
   'March',
@@ -157,7 +157,7 @@ export class LocalTimes {
     const isSameYear = dateOfDay(localDay(this.zone, this.#mainMs)).startsWith(`${year}-`);
     // Day 0, which is 1970-01-01, was a Thursday.
     const weekday = weekdays[(((dayNumber + 4) % 7) + 7) % 7];
-    return `${weekday} ${Number(day)} ${months[Number(month) - 1]}${isSameYear ? '' : ` ${year}`}`;
+    return `${weekday} ${Number(day)} ${monthNames[Number(month) - 1]}${isSameYear ? '' : ` ${year}`}`;
   }
 
   time(atMs: number): string {

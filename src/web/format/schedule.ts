@@ -1,5 +1,6 @@
 import { toString as describeCron } from 'cronstrue';
 import type { Job } from '../../../dist/api-types.d.ts';
+import { describeCronWith } from '../../schedule/cron-words.ts';
 import { shortSchedule } from '../../schedule/foreign-schedules.ts';
 import { describeSchedule } from '../../schedule/kinds.ts';
 import { afterWords } from './after.ts';
@@ -138,8 +139,15 @@ function describe(spec: string): string | null {
   // The library knows neither `H` nor `~`, whose values depend on the job's name.
   if (/[~H]/.test(spec.replace(/THU|MARCH/gi, ''))) return null;
   try {
-    const words = describeCron(spec, { use24HourTimeFormat: true, verbose: false }).replace(/^On the hour, e/, 'E');
-    return timesOnly.test(words) ? `${words}, every day` : words;
+    const words = describeCronWith(
+      (plain, logicalAndDayFields) =>
+        describeCron(plain, { use24HourTimeFormat: true, verbose: false, logicalAndDayFields }).replace(
+          /^On the hour, e/,
+          'E',
+        ),
+      spec,
+    );
+    return words !== null && timesOnly.test(words) ? `${words}, every day` : words;
   } catch {
     return null;
   }

@@ -12,6 +12,7 @@ import { quantity } from '../../show/words.ts';
 import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
 import { describePrunedWork, readRemainingWork } from '../remaining-work.ts';
 import { refuseFormerNames } from '../rename.ts';
+import { calendarNotes } from './calendar-notes.ts';
 import { withUndoneDeletions } from './deleted-jobs.ts';
 import { findFirstRuns } from './first-runs.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
@@ -193,7 +194,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
     for (const readNotes of [pauseNotes, ownerNotes])
       for (const note of await readNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);
-    host.output.error([...deletionNotes, ...firstRuns.notes].map((note) => `Note: ${visible(note)}\n`).join(''));
+    const notes = [...deletionNotes, ...firstRuns.notes, ...(await calendarNotes(plan, client))];
+    host.output.error(notes.map((note) => `Note: ${visible(note)}\n`).join(''));
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);

@@ -3,6 +3,7 @@ import { type Instant, instantOfMs, type WallMs } from '../../../common/units.ts
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { formatInstant, readTime } from '../../../encoding/json-time.ts';
 import { cronExtensions } from '../../../schedule/cron-extensions.ts';
+import { describeCronWith } from '../../../schedule/cron-words.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import type { JobRules } from '../../../state/jobs/definition/job-rules.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
@@ -50,7 +51,9 @@ function instantOf(job: JsonObject, key: string): Instant | null {
 function wordsOf(schedule: string): string {
   if (schedule.startsWith('@every ')) return `Every ${schedule.slice('@every '.length)}`;
   try {
-    return cronstrue.toString(schedule, { use24HourTimeFormat: true, verbose: true });
+    const describe = (plain: string, logicalAndDayFields: boolean): string =>
+      cronstrue.toString(plain, { use24HourTimeFormat: true, verbose: true, logicalAndDayFields });
+    return describeCronWith(describe, schedule) ?? schedule;
   } catch {
     return schedule;
   }

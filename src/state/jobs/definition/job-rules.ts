@@ -105,7 +105,7 @@ export interface JobRules {
    */
   addDueMinutes(counts: Float64Array, jobs: TimedJobs, fromMs: WallMs): number;
   /** Returns a copy of these rules that uses the given version of a calendar. */
-  withCalendar(calendar: CalendarRecord): Pick<JobRules, 'next'>;
+  withCalendar(calendar: CalendarRecord): Pick<JobRules, 'next' | 'dueTimes'>;
   /** Returns the UTC offset in seconds, positive east of Greenwich. An empty time zone means UTC. */
   offsetSeconds(timezone: string, at: Instant): number;
 }

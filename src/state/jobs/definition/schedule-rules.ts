@@ -98,9 +98,9 @@ export class ScheduleRules implements JobRules {
 
   preview(timing: Timing, anchorMs: WallMs, { after, count, expiresAt = null }: PreviewRange): Preview {
     const compiled = this.#compile(timing);
-    // The same schedule, but without calendars, and with a due time for each time that daylight saving time skips. Due
+    // The same schedule, but also on excluded days, and with a due time for each time that daylight saving time skips. Due
     // times that only this schedule has are returned as `leftOut`.
-    const whole = this.#compile({ ...timing, calendars: null, clockChange: 'once' });
+    const whole = this.#compile({ ...timing, includesClosedDays: true, clockChange: 'once' });
     if (!compiled.ok) return { ok: false, error: compiled.explanation ?? compiled.error };
     if (!whole.ok) return { ok: false, error: "the schedule can't be parsed" };
     const from =

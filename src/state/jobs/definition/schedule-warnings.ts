@@ -1,6 +1,6 @@
 import { weekday as weekdayOf } from '../../../encoding/calendar.ts';
 import { dateOfDay } from '../../../schedule/calendars.ts';
-import { convertField } from '../../../schedule/foreign-fields.ts';
+import { convertField, withPlus } from '../../../schedule/foreign-fields.ts';
 import { isAwsSchedule, translateSchedule } from '../../../schedule/foreign-schedules.ts';
 import { type FieldValues, fieldKinds, parseField } from '../../../schedule/parse.ts';
 import { zonePrefix } from '../../schedules/local-time.ts';
@@ -160,7 +160,8 @@ function* findDayMistakes(fields: Fields, suggest: Suggest): Generator<string> {
   if (days === null || days.star) return;
   if (weekdays !== null && !weekdays.star) {
     const nth = weekdays.values.length === 1 ? weekOf(days.values) : null;
-    const meant = nth === null ? '' : suggest([second, minute, hour, '*', month, `${weekday}${nth}`]);
+    const both = nth === null ? [day, month, withPlus(weekday) ?? ''] : ['*', month, `${weekday}${nth}`];
+    const meant = suggest([second, minute, hour, ...both]);
     yield `the schedule matches ${/^\d+$/.test(day) ? 'day' : 'days'} ${day} of the month and also every ${weekday}, not only days on which both match${meant}`;
   }
   const step = Number(/^(?:\*|1)\/(\d+)$/.exec(day)?.[1] ?? 0);

@@ -5,6 +5,7 @@ import { formatInstant } from '../../../encoding/json-time.ts';
 import { hasFixedDueTimes } from '../../../schedule/kinds.ts';
 import type { SubmittedJob } from '../records.ts';
 import type { JobRules, Timing } from './job-rules.ts';
+import { monthNote } from './month-notes.ts';
 
 /* Notes about dates and time zones that mean something else than most people expect. */
 
@@ -18,6 +19,7 @@ export function timeNotes(
   nowMs: WallMs,
 ): readonly Readonly<Record<'field' | 'text', string>>[] {
   const texts = {
+    schedule: job.parentJob === '' ? monthNote(job, rules, nowMs) : null,
     timezone: zoneNote(job.timezone),
     starts_at: startDateNote(job, rules, nowMs),
     expires_at: endDateNote(job, rules, nowMs),

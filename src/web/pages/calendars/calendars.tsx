@@ -3,7 +3,7 @@ import type { Calendar } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { State } from '../../components/state.tsx';
-import { countText, dateFormat } from '../../format/formats.ts';
+import { capital, countText, dateFormat } from '../../format/formats.ts';
 import { isFarOff } from '../../format/time-of-day.ts';
 import { refuseChanged, refuseExisting } from '../settings/existing-names.ts';
 import { FormDialog } from '../settings/form-dialog.tsx';
@@ -62,9 +62,14 @@ export function Calendars() {
           submit={async ({ calendar = '', days = '' }) => {
             if (chosen.name === '') await refuseExisting('calendar', calendar);
             else await refuseChanged('calendar', chosen);
-            await request('PUT /v1/calendars/{calendar}', { path: { calendar }, body: { days: daysIn(days) } });
+            const { body } = await request('PUT /v1/calendars/{calendar}', {
+              path: { calendar },
+              body: { days: daysIn(days) },
+            });
             renew();
-            return null;
+            return body.effects === undefined
+              ? null
+              : ['Saved.', ...body.effects.map((effect) => `${capital(effect)}.`)].join('\n');
           }}
           onClose={() => setChosen(null)}
         />

@@ -370,3 +370,13 @@ it('the problem of a blocked job is marked as blocked, not as missed', () => {
   const latest = { job: 'a', state: 'missed', blocked: true } as Problem;
   expect(stateOfCause({ state: 'missed', latest } as Cause)).toBe('blocked');
 });
+
+it.each([
+  ['0 0 9 LB * *', 'At 09:00, on the last working day of the month'],
+  ['0 0 9 1B,12B,22B 5 *', 'At 09:00, on the 1st, 12th and 22nd working day of the month, only in May'],
+  ['0 0 9 12-18 * +SAT', 'At 09:00, between day 12 and 18 of the month, only on Saturday'],
+  ['0 H 9 3B * *', 'At 09:00, on the 3rd working day of the month, with a fixed delay of up to 59 min'],
+  ['0 0 9 15,LB * *', null],
+])('the days of %s are described as %j', (spec, words) => {
+  expect(specWords(spec)).toBe(words);
+});

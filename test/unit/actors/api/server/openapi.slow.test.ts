@@ -411,6 +411,8 @@ const nodeCases: Case[] = [
       api.send('DELETE', '/v1/jobs/closed');
     },
   },
+  { ask: 'POST /v1/calendars/holidays/preview', body: '{"days":["2026-12-25"]}' },
+  { ask: 'POST /v1/calendars/holidays/preview', body: '{"days":["Christmas"]}', code: 'calendar_invalid' },
   { ask: 'DELETE /v1/calendars/none', code: 'calendar_not_found' },
   ...failing('DELETE /v1/calendars/holidays', ['servers_too_old', ...writes]).map(withGiven(withCalendar)),
   { ask: 'GET /v1/bulk-changes', given: withBulkChange },

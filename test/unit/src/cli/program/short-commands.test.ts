@@ -262,9 +262,8 @@ it('apply suggests no schedule that is due on other days than in cron', async ()
   folder.write('odd.yaml', 'name: odd\nschedule: 0 2 */2 * 1\ncommand: "true"\n');
   const { error } = await type('apply odd.yaml --yes');
   expect(error).toContain('only if the day of the month and the weekday both match');
-  expect(error).toMatch(/Write "\S+ \S+ \* \* \S+", and begin the command with: case \$\(date \+%d\) in /);
+  expect(error).toContain('did you mean "0 2 */2 * +MON"?');
   expect(error).not.toContain('6 fields');
-  expect(error).not.toContain('did you mean');
 });
 
 it('the import of a Rundeck job accepts enabled steps, and says that it was disabled', async () => {

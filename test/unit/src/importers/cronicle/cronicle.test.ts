@@ -96,6 +96,7 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     [{ hours: [0], minutes: [0], days: [1], months: [1, 7], weekdays: [0, 1, 2, 3, 4, 5, 6] }, '0 0 0 1 1,7 *'],
     // The first Monday: in Cronicle, the day and the weekday must both match.
     [{ hours: [6], minutes: [0], days: [1, 2, 3, 4, 5, 6, 7], weekdays: [1] }, '0 0 6 * * MON#1'],
+    [{ hours: [6], minutes: [0], days: [13], weekdays: [5] }, '0 0 6 13 * +FRI'],
     [false, '@manually'],
   ])('converts the timing %j to %s', async (timing, schedule) => {
     expect((await imported(exported(event({ timing })))).jobs).toMatchObject([{ schedule }]);
@@ -137,15 +138,11 @@ describe('carillon jobs import, with an export of Cronicle', () => {
         event({ id: 'a', title: 'a', chain: 'b', web_hook: 'https://example.com/' }),
         event({ id: 'b', title: 'b', plugin: 'own', timing: false, chain: 'e' }),
         event({ id: 'e', title: 'e', timing: false }),
-        event({ id: 'c', title: 'c', timing: { days: [13], weekdays: [5] } }),
         event({ id: 'd', title: 'd', timing: { years: [2030] } }),
       ),
     );
     expect(jobs.map(({ name }) => name)).toEqual(['a']);
     expect(error).toContain('NOT IMPORTED, b (it uses the plugin "Our Plugin"');
-    expect(error).toContain(
-      'NOT IMPORTED, c (Cronicle runs this only if the day of the month and the weekday both match',
-    );
     expect(error).toContain('NOT IMPORTED, d (it only runs in certain years');
     expect(error).toContain('NOT IMPORTED, e (it runs after a job that is not imported');
     expect(error).toContain('a: its webhook gets the JSON of Carillon');

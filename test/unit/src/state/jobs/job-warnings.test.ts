@@ -123,7 +123,7 @@ describe('job warnings', () => {
     ['0 0 9 25-31 * fri', /did you mean "0 0 9 \* \* friL"\?$/],
     [
       '0 0 9 13 * FRI',
-      /^the schedule matches day 13 of the month and also every FRI, not only days on which both match$/,
+      /^the schedule matches day 13 of the month and also every FRI, not only days on which both match: did you mean "0 0 \d+ 13 \* \+FRI"\?$/,
     ],
     ['0 0 0 */30 * *', /^\*\/30 matches the days 1 and 31, and then the 1st .*: did you mean "0 0 0 1 \* \*"\?$/],
     ['0 0 0 */15 * *', /days 1, 16 and 31, .*: did you mean "0 0 0 1,16 \* \*"\?$/],
