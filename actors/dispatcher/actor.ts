@@ -1,5 +1,6 @@
 import { assertNever } from '../../src/common/assert.ts';
 import {
+  type ExecutionId,
   executionId,
   type JobName,
   jobName,
@@ -214,7 +215,14 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#quorum = new QuorumCheck(context, (effects) => this.#perform(effects));
     this.#input = new NodeInput(context);
     const { outputLimitBytes = outputLimits.outputBytes } = config;
-    this.#core = new DispatcherCore(context.random, outputLimitBytes, this.#reader, (id) => this.#watch.isFollowed(id));
+    const isFollowed = (id: ExecutionId): boolean => this.#watch.isFollowed(id);
+    this.#core = new DispatcherCore(
+      context.random,
+      outputLimitBytes,
+      this.#reader,
+      isFollowed,
+      this.#rules ?? undefined,
+    );
     this.#watch = new OutputSubscriptions({
       context,
       executor: (node) => this.#executor(node),
@@ -424,6 +432,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         open.push(
           executionStart(job ?? deletedJob, record, pool ?? null, {
             execution: (name, stamp, node) => this.#reader.execution(name, executionId(stamp, node)),
+            get: (run) => this.#reader.get('runs', keyOfRun(run.job, run.runStamp)),
           }),
         );
       }

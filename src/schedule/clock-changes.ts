@@ -9,7 +9,7 @@ const MAX_SHIFT_MS = 2 * 3_600_000;
 const hasFixedTimes = (schedule: Schedule): boolean =>
   schedule.type === 'union'
     ? schedule.schedules.some(hasFixedTimes)
-    : schedule.type === 'onDays'
+    : schedule.type === 'onDays' || schedule.type === 'inHours'
       ? hasFixedTimes(schedule.schedule)
       : schedule.type === 'cron' && schedule.table.isSteady;
 

@@ -1,3 +1,4 @@
+import type { Openings } from './hours/opening.ts';
 import type { CronTable } from './next-due.ts';
 import type { ParsedSpec } from './parse.ts';
 import type { ZoneTable } from './zone-table.ts';
@@ -12,6 +13,8 @@ export type Schedule =
    * Due whenever one of the schedules is due. If several are due at the same time, this counts as a single due time.
    */
   | { readonly type: 'union'; readonly schedules: readonly Schedule[] }
+  /** The schedule of a job with `hours`. `keepsAll`: whether all due times outside them wait, instead of only the latest. */
+  | { readonly type: 'inHours'; readonly schedule: Schedule; readonly openingAt: Openings; readonly keepsAll: boolean }
   /** Restricts a schedule to some days, because of calendars or because it is only due in every N-th week. */
   | {
       readonly type: 'onDays';

@@ -31,7 +31,7 @@ function nextInterval(
 }
 
 /** The other types of compiled schedules only combine or restrict these. */
-export type SimpleSchedule = Exclude<Schedule, { readonly type: 'union' | 'onDays' }>;
+export type SimpleSchedule = Exclude<Schedule, { readonly type: 'union' | 'onDays' | 'inHours' }>;
 
 export const scheduleKinds: {
   readonly [Type in SimpleSchedule['type']]: ScheduleKind<Extract<Schedule, { readonly type: Type }>>;

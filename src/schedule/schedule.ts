@@ -4,9 +4,14 @@ import { trimBlanks } from '../encoding/go-text.ts';
 import { afterEndWords } from './after-end.ts';
 import { type CalendarRule, type CalendarSource, findClosingCalendar, noCalendars } from './calendars.ts';
 import type { Schedule } from './compiled-schedule.ts';
+import { nextDueInHours } from './hours/due-in-hours.ts';
+import { isAlwaysOpen } from './hours/hours.ts';
+import { type Openings, openingAt } from './hours/opening.ts';
+import { readHours } from './hours/read-hours.ts';
 import type { ScheduleKind } from './kinds.ts';
 import { scheduleKinds } from './kinds.ts';
 import { countBitsBelow, cronTable, type Holidays } from './next-due.ts';
+import { ownZoneOf } from './own-zone.ts';
 import { type CronFields, type DayExtensions, type ParsedSpec, parseSpec, replaceTildes } from './parse.ts';
 import { explainScheduleError } from './schedule-errors.ts';
 import { nextDayInWeeks, splitWeeks } from './weeks.ts';
@@ -43,6 +48,11 @@ export function nextDueMs(schedule: Schedule, afterMs: WallMs, anchorMs: WallMs)
       }
       return firstMs;
     }
+    case 'inHours': {
+      const next = (fromMs: number) => nextDueMs(schedule.schedule, wallMs(fromMs), anchorMs);
+      const dueMs = schedule.keepsAll ? next(afterMs) : nextDueInHours(next, schedule.openingAt, afterMs);
+      return dueMs === null ? null : wallMs(dueMs);
+    }
     case 'onDays':
       return nextOpenMs(schedule, afterMs, anchorMs);
     default:
@@ -53,7 +63,7 @@ export function nextDueMs(schedule: Schedule, afterMs: WallMs, anchorMs: WallMs)
 /** Returns the time zone in which the schedule's times are specified. Null if it doesn't depend on one. */
 export function zoneOf(schedule: Schedule): ZoneTable | null {
   if (schedule.type === 'cron') return schedule.zone;
-  if (schedule.type === 'onDays') return zoneOf(schedule.schedule);
+  if (schedule.type === 'onDays' || schedule.type === 'inHours') return zoneOf(schedule.schedule);
   if (schedule.type !== 'union') return null;
   return schedule.schedules.map(zoneOf).find((zone) => zone !== null) ?? null;
 }
@@ -113,6 +123,9 @@ export interface ScheduleSpec {
   /** Null for the default rule. */
   readonly clockChange?: ClockChangeRule | null;
   readonly calendars?: CalendarRule | null;
+  readonly hours?: string | null;
+  /** Only matters with `hours`. */
+  readonly latestOnly?: boolean | null;
   /** If set, the calendars exclude no due times. They still determine the working days. */
   readonly includesClosedDays?: true;
 }
@@ -138,8 +151,27 @@ export type CompileResult =
     }
   | { readonly ok: false; readonly error: string; readonly explanation?: string };
 
-/** Compiles a job's schedule, which may consist of several schedules separated by semicolons. */
+/** Compiles a job's schedule with its hours. Invalid hours are ignored here, because the check of that key reports them. */
 export function compileSchedule(spec: ScheduleSpec, options: CompileOptions): CompileResult {
+  const compiled = compileParts(spec, options);
+  if (spec.hours == null || !compiled.ok || compiled.schedule.type === 'manually') return compiled;
+  const read = readHours(spec.hours);
+  const zoneName = ownZoneOf(spec);
+  const found = options.zones.find(zoneName);
+  if ('error' in read || !found.ok || isAlwaysOpen(read.hours)) return compiled;
+  const zone = { offsetMs: (atMs: number) => found.zone.offsetAt(Math.floor(atMs / 1_000)) * 1_000 };
+  const { schedule, usesDefaultZone = false } = compiled;
+  // An interval after the end of the last run has only one due time that counts.
+  const keepsAll = spec.latestOnly === false || spec.schedule.endsWith(afterEndWords);
+  const openings: Openings = (atMs) => openingAt(read.hours, zone, atMs);
+  return compiledAs(
+    { type: 'inHours', schedule, openingAt: openings, keepsAll },
+    usesDefaultZone || isDefaultZone(zoneName),
+  );
+}
+
+/** A schedule may consist of several, which are separated by semicolons. */
+function compileParts(spec: ScheduleSpec, options: CompileOptions): CompileResult {
   if (!spec.schedule.includes(';')) return compilePart(spec, options);
   const schedules: Schedule[] = [];
   let usesDefaultZone = false;
@@ -271,7 +303,8 @@ export class ScheduleInterner {
       return compileSchedule(spec, { jobName, ...this.#options });
     const days = calendars ? `${JSON.stringify(calendars)}${spec.includesClosedDays ?? ''}` : '';
     const zone = this.#defaultZoneName();
-    const key = `${zone}\0${timezone}\0${named ? jobName : ''}\0${schedule}\0${clockChange}\0${days}`;
+    const hours = spec.hours == null ? '' : `${spec.hours}\0${spec.latestOnly}`;
+    const key = `${zone}\0${timezone}\0${named ? jobName : ''}\0${schedule}\0${clockChange}\0${days}\0${hours}`;
     const known = this.#results.get(key);
     if (known !== undefined) {
       this.#results.delete(key);
@@ -322,7 +355,7 @@ export function addDueMinutes(
     }
     return steps;
   }
-  if (schedule.type === 'union' || schedule.type === 'onDays') {
+  if (schedule.type === 'union' || schedule.type === 'onDays' || schedule.type === 'inHours') {
     const endMs = fromMs + counts.length * MINUTE_MS;
     for (let dueMs = nextDueMs(schedule, wallMs(fromMs - 1), anchorMs); dueMs !== null && dueMs < endMs; ) {
       add(Math.floor((dueMs - fromMs) / MINUTE_MS), 1);

@@ -8,6 +8,7 @@ import type { PausedJob, SchedulePause } from '../../../src/state/pauses/records
 import { forDueTime } from '../../../src/state/runs/launch/purposes.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { WorkRef } from '../../../src/state/runs/records.ts';
+import { periodOf } from '../../../src/state/runs/timing/period.ts';
 import type { BackedUpWork } from '../../../src/state/runs/unrepeated/saved-records.ts';
 import { limits } from '../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
 
@@ -82,10 +83,11 @@ function skippedUntil(job: JobRecord, pauses: readonly SchedulePause[], nowMs: W
 
 function dueTimesSince(rules: Rules, job: JobRecord, skippedMs: number, nowMs: WallMs): RestoreGap['due'] {
   if (job.disabled || job.perNode === true || job.parentJob !== '' || job.schedule === '') return null;
-  const { startsAt, expiresAt } = job;
-  const startsMs = startsAt === null ? 0 : wallMsOfInstant(startsAt) - 1;
-  const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs, skippedMs, startsMs));
-  const untilMs = Math.min(nowMs, expiresAt === null ? nowMs : wallMsOfInstant(expiresAt));
+  const period = periodOf(job);
+  const afterMs = wallMs(
+    Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs, skippedMs, period.firstMs - 1),
+  );
+  const untilMs = Math.min(nowMs, period.lastMs);
   const first = readTimes(rules, job, afterMs, untilMs);
   const [fromMs] = first.times;
   const lastMs = first.times.at(-1);

@@ -1,5 +1,5 @@
 import type { JobName } from '../../../src/common/units.ts';
-import { compareInstants, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
+import { compareInstants, wallMs } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { countUndoneRuns } from '../../../src/state/jobs/instances/undone-counts.ts';
@@ -9,6 +9,7 @@ import { actionsOfKind } from '../../../src/state/runs/actions/actions.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
 import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
+import { periodOf } from '../../../src/state/runs/timing/period.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { judgeJob } from '../../../src/state/runs/verdict/judge.ts';
@@ -101,6 +102,6 @@ function firstDueOf(rules: JobRules, job: JobRecord): string | undefined {
   const { startsAt, next, anchorMs, parentJob, schedule } = job;
   if (startsAt === null || compareInstants(startsAt, next) !== 0 || parentJob !== '' || schedule === '')
     return undefined;
-  const due = rules.next({ ...job, startsAt: null }, anchorMs, wallMs(wallMsOfInstant(startsAt) - 1));
+  const due = rules.next({ ...job, startsAt: null }, anchorMs, wallMs(periodOf(job).firstMs - 1));
   return due === null ? undefined : formatInstant(due);
 }

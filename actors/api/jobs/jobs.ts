@@ -610,7 +610,9 @@ export function findWarnings(
 /** Runs a job after its creation (`runoncreate`). The client already has its response, so a failure is only logged. */
 function runInBackground(services: Pick<Services, 'writes' | 'warn'>, draft: JobDraft): void {
   const job = submittedJob(draft);
-  services.writes.run(job, false, (outcome) => {
+  // Nobody could be told of a refusal outside the hours, so the run waits for them.
+  const permission = job.hours !== null && ({ permission: 'queue' } as const);
+  services.writes.run({ ...job, ...permission }, false, (outcome) => {
     if (outcome.ok) return;
     services.warn('runoncreate could not run the job', { job: job.name, error: codeOf(outcome.failure.code) });
   });

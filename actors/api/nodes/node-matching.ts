@@ -9,8 +9,8 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import { matchesTags, neededTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
-import { findPeriodReason } from '../../../src/state/runs/launch/launch-rules.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { findPeriodReason } from '../../../src/state/runs/timing/period.ts';
 import { firstUnlaunchedTime } from '../../../src/state/runs/verdict/due-work.ts';
 import type { Services } from '../server/services.ts';
 

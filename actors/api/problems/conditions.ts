@@ -26,6 +26,7 @@ import { workingSinceMs } from '../../../src/state/runs/attempts/outside-progres
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { hasExpired } from '../../../src/state/runs/timing/period.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { CrontabJobs, findDeletedJobs } from '../crontabs/crontab-jobs.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
@@ -272,8 +273,9 @@ class ConditionSearch {
       // In a burst, the job may have started or ended since the lists were read.
       if (lacks === 'dueTime' && (open.has(name) || job.openRuns > 0 || job.status !== '')) continue;
       const reason = lacks === 'node' ? explainMissingNode(job, this.#live) : null;
-      const hasExpired = job.expiresAt !== null && wallMsOfInstant(job.expiresAt) < nowMs();
-      const noTime = hasExpired ? 'it expired before its first run' : 'its schedule has no future due times';
+      const noTime = hasExpired(job, nowMs())
+        ? 'it expired before its first run'
+        : 'its schedule has no future due times';
       if (reason !== null)
         this.#add(job, causeOfMissingNode(job, reason.title), { state: 'never_runs', explanation: reason.text });
       else if (lacks === 'dueTime') {

@@ -49,6 +49,7 @@ import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-tim
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
 import { findUndoneDueRun } from '../jobs/health-json.ts';
+import { anywayFlag, readPermission } from '../runs/permission.ts';
 import { refuseOverrides } from '../runs/runs.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -118,6 +119,7 @@ const wishMembers = {
   }),
   plan: optional({ ...text, description: 'The `id` of the plan.' }),
   at_once: optional(atOnce),
+  anyway: anywayFlag,
 };
 const wish = {
   ...objectOf(wishMembers),
@@ -224,6 +226,7 @@ const startRerun = route('POST /v1/reruns', {
     const request = requestIn(body, services);
     if (body.plan === undefined && body.runs === undefined)
       reject('plan', 'plan must be the id of a plan from POST /v1/reruns/plan');
+    const permission = readPermission(services, body, ['anyway']);
     return planned(
       services,
       caller,
@@ -244,7 +247,16 @@ const startRerun = route('POST /v1/reruns', {
         }
         const who = caller?.name ?? '';
         const further = lists && { further: { lists, atOnce: body.at_once ?? foldLimits.concurrentFurtherRuns } };
-        const commands = commandsToStart({ nowNs: wallNsOf(nowMs()), plan, who, request, atOnce, steps, ...further });
+        const commands = commandsToStart({
+          nowNs: wallNsOf(nowMs()),
+          plan,
+          who,
+          request,
+          atOnce,
+          steps,
+          ...further,
+          ...permission,
+        });
         return proposeInOrder(writes, commands, () => {
           // Two active reruns never have the same plan, because they can't have jobs in common. So the rerun with this
           // plan is the new one.

@@ -11,6 +11,7 @@ import {
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { maxNodesOf, neededTags, UNLIMITED } from '../../../src/state/nodes/targets.ts';
+import type { StartRerun } from '../../../src/state/reruns/command-fields.ts';
 import { findLatestFailures, readUnstartedRequests } from '../../../src/state/reruns/latest-work.ts';
 import { openWorkIn, type PastRun } from '../../../src/state/reruns/past-runs.ts';
 import { type Planner, planLatestFailures, type RerunPlan } from '../../../src/state/reruns/plan.ts';
@@ -25,8 +26,10 @@ import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { allUndoneTotals } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import type { Caller } from '../access/authentication.ts';
+import { anywayFlag, readPermission } from '../runs/permission.ts';
 import {
   checkOverrides,
+  jsonBody,
   type Running,
   type RunningInput,
   readNodes,
@@ -55,6 +58,7 @@ const limits = {
 } as const;
 
 type Repeating = Running & Pick<Services, 'after'>;
+type Permission = Pick<StartRerun, 'permission'>;
 type Failures = readonly [JobRecord, readonly PastRun[]];
 type Repair =
   | { readonly type: 'continuation'; readonly run: Pick<FailedNodes, 'nodes' | 'series' | 'input'> }
@@ -70,6 +74,7 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
         ...listOf(text),
         description: 'Only with `per_node`: only these nodes; requires the role operator.',
       }),
+      anyway: anywayFlag,
     }),
   ),
   isBodyOptional: true,
@@ -80,8 +85,9 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
     if (job.perNode === true) refuseWaitForInstances(input, job);
     const nodes = job.perNode === true ? readNodes(input.call, job) : undefined;
     const repair = chooseRepair(services, input.caller, job, nodes);
-    if (repair.type === 'continuation') return showJob(input, services, job, repair.run);
-    return withPlan(services, job, repair.planning, (plan) => startPlan(input, services, job, plan));
+    const permission = readPermission(services, jsonBody(input.call.request.body), ['anyway']);
+    if (repair.type === 'continuation') return showJob(input, services, job, { ...repair.run, ...permission });
+    return withPlan(services, job, repair.planning, (plan) => startPlan(input, services, job, plan, permission));
   },
 });
 
@@ -233,14 +239,26 @@ function withPlan<Body>(
   return ({ reply }) => runInSlices(planning, services.after, (plan) => reply(() => use(check(plan))));
 }
 
-function startPlan(input: RunningInput, services: Repeating, job: JobRecord, plan: RerunPlan): Reply<never> {
-  return proposeInOrder(services.writes, commandsOf(services, input.caller, job, plan), () => {
+function startPlan(
+  input: RunningInput,
+  services: Repeating,
+  job: JobRecord,
+  plan: RerunPlan,
+  permission: Permission,
+): Reply<never> {
+  return proposeInOrder(services.writes, commandsOf(services, input.caller, job, plan, permission), () => {
     const rerun = services.state.list('reruns').findLast((one) => one.plan === plan.id) ?? refuse('outcome_unknown');
     return respond(input, services, job, rerun, describePlan(services, job.name, plan));
   });
 }
 
-function commandsOf({ nowMs }: Repeating, caller: Caller | null, job: JobRecord, { id, steps }: RerunPlan) {
+function commandsOf(
+  { nowMs }: Repeating,
+  caller: Caller | null,
+  job: JobRecord,
+  { id, steps }: RerunPlan,
+  permission: Permission,
+) {
   const fromMs = steps[0]?.scheduledAtMs ?? nowMs();
   const selector = { ...everyJob, names: [job.name] };
   const request = { fromMs, toMs: nowMs(), causes: [], selector, skipsRecovered: false };
@@ -254,6 +272,7 @@ function commandsOf({ nowMs }: Repeating, caller: Caller | null, job: JobRecord,
     request,
     atOnce: steps.length,
     steps,
+    ...permission,
   });
 }
 

@@ -17,6 +17,7 @@ import { isRunKey } from '../../../src/state/runs/launch/run-keys.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import type { Call } from '../server/call.ts';
 import { refuse, reject } from '../server/refusals.ts';
+import { anywayFlag, queueFlag } from './permission.ts';
 
 /** The parameters of a run. Numbers and booleans are converted to strings. */
 export const givenParams: Schema<StringMap> = {
@@ -54,6 +55,8 @@ export const runInput = named(
       ...listOf(text),
       description: 'Only with `per_node`: the nodes that run the job; requires the role operator.',
     }),
+    queue: queueFlag,
+    anyway: anywayFlag,
   }),
 );
 

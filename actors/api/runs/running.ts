@@ -1,5 +1,5 @@
 import { runInSlices, runToCompletion } from '../../../src/common/time-slices.ts';
-import { compareInstants, type JobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
+import { type JobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -13,6 +13,7 @@ import {
   readWaiting,
   withNextRetries,
 } from '../../../src/state/runs/storage/active-runs.ts';
+import { hasExpired } from '../../../src/state/runs/timing/period.ts';
 import { type HeldRun, readHeldRuns, unstartedRuns } from '../../../src/state/runs/waiting/held-runs.ts';
 import { lateLaunches } from '../../../src/state/schedules/catchup.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
@@ -134,7 +135,7 @@ export function heldTimes(
     for (let atMs = wallMs(afterMs); count < runListLimits.maxCountedHeldDueTimes; count += 1) {
       const due = rules.next({ ...job, startsAt: null }, job.anchorMs, atMs);
       if (due === null || wallMsOfInstant(due) > untilMs) break;
-      if (job.expiresAt !== null && compareInstants(due, job.expiresAt) > 0) break;
+      if (hasExpired(job, wallMsOfInstant(due))) break;
       atMs = wallMsOfInstant(due);
     }
     return count;

@@ -35,6 +35,7 @@ import { type Input, type QueryValues, type Reply, type Responder, route } from 
 import { findJobToStart, type Services, shownJob } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 import { warnOfCordons, warnOfOtherParams, warnOfPausedNodes } from './node-warnings.ts';
+import { permissionKeys, readPermission, refuseOutsideHours } from './permission.ts';
 import {
   type RunReads,
   readWaitMs,
@@ -53,6 +54,7 @@ const startCodes = [
   'job_disabled',
   'job_is_heartbeat',
   'no_targets',
+  'outside_hours',
   'limit_reached',
   'servers_too_old',
 ] as const;
@@ -97,7 +99,8 @@ const givenInput = {
 function readWish(call: Call, services: Running, job: JobRecord) {
   const { input, unknownKeys } = readInput(call, services, job);
   const key = readRunKey(call);
-  const wish: Wish = { ...(input === undefined ? {} : { input }), ...(key === '' ? {} : { key }) };
+  const permission = readPermission(services, jsonBody(call.request.body), permissionKeys);
+  const wish: Wish = { ...(input === undefined ? {} : { input }), ...(key === '' ? {} : { key }), ...permission };
   return { wish, unknownKeys };
 }
 
@@ -147,8 +150,10 @@ const awaitsInstances = ({ state, cluster, nowMs }: Running, job: JobRecord): bo
   noNodeReason(job, liveTags(cluster.regionMembers())) === null;
 
 /** Starts the instances of a job with `per_node`, and responds with the job. */
-function runEachNode(request: RunningInput, services: Running, job: JobRecord, { nodes, input, key }: Wish) {
+function runEachNode(request: RunningInput, services: Running, job: JobRecord, wish: Wish) {
+  const { nodes, input, key, permission } = wish;
   refuseWaitForInstances(request, job);
+  if (permission === undefined) refuseOutsideHours(services, job);
   if (awaitsInstances(services, job))
     refuse('overloaded', `The nodes of job ${job.name} are still being set up: try again in a moment.`);
   const { call } = request;
@@ -158,13 +163,14 @@ function runEachNode(request: RunningInput, services: Running, job: JobRecord, {
   if (unknown !== undefined)
     reject('nodes', `the node ${JSON.stringify(unknown)} doesn't match the tags of job ${job.name}`);
   const warnings = [
-    ...checkAvailability(services, job, chosen),
+    ...checkAvailability(services, job, chosen, permission),
     ...warnOfOtherParams(services, job, chosen ?? [], shared.params),
   ];
   const given = {
     ...(chosen && { nodes: chosen }),
     ...(input && { input: shared }),
     ...(key !== undefined && { key }),
+    ...(permission && { permission }),
   };
   const command = { type: 'runInstances', name: job.name, nowNs: wallNsOf(services.nowMs()), ...given } as const;
   return ({ whenDone }: Responder<never>): void =>
@@ -186,6 +192,7 @@ function checkAvailability(
   services: Running,
   job: JobRecord,
   chosen: readonly NodeName[] | undefined,
+  permission: Wish['permission'],
 ): readonly string[] {
   const { state, cluster } = services;
   const nodes = chosen ?? rowsOf(state, job.name).map(({ node }) => node);
@@ -205,6 +212,7 @@ function checkAvailability(
   );
   if (away.length === 0 || job.disabled) return ofPauses;
   const absence = `${describeNames(away)} ${away.length === 1 ? 'is' : 'are'} offline or cordoned`;
+  if (permission === 'queue') return [`${absence}, so the run waits there`, ...ofPauses];
   if (away.length === nodes.length) refuse('no_targets', `the job was not run: ${absence}`);
   return [`${absence}. To complete the run later: carillon rerun ${job.name} --failed-nodes`, ...ofPauses];
 }
@@ -290,13 +298,14 @@ function noNode(cluster: Services['cluster'], job: JobRecord, input: RunInput | 
 }
 
 const overrideKeys = ['command', 'env', 'node'] as const;
-const inputKeys: readonly string[] = ['params', ...overrideKeys];
+const inputKeys: readonly string[] = ['params', ...overrideKeys, ...permissionKeys];
 const MAX_WARNINGS = 10;
 
 const startsNow =
   '"at" is not supported, because this request starts the job immediately. To run it later, send "at" to /v1/jobs/NAME/planned-runs';
 
 function describeUnknownKey(key: string): string {
+  if (inputKeys.includes(key)) return `the key ${key} is ignored, because it is neither true nor false`;
   const nearest = findNearest(key, inputKeys);
   const advice = nearest === undefined ? `expected one of ${inputKeys.join(', ')}` : `did you mean ${nearest}?`;
   return `unknown key ${JSON.stringify(key)} is ignored: ${advice}`;
@@ -320,7 +329,12 @@ function readInput(
   const json = jsonBody(body);
   const keys = Object.keys(json ?? {});
   if (keys.includes('at') || query.has('at')) reject('at', startsNow);
-  const unknownKeys = keys.filter((key) => !inputKeys.includes(key) && !(key === 'nodes' && job.perNode === true));
+  const isKnown = (key: string): boolean => {
+    // Released clients may use these two names for other values.
+    if (permissionKeys.some((name) => name === key)) return typeof json?.[key] === 'boolean';
+    return inputKeys.includes(key) || (key === 'nodes' && job.perNode === true);
+  };
+  const unknownKeys = keys.filter((key) => !isKnown(key));
   if (job.params === null && unknownKeys.length === keys.length)
     return { input: undefined, unknownKeys: unknownKeys.slice(0, MAX_WARNINGS) };
   if (body.length > 0 && json === null) reject('', describeWrongBody(new TextDecoder().decode(body)));
@@ -355,7 +369,7 @@ const describeWrongBody = (text: string): string =>
     : 'the body must be a JSON object, such as {"params":{}}';
 
 /** Parses a JSON object. Returns null if the body contains anything else. */
-function jsonBody(body: Uint8Array): JsonObject | null {
+export function jsonBody(body: Uint8Array): JsonObject | null {
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(body));
     return isJsonObject(value) ? value : null;

@@ -30,7 +30,7 @@ export const limits = {
 } as const;
 
 /** A request to run a job now. */
-export type ManualRunRequest = Pick<ManualRun, 'name' | 'tags' | 'input' | 'key' | 'nodes' | 'series'>;
+export type ManualRunRequest = Pick<ManualRun, 'name' | 'tags' | 'input' | 'key' | 'nodes' | 'series' | 'permission'>;
 
 /** What decides when the changes of a request get their turn. */
 interface RequestLoad {
@@ -290,12 +290,13 @@ export class ActorWrites<Message> implements Writes {
     return true;
   }
 
-  #run({ name, tags, input, key, nodes, series }: ManualRunRequest, done: Done<Stamp>): void {
+  #run({ name, tags, input, key, nodes, series, permission }: ManualRunRequest, done: Done<Stamp>): void {
     const given = {
       ...(input === undefined ? {} : { input }),
       ...(key === undefined ? {} : { key }),
       ...(nodes === undefined ? {} : { nodes }),
       ...(series === undefined ? {} : { series }),
+      ...(permission === undefined ? {} : { permission }),
     };
     this.#pace(
       (ended) => this.#proposer.run({ name, tags, ...this.#signature, notesRefusal: true, ...given }, ended),

@@ -14,6 +14,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { keyOfRun, type RunRef, type UnplacedWork } from '../../../src/state/runs/records.ts';
+import { releasedMsOf } from '../../../src/state/runs/timing/held-work.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { dispatcherLimits } from './limits.ts';
 import type { NodeRecord, Nodes } from './nodes.ts';
@@ -36,7 +37,7 @@ export function awaitedNodes(
 }
 
 /** Whether the job's `catchup` setting limits how late the work may start. */
-const isDueStart = ({ cause, reason, isCatchUp }: UnplacedWork): boolean =>
+export const isDueStart = ({ cause, reason, isCatchUp }: UnplacedWork): boolean =>
   reason === 'start' && (cause === 'schedule' || isCatchUp === true);
 
 /**
@@ -52,7 +53,7 @@ export function nodeUntilMs(now: Now, { work, late, needsItsNode }: WaitingWorkI
   if (needsItsNode === true && !isFirstAttempt(work.reason))
     return monoMs(now.monoMs + Math.min(Math.max(windowMs, scheduleLimits.catchupWindowMs), dispatcherLimits.bootMs));
   const isLaunch = isDueStart(work) && work.waits === null;
-  const restMs = isLaunch ? Math.min(windowMs, msUntil(work.scheduledAtMs, now.wallNs) + windowMs) : windowMs;
+  const restMs = isLaunch ? Math.min(windowMs, msUntil(releasedMsOf(work), now.wallNs) + windowMs) : windowMs;
   // If a run already has a node, it may have given up its capacity when the node became absent. After a change of the
   // leader, it isn't known when that was.
   const isNew = isLaunch && (work.node === null || work.isPart === true);
@@ -126,7 +127,7 @@ export class RunsWithoutNodes {
       };
       runs.set(work.runStamp, run);
       if (run.patienceMs === Number.POSITIVE_INFINITY) return run.patienceMs;
-      const dueMs = now.monoMs + msUntil(work.scheduledAtMs, now.wallNs);
+      const dueMs = now.monoMs + msUntil(releasedMsOf(work), now.wallNs);
       const awayMs = dueMs - (this.#nodes.of(work.node).awaySinceMs ?? dueMs);
       // A node that has been away for longer than the window isn't just restarting.
       const limitMs = awayMs > (late?.windowMs ?? scheduleLimits.catchupWindowMs) ? dueMs : dueMs + run.patienceMs;

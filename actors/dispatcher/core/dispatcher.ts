@@ -41,6 +41,7 @@ import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../.
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
 import type { JobsWithDuePlans } from '../../../src/state/runs/planned/due-plans.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
+import type { ZoneRules } from '../../../src/state/runs/timing/may-start.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { ProposalOutcome } from '../../log/client.ts';
 import type { TakeOverNodes } from '../take-over.ts';
@@ -146,6 +147,7 @@ export class DispatcherCore {
     storedBytes: number,
     stored: StoredRuns,
     isFollowed: (id: ExecutionId) => boolean = () => false,
+    zones: ZoneRules = { defaultTimezone: () => 'UTC', offsetSeconds: () => 0 },
   ) {
     this.#isFollowed = isFollowed;
     this.#chooser = chooser;
@@ -159,12 +161,12 @@ export class DispatcherCore {
     this.#keptSlots = new KeptSlots(this.#nodes, this.#executions, stored);
     this.#rollback = new RollbackCheck(this.#nodes);
     this.#holds = new HostHolds(this.#proposals, chooser, stored);
-    this.#placement = new Placement(this.#nodes, this.#proposals, stored, this.#holds);
+    this.#placement = new Placement(this.#nodes, this.#proposals, stored, this.#holds, zones);
   }
 
   /** Called when this node starts leading, and again if it has missed state changes. */
   begin(now: Now, term: Term, state: InitialState, out: Effect[]): void {
-    const { open, work, rollback } = state;
+    const { open, rollback } = state;
     this.#forget();
     this.#nodes.begin(state);
     this.#handovers.begin(now.monoMs, state.handovers ?? []);
@@ -172,7 +174,7 @@ export class DispatcherCore {
     this.#rollback.begin(now, term, state);
     this.#term = term;
     this.#beganAtMs = now.monoMs;
-    this.#placement.begin(now, work, rollback?.untilMs ?? wallMs(0));
+    this.#placement.begin(now, state, rollback?.untilMs ?? wallMs(0));
     this.#leases.restart(now.monoMs);
     this.#endless.begin(state.endlessLeases ?? []);
     for (const start of open) this.#add(now, start, true);
@@ -275,6 +277,7 @@ export class DispatcherCore {
     const ended = new Map<NodeName, ExecutionId[]>();
     if (changes.some(({ type }) => type === 'jobSet' || type === 'executionStopping')) this.hurryResults(now);
     for (const change of changes) {
+      this.#placement.followTurns(now, change);
       if (change.type === 'executionOpened') this.#opened(now, change.start, out);
       else if (change.type === 'workOpened') this.#placement.workOpened(now, change);
       else if (change.type === 'workSetAside') this.#placement.workPlaced(now, change.stamp);
@@ -599,7 +602,7 @@ export class DispatcherCore {
 
   proposalEnded(now: Now, proposal: number, outcome: ProposalOutcome, out: Effect[]): void {
     const pending = this.#proposals.answered(proposal);
-    this.#placement.proposalEnded(proposal);
+    this.#placement.proposalEnded(now, proposal);
     this.#placement.plans.proposalEnded(now.monoMs, proposal, outcome.type === 'applied');
     if (pending === undefined) return;
     const { command, origin } = pending;

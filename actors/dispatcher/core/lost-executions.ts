@@ -2,6 +2,7 @@ import { type ExecutionId, executionId, type JobName } from '../../../src/common
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { ExecutionStart } from '../../../src/state/machine/changes.ts';
 import { executionStart } from '../../../src/state/runs/attempts/execution-start.ts';
+import { keyOfRun, type RunRef } from '../../../src/state/runs/records.ts';
 import type { StoredRuns } from './types.ts';
 
 /**
@@ -14,6 +15,7 @@ export function startOfLost(stored: StoredRuns, name: JobName, id: ExecutionId):
   if (job === undefined || record?.state.type !== 'lost') return undefined;
   const attempts = {
     execution: (of: JobName, ...key: Parameters<typeof executionId>) => stored.execution(of, executionId(...key)),
+    get: (run: RunRef) => stored.get('runs', keyOfRun(run.job, run.runStamp)),
   };
   const { keepsSlot, ...start } = executionStart(job, record, null, attempts);
   // Its slot was released, so the next run may already be on its way.

@@ -31,10 +31,11 @@ import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { keyOfRun, workKey } from '../../../src/state/runs/records.ts';
+import type { ZoneRules } from '../../../src/state/runs/timing/may-start.ts';
 import { hasDefaultWindow } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
-import { awaitedNodes, mayHaveRun, nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
+import { awaitedNodes, isDueStart, mayHaveRun, nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {
   assignBytes,
   LaunchBatches,
@@ -45,6 +46,7 @@ import {
 } from './batching.ts';
 import { BurstPace } from './burst-pace.ts';
 import { type HostHolds, missedInHold } from './host-holds.ts';
+import { type FreedTurn, LateTurns } from './late-turns.ts';
 import { dispatcherLimits } from './limits.ts';
 import { NodeCapacity, probeQueues, type Queues } from './node-capacity.ts';
 import { NodeQueues } from './node-queues.ts';
@@ -54,7 +56,8 @@ import { PlanLaunches } from './plan-launches.ts';
 import { PoolPace } from './pool-pace.ts';
 import { QueuedWork } from './queued-work.ts';
 import { RegistrationWindow, limits as registrationLimits } from './registration-window.ts';
-import type { Effect, NodeRequest, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
+import { type HoursNow, StartTimes } from './start-times.ts';
+import type { Effect, InitialState, NodeRequest, RunRequest, StoredRuns, WaitingWorkInput } from './types.ts';
 import { byDueTime, WaitingWork, type WaitingWorkItem } from './waiting-work.ts';
 
 export const limits = {
@@ -84,6 +87,7 @@ interface RunNodes {
   readonly absentNodes: readonly NodeName[];
 }
 
+const noHours: HoursNow = {};
 const noNodes: RunNodes = { targets: [], absentNodes: [] };
 
 /**
@@ -118,12 +122,17 @@ export class Placement {
   /** Waiting work has the tags that its job had when it began to wait. Those of these jobs must be read again. */
   readonly #editedJobs = new Set<JobName>();
   readonly #heldUp: RunsWithoutNodes;
+  readonly #times: StartTimes;
+  readonly #turns = new LateTurns();
+  /** When the queued runs that wait in `#queued` expire, by their jobs. */
+  readonly #queuedUntilMs = new Map<JobName, MonoMs>();
   readonly plans: PlanLaunches;
   #beganAtMs = monoMs(0);
   /** Launches that were due until then may have run, because the servers were restored from an older copy. */
   #unknownUntilMs = wallMs(0);
 
-  constructor(nodes: Nodes, proposals: PendingProposals, stored: StoredRuns, holds: HostHolds) {
+  constructor(nodes: Nodes, proposals: PendingProposals, stored: StoredRuns, holds: HostHolds, zones: ZoneRules) {
+    this.#times = new StartTimes(stored, zones, () => this.#work.all());
     this.#holds = holds;
     this.#stored = stored;
     this.#heldUp = new RunsWithoutNodes(this.#work, stored, nodes);
@@ -149,11 +158,15 @@ export class Placement {
       queued: this.#queued,
       chooseNodes,
       countRetries,
+      times: this.#times,
     });
   }
 
-  begin(now: Now, work: readonly WaitingWorkInput[], unknownUntilMs: WallMs): void {
+  begin(now: Now, { work, open }: Pick<InitialState, 'work' | 'open'>, unknownUntilMs: WallMs): void {
     this.#forget();
+    for (const { job, cause, attempt, scheduledAtMs, runStamp, assignedAtNs, node, epoch } of open)
+      if (cause === 'schedule' && attempt === 1 && wallMsOf(assignedAtNs) - scheduledAtMs > scheduleLimits.apartAfterMs)
+        this.#turns.join(job, scheduledAtMs, runStamp, [{ node, epoch }]);
     this.#unknownUntilMs = unknownUntilMs;
     this.#registration.begin(now.monoMs);
     this.#beganAtMs = now.monoMs;
@@ -219,10 +232,14 @@ export class Placement {
 
   workOpened(now: Now, given: WaitingWorkInput): void {
     const item = this.#withCalledHost(given);
-    const { job, stamp, waits } = item.work;
+    const { job, stamp, waits, node, scheduledAtMs, awaits } = item.work;
     const before = this.#work.placed(stamp);
-    if (waits !== null) {
+    // The earlier run may have ended while the command was on its way.
+    if (waits?.isTurn === true && node !== null && !this.#turns.isBehind(job, scheduledAtMs, node))
+      this.#work.wake(now, item);
+    else if (waits !== null) {
       this.#enqueue(item);
+      this.#watchExpiry(now, item);
       // Work that waits for a node or a pool no longer blocks its job's queue, so the next run of the job is tried.
       if (isNodeWait(waits.for) || waits.for === 'pool') this.#wakeNextOf(now, job, ['job']);
     } else if (before === undefined || before.work.waits === null) this.#work.add(now, item);
@@ -230,6 +247,35 @@ export class Placement {
       // This work has given up its capacity, because its node is absent. So the next item in the queue is tried.
       this.#work.wake(now, item, before);
       this.#wakeNextAfter(now, before);
+    }
+    // A held run overlaps nothing, so it may have been all that the next run was waiting for.
+    if (awaits !== undefined && waits === null) this.#wakeNextOf(now, job, ['queue', 'replace']);
+  }
+
+  #watchExpiry(now: Now, { work }: WaitingWorkInput): void {
+    if (this.#queuedUntilMs.has(work.job) || !this.#isQueued(work)) return;
+    const restMs = msUntil(work.scheduledAtMs, now.wallNs) + runLimits.queuedRunMs;
+    this.#queuedUntilMs.set(work.job, monoMs(now.monoMs + Math.max(restMs, scheduleLimits.punctualMs)));
+  }
+
+  #isQueued(work: UnplacedWork): boolean {
+    if (work.cause !== 'manual' || work.reason !== 'start' || work.isPart === true) return false;
+    return this.#stored.get('runs', keyOfRun(work.job, work.runStamp))?.permission === 'queue';
+  }
+
+  /** Called for each change, so that late runs get their turns. */
+  followTurns(now: Now, change: Change): void {
+    if (change.type === 'launchBegan' && change.cause === 'schedule')
+      this.#turns.runBegan(change.job, change.scheduledAtMs, change.runStamp);
+    else if (change.type === 'executionEnded')
+      this.#giveTurns(now, this.#turns.ended(change.job, change.runStamp, change.node));
+    else if (change.type === 'launchEnded') this.#giveTurns(now, this.#turns.ended(change.job, change.runStamp));
+  }
+
+  #giveTurns(now: Now, freed: readonly FreedTurn[]): void {
+    for (const [job, node] of freed) {
+      const next = this.#queued.takeTurn(job, node);
+      if (next !== undefined) this.#work.wake(now, next);
     }
   }
 
@@ -287,6 +333,12 @@ export class Placement {
   jobSet(now: Now, job: JobName): void {
     this.#editedJobs.add(job);
     this.#work.retryJob(now.monoMs, job);
+    this.#work.retryHeld(now.monoMs, job);
+    this.#wakeAllOf(now, job);
+  }
+
+  #wakeAllOf(now: Now, job: JobName): void {
+    this.#queuedUntilMs.delete(job);
     for (const item of this.#queued.takeAllOfJob(job)) this.#work.wake(now, item);
   }
 
@@ -299,6 +351,7 @@ export class Placement {
   #jobDeleted(name: JobName): void {
     this.#work.dropJob(name);
     this.#editedJobs.delete(name);
+    this.#turns.jobDeleted(name);
     this.#rules.jobDeleted(name);
     this.#queued.takeAllOfJob(name);
   }
@@ -307,6 +360,7 @@ export class Placement {
     this.#work.jobRenamed(from, to);
     for (const item of this.#queued.takeAllOfJob(from)) this.#enqueue({ ...item, work: { ...item.work, job: to } });
     this.#heldUp.jobRenamed(from, to);
+    this.#turns.jobRenamed(from, to);
     this.#rules.jobDeleted(from);
   }
 
@@ -336,7 +390,8 @@ export class Placement {
   }
 
   /** Called when the outcome of a proposal is known. Releases the slots that were reserved for it. */
-  proposalEnded(proposal: number): void {
+  proposalEnded(now: Now, proposal: number): void {
+    this.#giveTurns(now, this.#turns.proposalEnded(proposal));
     this.#launches.answered(proposal);
     this.#runs.answered(proposal);
     this.#assigning.delete(proposal);
@@ -368,6 +423,7 @@ export class Placement {
           this.#poolPace.nextDeadline(),
           this.#holds.nextDeadline(),
           this.plans.nextDeadline(),
+          earliestOf([...this.#queuedUntilMs.values()]),
         ];
     return earliestOf([
       ...ofWork,
@@ -387,6 +443,8 @@ export class Placement {
     this.#work.clear();
     this.#heldUp.clear();
     this.#editedJobs.clear();
+    this.#turns.clear();
+    this.#queuedUntilMs.clear();
     this.#launches.clear();
     this.#queued.clear();
     this.#poolPace.clear();
@@ -477,22 +535,7 @@ export class Placement {
     this.#assign(now, [...dropped.values()], out);
     const jobs = new Map<JobName, LaunchItem[]>();
     for (const due of inOrderOfTurns(launches)) {
-      const { tags, placement: _, priority: _priority, host: pattern, expectsPing, ...launch } = due;
-      const host = calledHost(this.#stored, pattern, { job: due.name });
-      const { targets, absentNodes } = expectsPing
-        ? noNodes
-        : this.#withAbsent(due.name, tags, this.#pick(host === pattern ? due : { ...due, host }, true));
-      const isWaiting = targets.length === 0 && absentNodes.length === 0 && !expectsPing;
-      const awaitsNode = isWaiting && now.monoMs < this.#returnUntilMs(due.name, tags);
-      const placed = this.#capacity.take(targets, host, this.#queued);
-      const item = {
-        targets: placed,
-        ...launch,
-        ...(this.#nodeQueues.isOverloaded(due.name, host, placed) ? { isOverloaded: true as const } : {}),
-        ...(awaitsNode ? { awaitsNode } : {}),
-        ...this.#deadNodes(tags, absentNodes),
-        ...(absentNodes.length > 0 ? { absentNodes } : {}),
-      };
+      const item = this.#itemOf(now, due);
       const items = jobs.get(due.name);
       if (items === undefined) jobs.set(due.name, [item]);
       else items.push(item);
@@ -502,7 +545,46 @@ export class Placement {
       const proposal = this.#proposals.propose({ type: 'launch', nowNs: now.wallNs, items }, out, { canWait: true });
       this.#launches.proposed(proposal);
       this.#capacity.proposed(proposal, items);
+      this.#turns.proposed(proposal, items);
     }
+  }
+
+  #itemOf(now: Now, due: DueLaunch): LaunchItem {
+    const {
+      tags,
+      placement: _,
+      priority: _priority,
+      host: pattern,
+      expectsPing,
+      hasHours,
+      isReleasedLate,
+      ...launch
+    } = due;
+    const { opensAt, ...hours } = hasHours
+      ? this.#times.ofJob(this.#stored.job(due.name), wallMsOf(now.wallNs))
+      : noHours;
+    // A due time from before this opening is held too, so that its wait doesn't count as a delay.
+    if (opensAt !== undefined || (hours.closing !== undefined && this.#times.hasWaitedForHours(due)))
+      return { ...launch, targets: [], isOutsideHours: true };
+    const host = calledHost(this.#stored, pattern, { job: due.name });
+    const { targets, absentNodes } = expectsPing
+      ? noNodes
+      : this.#withAbsent(due.name, tags, this.#pick(host === pattern ? due : { ...due, host }, true));
+    const isWaiting = targets.length === 0 && absentNodes.length === 0 && !expectsPing;
+    const awaitsNode = isWaiting && now.monoMs < this.#returnUntilMs(due.name, tags);
+    const takesTurns = isReleasedLate === true && hasCurrentRules(this.#stored);
+    const inTurn = takesTurns ? this.#turns.join(due.name, due.scheduledAtMs, null, targets) : targets;
+    const placed = this.#capacity.take(inTurn, host, this.#queued);
+    return {
+      targets: placed,
+      ...launch,
+      ...(this.#nodeQueues.isOverloaded(due.name, host, placed) ? { isOverloaded: true as const } : {}),
+      ...(awaitsNode ? { awaitsNode } : {}),
+      ...this.#deadNodes(tags, absentNodes),
+      ...(absentNodes.length > 0 ? { absentNodes } : {}),
+      ...(takesTurns && { isReleasedLate }),
+      ...hours,
+    };
   }
 
   /**
@@ -510,7 +592,11 @@ export class Placement {
    * and applies the commands of a batch together.
    */
   #run(now: Now, request: RunRequest, out: Effect[]): void {
-    const { origin, name, by, notesRefusal, input, key, nodes, series } = request;
+    const { origin, name, by, notesRefusal, input, key, nodes, series, permission } = request;
+    const hours =
+      request.hasHours && permission !== 'anyway'
+        ? this.#times.ofJob(this.#stored.job(name), wallMsOf(now.wallNs))
+        : {};
     const only = input?.node === undefined ? (nodes ?? this.#parentNodes(request)) : [input.node];
     const host = calledHost(this.#stored, request.host, { job: name, params: input?.params });
     const chosen =
@@ -530,6 +616,8 @@ export class Placement {
       ...(input === undefined ? {} : { input }),
       ...(key === undefined ? {} : { key }),
       ...(series === undefined ? {} : { series }),
+      ...(permission && { permission }),
+      ...hours,
       ...(absentNodes.length > 0 && { absentNodes }),
       ...(only === undefined && this.#deadNodes(request.tags, absentNodes)),
     };
@@ -550,6 +638,7 @@ export class Placement {
     for (const { pool, free } of this.#poolPace.takeDue(now, (name) => this.#work.countWokenOf(name) > 0))
       this.#takeFromPool(now, pool, free);
     this.#heldUp.retryIdle(now.monoMs);
+    for (const [job, untilMs] of this.#queuedUntilMs) if (untilMs <= now.monoMs) this.#wakeAllOf(now, job);
     const waited = this.#work.takeDue(now.monoMs).sort(byDueTime);
     const outdated = outdatedOf(waited, this.#unknownUntilMs);
     const limitOf = this.#heldUp.limitsAt(now);
@@ -602,8 +691,42 @@ export class Placement {
     return this.#work.takeNow(probe);
   }
 
-  /** Returns what the state must do with the work. Null if the work waits here for a node that is away. */
+  /** Returns what the state must do with the work. Null if it goes on waiting here, which needs no write. */
   #choose(
+    now: Now,
+    waiting: WaitingWorkItem,
+    queues: Queues,
+    limitOf: (input: WaitingWorkInput) => number,
+  ): AssignItem | null {
+    const { job, stamp, node, scheduledAtMs, awaits, dueAtMs, heldUntilMs, waits } = waiting.work;
+    const { closing, ...stop } = this.#times.ofWork(waiting, this.#editedJobs.has(job), wallMsOf(now.wallNs));
+    const isRecorded = stop.hold?.awaits === awaits && stop.hold?.untilMs === dueAtMs;
+    if (isRecorded && (heldUntilMs !== undefined || !isFirstAttempt(waiting.work.reason))) {
+      this.#work.sleep(now, waiting);
+      return null;
+    }
+    if ((stop.hold ?? stop.isOver) !== undefined) return { job, stamp, targets: [], ...stop };
+    if (waits?.isTurn === true && node !== null && this.#turns.isBehind(job, scheduledAtMs, node)) {
+      this.#work.placed(stamp);
+      this.#enqueue(waiting);
+      return null;
+    }
+    const item = this.#chooseNodes(now, waiting, queues, limitOf);
+    return item === null || closing === undefined ? item : { ...item, closing };
+  }
+
+  /** Lets a due time that has waited for its node or its hours take turns with the others that are released with it. */
+  #inTurn(now: Now, { work, hasGivenUpCapacity }: WaitingWorkItem, targets: readonly Target[]): readonly Target[] {
+    const { job, scheduledAtMs, runStamp, waits } = work;
+    const lateMs = -msUntil(scheduledAtMs, now.wallNs);
+    const isLate = lateMs > (this.#turns.has(job) ? scheduleLimits.punctualMs : scheduleLimits.apartAfterMs);
+    const isReleased = isDueStart(work) && waits === null && !hasGivenUpCapacity && (isLate || work.awaits === 'hours');
+    const takesTurns = waits?.isTurn === true || (isReleased && hasCurrentRules(this.#stored));
+    return takesTurns ? this.#turns.join(job, scheduledAtMs, runStamp, targets) : targets;
+  }
+
+  /** Null if the work waits here for a node that is away. */
+  #chooseNodes(
     now: Now,
     waiting: WaitingWorkItem,
     queues: Queues,
@@ -618,7 +741,7 @@ export class Placement {
     const chosen = this.#targetsOf(waiting, tags, isUnmatched ? null : work.node);
     const isForAll = !isForOneNode(work) && chosen.length > 0;
     const { absentNodes, ...nodes } = isForAll ? this.#withAbsent(job, tags, chosen) : { ...noNodes, targets: chosen };
-    const targets = this.#capacity.take(nodes.targets, waiting.host, queues);
+    const targets = this.#capacity.take(this.#inTurn(now, waiting, nodes.targets), waiting.host, queues);
     if (absentNodes.length > 0) return { job, stamp, targets, absentNodes, ...this.#deadNodes(tags, absentNodes) };
     if (targets.length > 0) return { job, stamp, targets, ...(isForAll && this.#deadNodes(tags, [])) };
     const untilMs = waiting.nodeUntilMs ?? nodeUntilMs(now, waiting);
@@ -628,13 +751,14 @@ export class Placement {
       return this.#withoutNode(waiting);
     const patienceMs = Math.max(untilMs, this.#excusedUntilMs(waiting, true));
     const usualMs = Math.min(patienceMs, returnUntilMs, limitOf(waiting));
-    const plannedMs = this.#waitsWithoutLimit(waiting) ? now.monoMs + scheduleLimits.catchupWindowMs : 0;
+    const isQueued = this.#isQueued(work) && this.#stored.job(job)?.disabled === false;
+    const plannedMs = isQueued || this.#waitsWithoutLimit(waiting) ? now.monoMs + scheduleLimits.catchupWindowMs : 0;
     const againMs = Math.max(usualMs, plannedMs, this.#excusedUntilMs(waiting, false));
     if (now.monoMs >= againMs) {
       const catchesUp = now.monoMs < Math.min(untilMs, returnUntilMs) && this.#heldUp.mayCatchUp(work);
       return { ...this.#withoutNode(waiting), ...(catchesUp && { catchesUp }) };
     }
-    if (isCapacityWait(work.waits?.for)) {
+    if (isCapacityWait(work.waits?.for) || (isQueued && work.awaits !== 'node')) {
       waiting.nodeUntilMs = untilMs;
       return { job, stamp, targets, awaitsNode: true };
     }

@@ -1,5 +1,13 @@
 import { Heap } from '../../../src/common/heap.ts';
-import { type JobName, type MonoMs, monoMs, type NodeName, type Now, type WallMs } from '../../../src/common/units.ts';
+import {
+  type JobName,
+  type MonoMs,
+  monoMs,
+  type NodeName,
+  type Now,
+  type WallMs,
+  wallMsOf,
+} from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
 import { neededTags } from '../../../src/state/nodes/targets.ts';
@@ -20,6 +28,7 @@ import { limits as capacityLimits, type NodeCapacity } from './node-capacity.ts'
 import { startKindOf } from './node-load.ts';
 import type { Nodes } from './nodes.ts';
 import type { QueuedWork } from './queued-work.ts';
+import type { StartTimes } from './start-times.ts';
 import type { Effect, NodeRequest, StoredRuns } from './types.ts';
 
 export const limits = {
@@ -42,6 +51,7 @@ interface Parts {
     request: NodeRequest,
   ): Required<Pick<PlanLaunch, 'targets' | 'absentNodes'>> & Pick<PlanLaunch, 'deadNodes'>;
   countRetries(job: JobName): number;
+  readonly times: StartTimes;
 }
 
 interface Place {
@@ -66,6 +76,7 @@ interface Supply {
   readonly request: NodeRequest;
   readonly runs: Iterator<DuePlan, undefined>;
   readonly room: number;
+  readonly hours: Pick<PlanLaunch, 'closing'>;
   taken: number;
 }
 
@@ -148,7 +159,7 @@ export class PlanLaunches {
     if (!this.#hasChanged && this.#draining.length === this.#awaited.length) return;
     this.#hasChanged = false;
     this.#awaited = [];
-    const runs = this.#takeRuns(now.monoMs);
+    const runs = this.#takeRuns(now);
     if (runs.length === 0) return;
     const { proposals, capacity } = this.#parts;
     this.#proposal = proposals.propose({ type: 'startPlannedRuns', nowNs: now.wallNs, runs }, out, { canWait: true });
@@ -158,7 +169,7 @@ export class PlanLaunches {
     );
   }
 
-  #takeRuns(nowMs: MonoMs): readonly PlanLaunch[] {
+  #takeRuns(now: Now): readonly PlanLaunch[] {
     const line = new Heap<DueJob>((a, b) => a.rankMs - b.rankMs || a.turn - b.turn);
     for (const due of this.#due.values()) line.add(due);
     const supplies = new Map<DueJob, Supply>();
@@ -166,7 +177,7 @@ export class PlanLaunches {
     let size = 0;
     for (let due = line.first; due !== undefined && size < limits.plansPerLaunch; due = line.first) {
       line.removeFirst();
-      const supply = supplies.get(due) ?? this.#supplyOf(due, runs);
+      const supply = supplies.get(due) ?? this.#supplyOf(now, due, runs);
       const run = supply && this.#takeRun(due, supply);
       if (supply === undefined || run === undefined) continue;
       supplies.set(due, supply);
@@ -174,14 +185,14 @@ export class PlanLaunches {
       size += Math.max(1, run.targets?.length ?? 0);
       this.#turns += 1;
       due.turn = this.#turns;
-      due.rankMs = nowMs - advantageMsOf(supply.job.priority ?? undefined);
+      due.rankMs = now.monoMs - advantageMsOf(supply.job.priority ?? undefined);
       line.add(due);
     }
     return runs;
   }
 
   /** Undefined if none of the job's runs may start. */
-  #supplyOf(due: DueJob, launches: PlanLaunch[]): Supply | undefined {
+  #supplyOf(now: Now, due: DueJob, launches: PlanLaunch[]): Supply | undefined {
     const { stored, countRetries } = this.#parts;
     const { jobId, untilMs } = due;
     const some = anyPlanOf(stored, jobId);
@@ -195,9 +206,15 @@ export class PlanLaunches {
       launches.push({ job: some.job, atMs: first.atMs, id: first.id });
       return undefined;
     }
+    const { opensAt, ...hours } = this.#parts.times.ofJob(job, wallMsOf(now.wallNs));
+    // Outside the hours, the runs stay in their own records, and nothing is written.
+    if (opensAt !== undefined) {
+      this.#due.delete(jobId);
+      return undefined;
+    }
     const room = roomForPlans(job, limits.plansPerLaunch, () => countRetries(job.name));
     const request = { name: job.name, tags: neededTags(job), ...placementOf(job) };
-    return { job, request, runs: duePlansOf(stored, jobId, untilMs), room, taken: 0 };
+    return { job, request, runs: duePlansOf(stored, jobId, untilMs), room, hours, taken: 0 };
   }
 
   #takeRun(due: DueJob, supply: Supply): PlanLaunch | undefined {
@@ -212,7 +229,7 @@ export class PlanLaunches {
     if (nodes === null) return undefined;
     if (taken === 0) due.offered = next.id;
     supply.taken += 1;
-    return { job: job.name, atMs: next.atMs, id: next.id, ...nodes };
+    return { job: job.name, atMs: next.atMs, id: next.id, ...nodes, ...supply.hours };
   }
 
   /** Null if the run goes on waiting in its own record. */

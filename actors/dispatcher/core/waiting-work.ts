@@ -11,6 +11,7 @@ import {
 import { withFields } from '../../../src/common/with-fields.ts';
 import type { Priority } from '../../../src/state/jobs/records.ts';
 import { advantageMsOf } from '../../../src/state/runs/launch/launch-rules.ts';
+import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import { longestRetryPauseMs } from '../../../src/state/runs/retries/retry-pauses.ts';
 import { RETRY_REFUSED_MS } from './batching.ts';
 import type { WaitingWorkInput } from './types.ts';
@@ -61,7 +62,7 @@ export class WaitingWork {
   add(now: Now, input: WaitingWorkInput): void {
     const { stamp } = input.work;
     if (this.#waiting.has(stamp)) return;
-    const dueMs = now.monoMs + pauseMs(now, input);
+    const dueMs = now.monoMs + (input.work.awaits === undefined ? pauseMs(now, input) : heldPauseMs(now, input.work));
     this.#put({ ...input, dueMs, proposal: null, nodeUntilMs: null, hasGivenUpCapacity: false });
   }
 
@@ -112,11 +113,26 @@ export class WaitingWork {
     this.#setDue(waiting, againMs);
   }
 
+  /** Lets held work go on waiting for its time. */
+  sleep(now: Now, waiting: WaitingWorkItem): void {
+    this.#setDue(waiting, now.monoMs + heldPauseMs(now, waiting.work));
+  }
+
+  all(): Iterable<WaitingWorkItem> {
+    return this.#waiting.values();
+  }
+
   /** Tries all work again that waits for a node. */
   nodesChanged(nowMs: MonoMs): void {
     if (this.#waiting.size === 0) return;
     const pauseMs = Math.floor(this.#waiting.size / 100) * RETRY_MS_PER_HUNDRED;
     this.#retryAtMs = Math.min(this.#retryAtMs, Math.max(nowMs, this.#retriedAtMs + pauseMs));
+  }
+
+  /** Tries the held work of a job again. */
+  retryHeld(nowMs: MonoMs, job: JobName): void {
+    for (const item of this.#byJob.get(job) ?? [])
+      if (item.work.awaits !== undefined && isPaused(item, nowMs)) this.#setDue(item, nowMs);
   }
 
   /** Tries the work of a job again that waits for a node. */
@@ -260,6 +276,12 @@ function pauseMs(now: Now, { work, retry }: WaitingWorkInput): number {
   const restMs = Math.max(0, work.dueAtMs - wallMsOf(now.wallNs));
   return Math.min(restMs, Math.max(setForMs, longestRetryPauseMs(retry, work.attempt)));
 }
+
+/** Hours follow the wall clock and the time zone, which can both change. So held work is looked at again after this time. */
+const HELD_CHECK_MS = 60_000;
+
+const heldPauseMs = (now: Now, { dueAtMs }: UnplacedWork): number =>
+  Math.min(HELD_CHECK_MS, Math.max(0, dueAtMs - wallMsOf(now.wallNs)));
 
 export function byDueTime(one: WaitingWorkInput, other: WaitingWorkInput): number {
   const [a, b] = [one.work, other.work];

@@ -1,4 +1,4 @@
-import { type Instant, type WallMs, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
+import { type Instant, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { civilDay, daysInMonth, SECONDS_PER_DAY } from '../../../src/encoding/calendar.ts';
 import type { Schedule } from '../../../src/schedule/compiled-schedule.ts';
 import {
@@ -16,6 +16,7 @@ import { nextDueMs } from '../../../src/schedule/schedule.ts';
 import type { ZoneTable } from '../../../src/schedule/zone-table.ts';
 import type { CatchupPolicy } from '../../../src/state/jobs/records.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
+import { periodOf } from '../../../src/state/runs/timing/period.ts';
 import {
   defaultWindowMs,
   hasDefaultWindow,
@@ -23,6 +24,7 @@ import {
   lastWindowMs,
   lateLaunches,
 } from '../../../src/state/schedules/catchup.ts';
+import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { CatchupWindow } from '../../../src/state/settings/records.ts';
 
 export const limits = {
@@ -116,6 +118,7 @@ export function countDueTimes(of: AnchoredSchedule, afterMs: WallMs, untilMs: Wa
     return countCron(schedule.table, schedule.zone, Math.floor(afterMs / 1000), Math.floor(untilMs / 1000));
   }
   if (schedule.type === 'onDays') return countOnDays(schedule, anchorMs, afterMs, untilMs);
+  if (schedule.type === 'inHours') return countInHours(schedule, anchorMs, afterMs, untilMs);
   if (schedule.type === 'union') return countUnion(schedule, anchorMs, afterMs, untilMs);
   const firstMs = nextDueMs(schedule, afterMs, anchorMs);
   if (firstMs === null || firstMs > untilMs) return 0;
@@ -140,6 +143,25 @@ function countUnion(
   const sum = (fromMs: WallMs, toMs: WallMs): number =>
     schedules.reduce((total, each) => total + countDueTimes({ schedule: each, anchorMs }, fromMs, toMs), 0);
   return first.length + Math.round((sum(lastMs, untilMs) * first.length) / sum(afterMs, lastMs));
+}
+
+/** Counts the due times in the range (afterMs, untilMs], opening by opening. */
+function countInHours(
+  schedule: Extract<Schedule, { type: 'inHours' }>,
+  anchorMs: WallMs,
+  afterMs: WallMs,
+  untilMs: WallMs,
+): number {
+  const plain = { schedule: schedule.schedule, anchorMs };
+  if (schedule.keepsAll) return countDueTimes(plain, afterMs, untilMs);
+  let count = 0;
+  for (let dueMs = nextDueMs(schedule, afterMs, anchorMs); dueMs !== null && dueMs <= untilMs; ) {
+    const opening = schedule.openingAt(dueMs);
+    const lastMs = opening.fromMs > dueMs ? dueMs : wallMs(Math.min(untilMs, opening.untilMs - 1));
+    count += countDueTimes(plain, wallMs(dueMs - 1), lastMs);
+    dueMs = nextDueMs(schedule, lastMs, anchorMs);
+  }
+  return count;
 }
 
 /** Counts the due times in the range (afterMs, untilMs], day by day. */
@@ -245,6 +267,8 @@ export interface DueBounds {
   readonly shutdownWait?: { readonly fromMs: WallMs; readonly untilMs: WallMs } | undefined;
   /** Cron never starts several copies of a line together, so only the latest due time of that wait is launched. */
   readonly isFromCrontab?: true | undefined;
+  /** See `JobSchedule`. */
+  readonly startsOnlyNewest?: true | undefined;
   /** Applies if the job names no window. */
   readonly catchupWindow?: CatchupWindow;
   /** Due times from this time on are ignored. */
@@ -288,21 +312,23 @@ export function planDue(
   const [fromMs] = first;
   if (fromMs === undefined) return { missed: null, launches: [] };
   const { windowMs, cap } = withShutdownWait(catchup, bounds, nowMs);
-  let earliestMs = nowMs - windowMs;
+  let earliestMs = withWaitForHours(of, afterMs, nowMs - windowMs, cap);
   if (fromMs < earliestMs && hasDefaultWindow(catchup) && bounds.catchupWindow === 'half_interval') {
     // The windows of all other due times have ended before the latest one.
     const latestMs = lastDueMs(of, afterMs, untilMs) ?? fromMs;
     const nextMs = nextDueMs(of.schedule, latestMs, of.anchorMs);
-    const graceMs = of.schedule.type === 'at' ? of.schedule.graceMs : 0;
+    const plain = of.schedule.type === 'inHours' ? of.schedule.schedule : of.schedule;
+    const graceMs = plain.type === 'at' ? plain.graceMs : 0;
     const ownWindowMs = nextMs === null ? lastWindowMs(graceMs) : defaultWindowMs(nextMs - latestMs);
-    if (nowMs - latestMs <= ownWindowMs) earliestMs = Math.min(earliestMs, latestMs);
+    if (nowMs - firstStartMs(of, latestMs) <= ownWindowMs) earliestMs = Math.min(earliestMs, latestMs);
   }
   const sinceMs = wallMs(Math.max(afterMs, earliestMs - 1, bounds.unknownUntilMs ?? 0));
   const lastMs = first.length > cap ? lastRunMs(of, bounds, sinceMs, untilMs) : untilMs;
   const isComplete = first.length < limits.walkedDueTimes;
-  const launches = isComplete
+  const released = isComplete
     ? first.filter((atMs) => atMs > sinceMs && atMs <= lastMs).slice(-cap)
     : lastDueTimes(of, sinceMs, lastMs, cap);
+  const launches = bounds.startsOnlyNewest && isReleasedLate(of, released, nowMs) ? released.slice(-1) : released;
   const missedUntilMs = wallMs((launches[0] ?? untilMs + 1) - 1);
   if (fromMs > missedUntilMs) return { missed: null, launches };
   const limitMs = Math.min(...(bounds.pauseLimitsMs ?? []).filter((atMs) => atMs > fromMs));
@@ -316,6 +342,20 @@ export function planDue(
   const toMs = lastDueMs(of, afterMs, rangeUntilMs) ?? fromMs;
   return { missed: { fromMs, toMs, count: Math.max(1, countDueTimes(of, afterMs, rangeUntilMs)) }, launches };
 }
+
+const firstStartMs = ({ schedule }: AnchoredSchedule, dueMs: WallMs): number =>
+  schedule.type === 'inHours' ? Math.max(dueMs, schedule.openingAt(dueMs).fromMs) : dueMs;
+
+/** Returns the earliest due time that is within its window. The wait for the first opening uses up none of it. */
+function withWaitForHours(of: AnchoredSchedule, afterMs: WallMs, earliestMs: number, cap: number): number {
+  if (of.schedule.type !== 'inHours') return earliestMs;
+  const earlier = lastDueTimes(of, afterMs, wallMs(earliestMs), cap);
+  return earlier.find((dueMs) => firstStartMs(of, dueMs) >= earliestMs) ?? earliestMs;
+}
+
+/** Whether these due times would have been apart, but catch-up launches them together. */
+export const isReleasedLate = (of: AnchoredSchedule, [first, second]: readonly WallMs[], nowMs: WallMs): boolean =>
+  first !== undefined && second !== undefined && nowMs - firstStartMs(of, first) > scheduleLimits.apartAfterMs;
 
 function withShutdownWait(
   catchup: CatchupPolicy | null,
@@ -360,15 +400,10 @@ function lastRunMs(of: AnchoredSchedule, bounds: DueBounds, afterMs: WallMs, unt
   return untilMs;
 }
 
-function afterOf({ floorMs, startsAt }: DueBounds): WallMs {
-  if (startsAt === null) return floorMs;
-  return wallMs(Math.max(floorMs, wallMsOfInstant(startsAt) - 1));
-}
+const afterOf = (bounds: DueBounds): WallMs => wallMs(Math.max(bounds.floorMs, periodOf(bounds).firstMs - 1));
 
-function untilOf({ expiresAt, beforeMs }: DueBounds): number {
-  const lastMs = beforeMs === undefined ? Number.POSITIVE_INFINITY : beforeMs - 1;
-  return expiresAt === null ? lastMs : Math.min(lastMs, expiresAt[0] * 1000 + Math.floor(expiresAt[1] / 1_000_000));
-}
+const untilOf = (bounds: DueBounds): number =>
+  Math.min(periodOf(bounds).lastMs, (bounds.beforeMs ?? Number.POSITIVE_INFINITY) - 1);
 
 /** As in Dkron, no due time is further away than five years. */
 const SEARCHED_BACK_MS = 5 * 366 * 86_400_000;

@@ -18,6 +18,7 @@ import {
   type AnchoredSchedule,
   type DueBounds,
   firstDueMs,
+  isReleasedLate,
   planDue,
   planDueAfterEnd,
   unevenPrevious,
@@ -72,6 +73,8 @@ interface Entry {
   keepsTurn: boolean;
   /** Whether it waits for a further turn, with due times that were noticed earlier. */
   isBacklog: boolean;
+  /** Whether the launches of this backlog take turns. */
+  isReleasedLate: boolean;
   /** When the due times were sent, or when some of them were last recorded. */
   plannedAtMs: number;
   scan: number;
@@ -285,7 +288,13 @@ export class Planner {
   #create(job: JobSchedule): Entry {
     const id = this.#freeIds.pop() ?? this.#byId.length;
     const onItsWay = { plannedMs: 0, launches: 0, plannedAtMs: 0 };
-    const turn = { dueMs: wallMs(0), noticedAtMs: wallMs(0), keepsTurn: false, isBacklog: false };
+    const turn = {
+      dueMs: wallMs(0),
+      noticedAtMs: wallMs(0),
+      keepsTurn: false,
+      isBacklog: false,
+      isReleasedLate: false,
+    };
     const zone = { zoneVersion: this.#zoneVersion, zoneSinceMs: 0 };
     const entry: Entry = { id, job, schedule: null, recordedMs: 0, ...onItsWay, ...turn, scan: 0, ...zone };
     this.#byId[id] = entry;
@@ -445,6 +454,7 @@ export class Planner {
       pauseLimitsMs: this.#pauseLimitsMs,
       shutdownWait: this.shutdownWait,
       isFromCrontab: job.isFromCrontab,
+      startsOnlyNewest: job.startsOnlyNewest,
       catchupWindow: job.isFromCrontab ? 'minute' : this.#catchupWindow,
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     });
@@ -453,6 +463,8 @@ export class Planner {
     const { missed, launches: all } = plan({ schedule, anchorMs }, bounds, catchup, decidedAtMs);
     const launches = all.slice(0, share);
     entry.noticedAtMs = decidedAtMs;
+    entry.isReleasedLate =
+      isReleasedLate({ schedule, anchorMs }, all, decidedAtMs) || (entry.isBacklog && entry.isReleasedLate);
     entry.keepsTurn = missed !== null && launches.length > 0;
     const upToMs = missed?.toMs ?? launches.at(-1);
     // Later, the state knows the previous due time.
@@ -469,6 +481,7 @@ export class Planner {
         const next = following === undefined ? nextInstant(schedule, scheduledAtMs, anchorMs) : instantOfMs(following);
         const wasPunctual = decidedAtMs - scheduledAtMs <= scheduleLimits.punctualMs;
         const launch = launchOf(job, scheduledAtMs, next, wasPunctual && nowMs > decidedAtMs);
+        if (entry.isReleasedLate) Object.assign(launch, { isReleasedLate: true });
         batch.launches.push(isFirst && index === 0 ? Object.assign(launch, previousOf(scheduledAtMs)) : launch);
       }
     }
@@ -494,7 +507,7 @@ function launchOf(
   next: DueLaunch['next'],
   isBehindOthers: boolean,
 ): DueLaunch {
-  const { name, scheduleRevision, tags, placement, priority, host, expectsPing } = job;
+  const { name, scheduleRevision, tags, placement, priority, host, hasHours, expectsPing } = job;
   const launch: { -readonly [Key in keyof DueLaunch]: DueLaunch[Key] } = {
     name,
     scheduleRevision,
@@ -505,6 +518,7 @@ function launchOf(
   if (placement !== undefined) launch.placement = placement;
   if (priority !== undefined) launch.priority = priority;
   if (host !== undefined) launch.host = host;
+  if (hasHours !== undefined) launch.hasHours = hasHours;
   if (expectsPing !== undefined) launch.expectsPing = expectsPing;
   if (isBehindOthers) launch.isBehindOthers = true;
   return launch;

@@ -1,6 +1,7 @@
-import { type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { type WallMs, wallMs } from '../../common/units.ts';
 import { civilDay, daysInMonth, SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { periodOf } from '../runs/timing/period.ts';
 import { fromLocal, LocalTimes, localDay, type Zone } from '../schedules/local-time.ts';
 
 const DAY_MS = SECONDS_PER_DAY * 1_000;
@@ -37,8 +38,8 @@ export function describeMovedWorkingDays({ job, zone, nowMs, before, after }: Ho
       added: current.filter((atMs) => !former.includes(atMs)),
     };
   }
-  const fromMs = Math.max(nowMs + 1, job.startsAt === null ? 0 : wallMsOfInstant(job.startsAt));
-  const endMs = job.expiresAt === null ? Number.POSITIVE_INFINITY : wallMsOfInstant(job.expiresAt) + 1;
+  const fromMs = Math.max(nowMs + 1, periodOf(job).firstMs);
+  const endMs = periodOf(job).lastMs + 1;
   const past = compare(startOf(today - day + 1), Math.min(nowMs, job.highWaterMs) + 1);
   const future = compare(fromMs, Math.min(endMs, startOf(today - day + 1 + daysInMonth(year, month))));
   const times = new LocalTimes(zone, nowMs, 'minute');

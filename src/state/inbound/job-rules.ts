@@ -20,7 +20,7 @@ export const notForHeartbeats = [
     'maxExecutions',
     'rollout',
   ],
-  ...['ephemeral', 'pauseAfterFailures'],
+  ...['ephemeral', 'pauseAfterFailures', 'hours'],
 ] as const satisfies readonly (keyof JobDraft)[];
 
 const isSet = (value: unknown): boolean =>

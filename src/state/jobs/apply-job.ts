@@ -3,7 +3,6 @@ import {
   EPOCH_INSTANT,
   executionId,
   type Instant,
-  instantOfMs,
   type JobName,
   type LogIndex,
   laterInstant,
@@ -41,6 +40,7 @@ import { parkPlans, unparkPlans } from '../runs/planned/plans-of-job.ts';
 import type { ExecutionRecord, StopReason } from '../runs/records.ts';
 import { failureOfStatus, withNewRow } from '../runs/results/job-health.ts';
 import { lastAttempts } from '../runs/results/run-results.ts';
+import { hasExpired } from '../runs/timing/period.ts';
 import { keepWorkOfDeleted, restoreWorkOfDeleted } from '../runs/unrepeated/deleted-work.ts';
 import { NEVER_MS } from '../runs/unrepeated/expiry.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
@@ -276,6 +276,8 @@ function timingFields(command: SetJob, index: LogIndex, stored: JobRecord | unde
       (job.timezone !== stored.timezone ||
         job.clockChange !== stored.clockChange ||
         !sameCalendars(job.calendars, stored.calendars) ||
+        job.hours !== stored.hours ||
+        (job.hours !== null && job.latestOnly !== stored.latestOnly) ||
         !sameInstant(job.startsAt, stored.startsAt)));
   const starts =
     stored === undefined ||
@@ -305,9 +307,6 @@ function withoutGrace({ job, next, nowMs }: SetJob): Partial<JobRecord> {
     kindOfSchedule(job.schedule) === scheduleKinds.at && next != null && wallMsOfInstant(next) <= nowMs + 1;
   return isInGrace ? { anchorMs: wallMs(0), next: ZERO_INSTANT } : {};
 }
-
-const hasExpired = ({ expiresAt }: JobDefinition, nowMs: WallMs): boolean =>
-  expiresAt !== null && compareInstants(instantOfMs(nowMs), expiresAt) > 0;
 
 const sameCalendars = (a: CalendarRule | null, b: CalendarRule | null): boolean =>
   JSON.stringify(a) === JSON.stringify(b);

@@ -1,6 +1,6 @@
 import { record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release013Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { childrenOf } from '../runs/chains/after.ts';
@@ -74,6 +74,7 @@ export const jobCommands = {
   runInstances: command({
     code: 211,
     fields: runInstancesFields,
+    level: ({ permission }) => (permission === undefined ? oldestLevel : release013Level),
     purpose: 'change',
     audit: ({ name }) => ({ action: 'job_run', about: name }),
     apply: applyRunInstances,

@@ -283,9 +283,24 @@ export function decodeListedJob(bytes: Uint8Array, progress: Progress): ListedJo
   const calendars = moveTo('calendars') ? readCalendars(cursor) : null;
   const followed = followsParent ? (moveTo('after') ? readFollowedParents(cursor) : [parentJob]) : null;
   const pauseAfterFailures = moveTo('pauseAfterFailures') ? cursor.number() : null;
-  const placedBy = moveTo('heartbeat') ? [] : followed;
+  const isHeartbeat = moveTo('heartbeat');
+  if (isHeartbeat) cursor.skip(1);
+  const placedBy = isHeartbeat ? [] : followed;
+  const latestOnly = moveTo('latestOnly') ? cursor.boolean() : null;
+  const hours = moveTo('hours') ? cursor.string() : null;
   const { successCount, errorCount, lastSuccess, lastError, status, next, failuresInRow, anchorMs } = progress;
-  const timing = timingText({ parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars });
+  const timing = timingText({
+    parentJob,
+    timezone,
+    schedule,
+    startsAt,
+    expiresAt,
+    anchorMs,
+    clockChange,
+    calendars,
+    hours,
+    latestOnly,
+  });
   // Lists all fields, because object spread makes reading all jobs 10 % slower.
   return {
     name,

@@ -184,6 +184,9 @@ interface PartsOf<Value> extends Parts {
   readonly parts: { readonly [Key in keyof Value & string]-?: Part<TypeOf<NonNullable<Value[Key]>>> };
 }
 
+/** The value of `run_timeout` that stops attempts when the job's hours end. */
+export const endOfHours = 'end_of_hours';
+
 export const text: Text = { kind: 'text' };
 export const flag: Flag = { kind: 'flag' };
 export const time: Time = { kind: 'time', isNullable: false };
@@ -571,10 +574,10 @@ export const jobFields: Fields = {
     about: `which runs start first if nodes or pools are full: \`high\`, \`normal\` or \`low\`; a run of high priority counts as due ${jobLimits.priorityMs / 3_600_000} hour earlier, and one of low priority ${jobLimits.priorityMs / 3_600_000} hour later`,
   },
   runTimeout: {
-    type: duration(1_000),
+    type: { ...duration(1_000), word: endOfHours },
     unset: 'no limit',
     about:
-      'time limit for a run together with its retries, such as `1h`; it shortens the `timeout` of each attempt, and no retry starts after it',
+      'time limit for a run together with its retries, such as `1h`, or `end_of_hours`; it shortens the `timeout` of each attempt, and no retry starts after it',
   },
   heartbeat: {
     type: {
@@ -641,6 +644,12 @@ export const jobFields: Fields = {
     type: flag,
     unset: 'one run includes all nodes of the job',
     about: 'each matching node runs the job independently, as its own job `JOB@NODE`',
+  },
+  hours: {
+    type: text,
+    unset: 'any time',
+    about:
+      'when attempts may start, in the time zone of the job, such as `22:00-05:00`, `MON-FRI 08:00-18:00; SAT 09:00-12:00` or `except SUN 02:00-04:00`',
   },
 };
 
@@ -711,6 +720,7 @@ export function jobRecordOf(definition: JobDefinition, settings: ServerSettings,
     trigger: definition.trigger,
     latestOnly: definition.latestOnly,
     perNode: definition.perNode,
+    hours: definition.hours,
     successCount: progress.successCount,
     errorCount: progress.errorCount,
     lastSuccess: progress.lastSuccess,

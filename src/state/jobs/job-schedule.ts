@@ -15,6 +15,8 @@ export function jobSchedule(job: JobRecord): JobSchedule {
     timezone: job.timezone,
     clockChange: job.clockChange,
     calendars: job.calendars,
+    hours: job.hours,
+    latestOnly: job.latestOnly,
     startsAt: job.startsAt,
     expiresAt: job.expiresAt,
     catchup: catchupOf(job),
@@ -29,10 +31,14 @@ export function jobSchedule(job: JobRecord): JobSchedule {
     active: isActive(job) && job.quarantine === null && job.perNode !== true,
     ...placementOf(job),
     ...(isFromCrontab(job) && { isFromCrontab: true }),
+    ...(startsOnlyNewest(job) && { startsOnlyNewest: true }),
     ...(job.heartbeat !== null && { expectsPing: true }),
     ...(hasAlarm(job) && job.perNode !== true ? { hasAlarm: true } : {}),
   };
 }
+
+const startsOnlyNewest = ({ latestOnly, concurrency, heartbeat }: JobRecord): boolean =>
+  heartbeat === null && (latestOnly ?? (concurrency === 'forbid' || concurrency === 'replace'));
 
 const hasAlarm = ({ notify }: JobRecord): boolean =>
   (notify?.slowAfter ?? notify?.overdueAfter ?? notify?.doneBy ?? null) !== null;

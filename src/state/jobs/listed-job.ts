@@ -36,7 +36,7 @@ export interface ListedJob extends Pick<JobRecord, ListedField> {
   readonly unrepeatedUntilMs: number;
 }
 
-type DayRules = Pick<JobRecord, 'clockChange' | 'calendars'>;
+type DayRules = Pick<JobRecord, 'clockChange' | 'calendars' | 'hours' | 'latestOnly'>;
 type Timing = DayRules & Pick<JobRecord, 'parentJob' | 'timezone' | 'schedule' | 'startsAt' | 'expiresAt' | 'anchorMs'>;
 
 /**
@@ -44,9 +44,10 @@ type Timing = DayRules & Pick<JobRecord, 'parentJob' | 'timezone' | 'schedule' |
  * times. Empty for jobs that are triggered by other jobs.
  */
 export function timingText(job: Timing): string {
-  const { parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars } = job;
+  const { parentJob, timezone, schedule, startsAt, expiresAt, anchorMs, clockChange, calendars, hours } = job;
   if (parentJob !== '') return '';
-  const days = clockChange === null && calendars === null ? '' : JSON.stringify([clockChange, calendars]);
+  const rules = hours === null ? [clockChange, calendars] : [clockChange, calendars, hours, job.latestOnly];
+  const days = rules.every((rule) => rule === null) ? '' : JSON.stringify(rules);
   const anchor = schedule.includes('@every') ? Math.floor(anchorMs / 60_000) : '';
   return `${timezone}\0${schedule}\0${anchor}\0${startsAt?.[0] ?? ''}\0${expiresAt?.[0] ?? ''}\0${days}`;
 }
@@ -65,13 +66,15 @@ interface ReadTiming extends DayRules {
 
 export function readTimingText(text: string): ReadTiming {
   const [timezone = '', schedule = '', anchorMinute = '', startsAt = '', expiresAt = '', days = ''] = text.split('\0');
-  const [clockChange, calendars] = days === '' ? [null, null] : JSON.parse(days);
+  const [clockChange, calendars, hours = null, latestOnly = null] = days === '' ? [null, null] : JSON.parse(days);
   const msOf = (second: string): number | null => (second === '' ? null : Number(second) * 1_000);
   return {
     timezone,
     schedule,
     clockChange,
     calendars,
+    hours,
+    latestOnly,
     anchorMs: wallMs(Number(anchorMinute) * 60_000),
     startsAtMs: msOf(startsAt),
     expiresAtMs: msOf(expiresAt),

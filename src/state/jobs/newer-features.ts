@@ -1,6 +1,7 @@
 import { requiresBothDays } from '../../schedule/both-days.ts';
 import { countsWorkingDays } from '../../schedule/working-days.ts';
 import { hasPartitioner } from './definition/kafka-config.ts';
+import { endOfHours } from './job-fields.ts';
 import type { JobDefinition } from './records.ts';
 
 /** A key or a spelling that the previous release doesn't understand. */
@@ -16,6 +17,10 @@ interface NewerFeature {
  * one. Each stored job is checked, so `settingOf` must be fast.
  */
 const newerFeatures: readonly NewerFeature[] = [
+  {
+    settingOf: ({ hours }) => (hours === null ? null : `hours: ${hours.replaceAll('\n', '; ')}`),
+    replacement: ({ runTimeout }) => ({ hours: null, runTimeout: runTimeout === endOfHours ? null : runTimeout }),
+  },
   {
     settingOf: ({ schedule }) =>
       countsWorkingDays(schedule) || requiresBothDays(schedule) ? `schedule: ${schedule}` : null,

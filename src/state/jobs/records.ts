@@ -191,6 +191,7 @@ export interface JobDefinition {
   readonly latestOnly: boolean | null;
   /** Whether each matching node has its own job. See `src/state/jobs/instances`. */
   readonly perNode: boolean | null;
+  readonly hours: string | null;
 }
 
 /** Whether the schedule is paused because of failed runs. It continues after a success. */

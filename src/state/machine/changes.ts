@@ -64,6 +64,8 @@ export interface PlacementWish {
   readonly priority?: Priority;
   /** Only for HTTP jobs. See `hostOf`. */
   readonly host?: string;
+  /** Spares the dispatcher reading the job for all other runs. */
+  readonly hasHours?: true;
 }
 
 /** The part of a job that the scheduler needs. */
@@ -74,6 +76,8 @@ export type JobSchedule = Pick<
   | 'timezone'
   | 'clockChange'
   | 'calendars'
+  | 'hours'
+  | 'latestOnly'
   | 'startsAt'
   | 'expiresAt'
   | 'catchup'
@@ -90,6 +94,8 @@ export type JobSchedule = Pick<
     /** Whether more executions are stored than the job's `retention` allows. */
     readonly hasSurplus: boolean;
     readonly isFromCrontab?: true;
+    /** Whether only the newest of several late due times starts. */
+    readonly startsOnlyNewest?: true;
     /** Whether the job is a heartbeat, and so needs no node. */
     readonly expectsPing?: true;
     /** Whether the job's `notify` has an alarm for slow or overdue runs. */

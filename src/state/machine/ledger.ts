@@ -11,6 +11,7 @@ import {
   wallNs,
   wallNsOf,
 } from '../../common/units.ts';
+import { ownZoneOf } from '../../schedule/own-zone.ts';
 import { isDefaultZone, type ZoneSource } from '../../schedule/zone-table.ts';
 import { AccessLedger } from '../access/access.ts';
 import { CalendarLedger } from '../calendars/calendars.ts';
@@ -34,7 +35,7 @@ import { type Rollback, type UnplacedWork, type WaitCause, type WorkWait, workKe
 import { RunLedger } from '../runs/storage/run-ledger.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { indexInstance } from '../runs/verdict/unproved-instances.ts';
-import { ownZoneOf, utcZone, type Zone } from '../schedules/local-time.ts';
+import { utcZone, type Zone } from '../schedules/local-time.ts';
 import { SecretLedger } from '../secrets/stored-secrets.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { findVariables, withGivenVariables, withVariables } from '../variables/variables.ts';

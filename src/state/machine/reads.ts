@@ -6,6 +6,7 @@ import type { TagTest } from '../nodes/job-places.ts';
 import { runLimits } from '../runs/limits.ts';
 import type { ExecutionRecord, RunNote, RunRef } from '../runs/records.ts';
 import type { EndState } from '../runs/results/run-results.ts';
+import { releasedMsOf } from '../runs/timing/held-work.ts';
 import type { UntaggedRule } from '../settings/records.ts';
 
 /** The times from `fromMs` (inclusive) to `toMs` (exclusive). Null stands for no limit. */
@@ -59,8 +60,8 @@ export const hasRun = (
 ): boolean => job !== undefined && job.successCount + job.errorCount + job.executionsRunning > 0;
 
 /** Delay between due time and start. Negative if the clock of the node is behind. 0 if Carillon didn't start the job. */
-export const latenessNs = ({ startedAtNs, scheduledAtMs, node }: ExecutionRecord): bigint =>
-  node === noNode ? 0n : startedAtNs - wallNsOf(scheduledAtMs);
+export const latenessNs = (record: ExecutionRecord): bigint =>
+  record.node === noNode ? 0n : record.startedAtNs - wallNsOf(releasedMsOf(record));
 
 const LATE_NS = BigInt(runLimits.lateStartThresholdMs) * 1_000_000n;
 

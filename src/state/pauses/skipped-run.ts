@@ -1,14 +1,15 @@
-import { type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { type WallMs, wallMs } from '../../common/units.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { periodOf } from '../runs/timing/period.ts';
 
 /** Returns the next time at which the job is due by its own schedule. Null if there is none. */
 export function nextDueMs(rules: JobRules, job: JobRecord, nowMs: WallMs): WallMs | null {
   if (job.disabled || job.parentJob !== '') return null;
-  const { highWaterMs, movedUntilMs, startsAt, expiresAt } = job;
-  const afterMs = Math.max(nowMs, highWaterMs, movedUntilMs, startsAt === null ? 0 : wallMsOfInstant(startsAt) - 1);
+  const { firstMs, lastMs } = periodOf(job);
+  const afterMs = Math.max(nowMs, job.highWaterMs, job.movedUntilMs, firstMs - 1);
   const [dueMs] = rules.dueTimes(job, job.anchorMs, wallMs(afterMs));
-  return dueMs === undefined || (expiresAt !== null && dueMs > wallMsOfInstant(expiresAt)) ? null : dueMs;
+  return dueMs === undefined || dueMs > lastMs ? null : dueMs;
 }
 
 /** Returns the due time that a user has skipped. Null if there is none. */

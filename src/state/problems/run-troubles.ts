@@ -15,6 +15,7 @@ import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../runs/results/run-results.ts';
 import { visitSeparateAttempts } from '../runs/storage/attempt-reads.ts';
 import type { RunLedger } from '../runs/storage/run-ledger.ts';
+import { releasedMsOf } from '../runs/timing/held-work.ts';
 import {
   causeOf,
   causeOfFailure,
@@ -150,7 +151,7 @@ function causeOfMiss(job: JobRecord, reason: Reason): ProblemCause {
 /** Returns the first execution of a scheduled run if it started late. In a rollout, the others always start later. */
 export function findLateStart(runs: RunLedger, run: Run): ExecutionRecord | undefined {
   if (run.cause !== 'schedule') return undefined;
-  const lateFromMs = run.scheduledAtMs + changeLimits.lateNotificationThresholdMs;
+  const lateFromMs = releasedMsOf(run) + changeLimits.lateNotificationThresholdMs;
   const isLate = ({ startedAtNs }: ExecutionRecord): boolean => wallMsOf(startedAtNs) > lateFromMs;
   // Each start of a rollout asks, and its first attempt usually has the answer.
   let areAllLate = run.attempts.every(isLate);
@@ -163,7 +164,8 @@ export function findLateStart(runs: RunLedger, run: Run): ExecutionRecord | unde
 }
 
 export function troubleOfLateStart(job: JobRecord, run: Run, first: ExecutionRecord): Trouble {
-  const { runStamp, scheduledAtMs: dueMs, waitedFor = 'node' } = run;
+  const { runStamp, waitedFor = 'node' } = run;
+  const dueMs = releasedMsOf(run);
   const [atMs, execution] = [wallMsOf(first.startedAtNs), executionId(first.stamp, first.node)];
   const causes = {
     launch: causeOf('no_server'),

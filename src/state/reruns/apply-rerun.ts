@@ -32,7 +32,8 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
   const jobs = [...(draft === undefined ? [] : ledger.reruns.jobsOf(draft)), ...steps.map(({ job }) => job)];
   const refusal = kind === 'rerun' ? refuseOverlap(ledger, jobs) : refuseSamePlan(ledger, plan);
   if (refusal !== null) return refusal;
-  const given = { kind, plan, who, request, atOnce, ...runnableOf(ledger) } as const;
+  const { permission } = command;
+  const given = { kind, plan, who, request, atOnce, ...runnableOf(ledger), ...(permission && { permission }) } as const;
   if (draft !== undefined) ledger.reruns.large.addSteps(draft, steps);
   const rerun =
     draft === undefined

@@ -33,6 +33,7 @@ export const startRerunFields = record({
   /** Undefined for the kind `rerun`. */
   kind: later(oneOf('failed_nodes')),
   further: later(furtherLists),
+  permission: later(oneOf('anyway')),
 });
 export type StartRerun = Static<typeof startRerunFields>;
 

@@ -1,6 +1,7 @@
 import { record } from '../../encoding/shapes.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
+import { oldestLevel, release013Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyBackfill, applyDraftRerun, applyStartRerun, applyStopBackfill, applyStopRerun } from './apply-rerun.ts';
@@ -35,6 +36,7 @@ export const rerunCommands = {
   startRerun: command({
     code: 37,
     fields: startRerunFields,
+    level: ({ permission }) => (permission === undefined ? oldestLevel : release013Level),
     purpose: 'change',
     audit: ({ steps, draft }) => ({ action: 'rerun_started', about: draft?.jobs ?? jobsOfSteps(steps) }),
     apply: applyStartRerun,

@@ -16,7 +16,7 @@ import {
 import { runnableJobs } from '../access/records.ts';
 import { jobSelector } from '../jobs/job-selector.ts';
 import { reasonShape } from '../runs/reasons/reasons.ts';
-import { parentEnd, runInput, runPurpose } from '../runs/records.ts';
+import { parentEnd, runInput, runPurpose, startPermission } from '../runs/records.ts';
 
 /** Outcomes of runs that a rerun can repeat. */
 export const rerunCauses = ['failed', 'lost', 'missed', 'skipped'] as const;
@@ -124,6 +124,8 @@ export const rerunRecord = record({
   runnable: runnableJobs,
   /** `first`, `next`: the positions of the first further run and of the next one. `total` includes all of them. */
   further: later(record({ lists: listOf(furtherRuns), atOnce: count(), first: count(), next: count() })),
+  /** Applies to the run of each step. */
+  permission: later(startPermission),
 });
 export type Rerun = Static<typeof rerunRecord>;
 

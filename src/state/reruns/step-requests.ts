@@ -14,7 +14,7 @@ export function requestOfStep(
   step: PlannedStep,
   nowNs: WallNs,
 ): StartRequest {
-  const { id, kind, who, runnable } = rerun;
+  const { id, kind, who, runnable, permission } = rerun;
   const ref = { rerun: id, step: at };
   if (kind === 'pause') return requestAfterPause(step, who, ref, nowNs);
   const { job, scheduledAtMs, repeats, follows } = step;
@@ -32,7 +32,8 @@ export function requestOfStep(
     ...(repeats && { repeats }),
   };
   const run = { job, cause: 'manual', scheduledAtMs, nowNs, input, rerun: ref, startedBy, purpose, runnable } as const;
-  return { origin: { type: 'rerun', kind }, run };
+  const awaits = permission === 'queue' ? 'node' : undefined;
+  return { origin: { type: 'rerun', kind }, run: { ...run, permission, awaits } };
 }
 
 /** The run after a pause takes the place of a scheduled run, or of one that other jobs have triggered. */

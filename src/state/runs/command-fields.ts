@@ -16,13 +16,16 @@ import {
 import { job, next, wallMs, wallNs } from '../machine/command-fields.ts';
 import { resultDetails } from './attempts/execution-result.ts';
 import { outsideProgress } from './attempts/outside-progress.ts';
-import { plannedRun, runInput, runSeries, target, workRef } from './records.ts';
+import { closing, holdCause, plannedRun, runInput, runSeries, startPermission, target, workRef } from './records.ts';
 
 /** If there are no targets: a suitable node that is online, but cordoned. */
 const cordonedNode = later(text<NodeName>());
 
 /** The matching nodes that have been down for so long that runs no longer wait for them. */
 const deadNodes = later(record({ count: count(), first: text<NodeName>(), names: later(listOf(text<NodeName>())) }));
+
+/** Only if the job has `hours`, and the attempt starts within them. */
+const closes = later(closing);
 
 export const launchItem = record({
   name: job,
@@ -41,6 +44,11 @@ export const launchItem = record({
   deadNodes,
   /** Only for the first launch of a schedule that isn't even: when it would have been due before. */
   previousMs: later(wallMs),
+  /** Whether catch-up has released this due time together with others, with which it takes turns. */
+  isReleasedLate: later(constant(true)),
+  /** Set if the job's `hours` don't allow a start now. `targets` is then empty, and the run is held. */
+  isOutsideHours: later(constant(true)),
+  closing: closes,
 });
 export type LaunchItem = Static<typeof launchItem>;
 export const launchFields = record({ nowNs: wallNs, items: listOf(launchItem) });
@@ -63,6 +71,10 @@ export const runFields = record({
   /** The matching nodes that are away. The run doesn't wait for them. */
   absentNodes: later(listOf(text<NodeName>())),
   deadNodes,
+  permission: later(startPermission),
+  /** Set if the job's `hours` don't allow a start now: when they open, in words. */
+  opensAt: later(text()),
+  closing: closes,
 });
 export type RunRequest = Static<typeof runFields>;
 
@@ -105,6 +117,11 @@ export const assignItem = record({
   deadNodes,
   /** Set if the run has waited for this host for longer than `catchup` allows. `targets` is then empty. */
   refusingHost: later(text()),
+  /** Set if the work is held until this time. `targets` is then empty. */
+  hold: later(record({ awaits: holdCause, untilMs: wallMs })),
+  /** Set if the work may no longer start: its hours have ended, or it was queued too long ago. `targets` is then empty. */
+  isOver: later(oneOf('hours', 'queue')),
+  closing: closes,
 });
 export type AssignItem = Static<typeof assignItem>;
 export const assignFields = record({
@@ -189,6 +206,7 @@ export const planLaunch = record({
   targets: later(listOf(target)),
   absentNodes: later(listOf(text<NodeName>())),
   deadNodes,
+  closing: closes,
 });
 export type PlanLaunch = Static<typeof planLaunch>;
 

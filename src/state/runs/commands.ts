@@ -64,6 +64,7 @@ export const runCommands = {
   run: command({
     code: 6,
     fields: runFields,
+    level: ({ permission }) => (permission === undefined ? oldestLevel : release013Level),
     purpose: 'change',
     audit: ({ name }) => ({ action: 'job_run', about: name }),
     apply: applyRun,

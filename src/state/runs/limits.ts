@@ -38,4 +38,6 @@ export const runLimits = {
   listedLaunches: 10_000,
   /** An execution is listed as late if it started more than this after its due time. */
   lateStartThresholdMs: 1_000,
+  /** A manual run with `queue` is not done if it hasn't started after this time, in ms. */
+  queuedRunMs: 7 * 86_400_000,
 } as const;

@@ -167,6 +167,8 @@ export const target = record({
   waits: later(constant(true), undefined, false),
   /** Set if it waits because the node has no free connection to this host. */
   host: later(text()),
+  /** Set if it waits because an earlier run of its job, which catch-up has released with it, hasn't ended on this node. */
+  isBehind: later(constant(true)),
 });
 export type Target = Static<typeof target>;
 
@@ -203,6 +205,17 @@ export const startedBy = record({
   repeats: later(long<Stamp>()),
 });
 export type StartedBy = Static<typeof startedBy>;
+
+/** What a person has said about a run that can't start now. `queue`: it waits. `anyway`: it ignores the job's hours. */
+export const startPermission = oneOf('queue', 'anyway');
+export type StartPermission = Static<typeof startPermission>;
+
+/** The end of an opening of a job's hours. `localTime` is for messages, such as `05:00`. */
+export const closing = record({ atMs: amount<WallMs>(), localTime: text() });
+export type Closing = Static<typeof closing>;
+
+/** See `timing/held-work.ts`. */
+export const holdCause = oneOf('hours', 'spread', 'node');
 
 export const causes = ['schedule', 'manual', 'parent'] as const;
 export type Cause = (typeof causes)[number];
@@ -298,6 +311,8 @@ export const storedAttempt = record({
   awaitsUntilMs: later(amount<WallMs>()),
   ...absenceFields,
   ...laterDetails,
+  /** See `Run`. */
+  heldUntilMs: later(amount<WallMs>()),
 });
 
 /** The stored fields that `AttemptState` stands for. */
@@ -432,6 +447,11 @@ export const rareRunFields = {
   /** Those of `absentNodes` that have been away for so long that the run didn't wait for them. */
   deadNodes: later(listOf(text<NodeName>())),
   lacks: later(lackingParts),
+  permission: later(startPermission),
+  /** Set if the run has waited for its hours, or for its turn in a spread: until when. That wait is no delay. */
+  heldUntilMs: later(amount<WallMs>()),
+  /** Only with `hours`: the end of the opening in which its latest attempt has started. */
+  closing: later(closing),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */
@@ -483,6 +503,8 @@ const workWait = record({
   sinceMs: amount<WallMs>(),
   /** Only for `connection`: the host, with its port if the URL has one. */
   name: later(text()),
+  /** Only for `job`: set if the target `isBehind`, whatever the job's limits are. */
+  isTurn: later(constant(true)),
 });
 export type WorkWait = Static<typeof workWait>;
 export type WaitCause = WorkWait['for'];
@@ -513,6 +535,10 @@ export const unplacedWork = record({
   isCatchUp: later(flag),
   /** Set while a pause holds back this attempt of a planned run. */
   isHeld: later(constant(true)),
+  /** Set while the work is held. Unless it waits for its node, `dueAtMs` says until when. */
+  awaits: later(holdCause),
+  /** See `Run`. */
+  heldUntilMs: later(amount<WallMs>()),
 });
 export type UnplacedWork = Static<typeof unplacedWork>;
 

@@ -1,4 +1,6 @@
 export const scheduleLimits = {
+  /** Due times that are released together take turns if the oldest of them is later than this, in ms. */
+  apartAfterMs: 60_000,
   /**
    * Default and largest number of missed runs per job that are started late (`catchup.cap`), and how late they may be
    * by default.

@@ -1,6 +1,7 @@
 import { instantOfMs, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { readTime } from '../../encoding/json-time.ts';
 import { dateOfDay, dayOfDate } from '../../schedule/calendars.ts';
+import { ownZoneOf } from '../../schedule/own-zone.ts';
 import { durationMsOf } from '../../schedule/spelled-durations.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobDefinition } from '../jobs/records.ts';
@@ -10,9 +11,6 @@ const MINUTE_MS = 60 * SECOND_MS;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-/** The time zone at the beginning of a schedule, such as `TZ=Europe/Berlin 0 0 6 * * *`. An empty one means UTC. */
-export const zonePrefix = /^(?:CRON_)?TZ=(\S*)\s+/;
-
 /** A time zone. `offsetMs` returns the UTC offset, positive east of Greenwich. */
 export interface Zone {
   readonly name: string;
@@ -20,12 +18,6 @@ export interface Zone {
 }
 
 export const utcZone: Zone = { name: 'UTC', offsetMs: () => 0 };
-
-/** Returns the name of the time zone that a job specifies. Empty if it uses the default. */
-export function ownZoneOf(job?: Pick<JobDefinition, 'schedule' | 'timezone'>): string {
-  const inSchedule = zonePrefix.exec(job?.schedule ?? '')?.[1];
-  return inSchedule === '' ? 'UTC' : (inSchedule ?? job?.timezone ?? '');
-}
 
 /** Returns the time zone in which a job is due. Without a job, returns the default time zone. */
 export function zoneOfJob(

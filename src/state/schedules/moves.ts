@@ -1,6 +1,7 @@
-import { type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import { type WallMs, wallMs } from '../../common/units.ts';
 import type { JobRules } from '../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { periodOf } from '../runs/timing/period.ts';
 import type { MoveEffects } from './records.ts';
 
 /*
@@ -14,8 +15,8 @@ export function planMove(rules: JobRules, job: JobRecord, minutes: number, nowMs
   const untilMs = wallMs(doneUntilMs + byMs);
   if (untilMs > nowMs)
     return { untilMs: hasRunWithin(job, untilMs - nowMs, doneUntilMs) ? untilMs : wallMs(0), keptMs: [] };
-  const firstMs = job.startsAt === null ? 0 : wallMsOfInstant(job.startsAt);
-  const lastMs = Math.min(nowMs - byMs, job.expiresAt === null ? Infinity : wallMsOfInstant(job.expiresAt));
+  const { firstMs, lastMs: expiresMs } = periodOf(job);
+  const lastMs = Math.min(nowMs - byMs, expiresMs);
   const keptMs: WallMs[] = [];
   for (const atMs of rules.dueTimes(job, job.anchorMs, doneUntilMs)) {
     if (atMs > lastMs) break;

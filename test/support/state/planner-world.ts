@@ -18,6 +18,8 @@ export function jobOf(name: string, schedule: string, fields: Partial<JobSchedul
     timezone: '',
     clockChange: null,
     calendars: null,
+    hours: null,
+    latestOnly: null,
     startsAt: null,
     expiresAt: null,
     catchup: null,

@@ -25,12 +25,15 @@ interface NextRun {
 
 /** `job`: the instance, or its job, which has the same schedule. */
 function nextOfInstance({ rules, nowMs }: Sources, job: JobRecord, name: JobName, progress: Progress): Instant {
-  const { schedule, timezone, startsAt, clockChange, calendars, movedUntilMs } = job;
+  const { schedule, timezone, startsAt, clockChange, calendars, hours, latestOnly, movedUntilMs } = job;
   if (job.disabled || job.parentJob !== '' || isDueAfterEnd(schedule)) return progress.next;
   const afterMs = wallMs(Math.max(nowMs(), progress.highWaterMs, movedUntilMs));
   return (
-    rules.next({ name, schedule, timezone, startsAt, clockChange, calendars }, progress.anchorMs, afterMs) ??
-    ZERO_INSTANT
+    rules.next(
+      { name, schedule, timezone, startsAt, clockChange, calendars, hours, latestOnly },
+      progress.anchorMs,
+      afterMs,
+    ) ?? ZERO_INSTANT
   );
 }
 

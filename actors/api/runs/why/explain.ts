@@ -10,6 +10,7 @@ import { runLimits } from '../../../../src/state/runs/limits.ts';
 import { isBlocked, isPause } from '../../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { describeStart } from '../../../../src/state/runs/runs.ts';
+import { periodOf } from '../../../../src/state/runs/timing/period.ts';
 import { formatClock, formatDuration } from '../../../../src/state/schedules/local-time.ts';
 import { latenessMs, startOf } from '../execution-texts.ts';
 import { hadNoPing, pingFacts } from './elsewhere.ts';
@@ -100,14 +101,10 @@ function definitionFacts({
     facts.push(fact('disabled', `Disabled${who}`, disabledBy?.atMs ?? null));
   }
   if (quarantine !== null) facts.push(fact('disabled', `Disabled because of an error: ${quarantine}`, null));
-  if (job.startsAt !== null) {
-    const startMs = job.startsAt[0] * 1_000;
-    facts.push(fact('period', `Not due before ${times.at(startMs)}`, startMs));
-  }
-  if (job.expiresAt !== null) {
-    const endMs = job.expiresAt[0] * 1_000;
-    facts.push(fact('period', `Not due after ${times.at(endMs)}`, endMs));
-  }
+  const { firstMs, lastMs } = periodOf(job);
+  if (job.startsAt !== null) facts.push(fact('period', `Not due before ${times.at(firstMs)}`, firstMs));
+  if (job.expiresAt !== null) facts.push(fact('period', `Not due after ${times.at(lastMs)}`, lastMs));
+  if (job.hours !== null) facts.push(fact('period', `Only starts in its hours: ${job.hours}`, null));
   return facts;
 }
 

@@ -43,6 +43,7 @@ import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../../src/state/runs/storage/attempt-reads.ts';
+import { periodOf } from '../../../../src/state/runs/timing/period.ts';
 import { findUnrepeatedFor, latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { findUnrepeated } from '../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
@@ -410,8 +411,7 @@ export class JobTimes {
     const { job } = version;
     const anchorMs = this.#anchorOf(version);
     if (job.parentJob !== '' || job.schedule === '' || job.disabled || anchorMs === null) return null;
-    const startMs = job.startsAt === null ? 0 : wallMsOfInstant(job.startsAt);
-    const endMs = job.expiresAt === null ? Number.POSITIVE_INFINITY : wallMsOfInstant(job.expiresAt);
+    const { firstMs: startMs, lastMs: endMs } = periodOf(job);
     return (afterMs) => {
       const after = wallMs(Math.max(afterMs, startMs - 1));
       const due = this.#sources.rules.next({ ...job, startsAt: null }, anchorMs, after);
@@ -444,7 +444,8 @@ export class JobTimes {
     const preview = rules.preview({ ...job, startsAt: null }, anchorMs, range);
     const found = preview.ok ? preview.leftOut.find(({ instant }) => wallMsOfInstant(instant) === atMs) : undefined;
     if (found === undefined) return null;
-    const { calendar } = found;
+    const { calendar, isOutsideHours } = found;
+    if (isOutsideHours) return { type: 'hours', hours: job.hours ?? '' };
     if (calendar === null) return { type: 'clock_change' };
     const day = dateOfDay(Math.floor((atMs + this.#jobZone.offsetMs(atMs)) / 86_400_000));
     return { type: 'calendar', calendar, label: state.get('calendars', calendar)?.days[day] ?? '' };

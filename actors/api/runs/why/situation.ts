@@ -33,6 +33,7 @@ export interface DueInfo {
   readonly leftOut:
     | { readonly type: 'calendar'; readonly calendar: string; readonly label: string }
     | { readonly type: 'clock_change' }
+    | { readonly type: 'hours'; readonly hours: string }
     | null;
   /** Who last changed the job, and when, if it would have been due at this time without that change. Otherwise null. */
   readonly changedBy: Requester | null;

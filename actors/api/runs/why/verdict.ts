@@ -20,6 +20,7 @@ import {
   knownResultOf,
 } from '../../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../../src/state/runs/runs.ts';
+import { periodOf } from '../../../../src/state/runs/timing/period.ts';
 import { scheduleLimits } from '../../../../src/state/schedules/limits.ts';
 import { formatDuration, LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { durationMs, latenessMs, startOf } from '../execution-texts.ts';
@@ -228,10 +229,10 @@ function verdictOnAbsence(situation: Situation): Verdict | null {
     );
   if (!hasDueTimes(job.schedule))
     return notDue('Not due: the job has no schedule and only runs manually', 'definition');
-  const [startsMs, expiresMs] = [job.startsAt, job.expiresAt].map((at) => (at === null ? null : at[0] * 1_000));
-  if (startsMs != null && atMs < startsMs)
+  const { firstMs: startsMs, lastMs: expiresMs } = periodOf(job);
+  if (atMs < startsMs)
     return notDue(`Not due: the schedule of the job only takes effect at ${times.at(startsMs)}`, 'period');
-  if (expiresMs != null && atMs > expiresMs)
+  if (atMs > expiresMs)
     return notDue(`Not due: the job ${isFuture ? 'expires' : 'expired'} at ${times.at(expiresMs)}`, 'period');
   if (due.leftOut !== null) return verdictOnLeftOut(situation, due.leftOut);
   if (due.isDue) return null;
@@ -249,6 +250,11 @@ function verdictOnLeftOut(
   { jobTimes, atMs, nowMs }: Situation,
   leftOut: NonNullable<Situation['due']['leftOut']>,
 ): Verdict {
+  if (leftOut.type === 'hours')
+    return notDue(
+      `Not due: it is outside the hours of the job (${leftOut.hours}), and a later run takes its place`,
+      'period',
+    );
   if (leftOut.type === 'clock_change')
     return notDue('Not due: its local time was skipped when clocks were set forward', 'clock_change');
   const label = leftOut.label === '' ? '' : ` (${leftOut.label})`;

@@ -1,7 +1,8 @@
-import { type WallMs, wallMsOfInstant } from '../../../common/units.ts';
+import type { WallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../../state/jobs/definition/job-rules.ts';
 import { firstDueMs, intervalMsOf, localTimeOf } from '../../../state/jobs/definition/time-notes.ts';
 import type { SubmittedJob } from '../../../state/jobs/records.ts';
+import { hasExpired, periodOf } from '../../../state/runs/timing/period.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { readTimings } from '../job-notes.ts';
 import type { Setting } from './file-settings.ts';
@@ -36,7 +37,7 @@ export async function findFirstRuns(
     if (created.has(job.name)) effects.set(job.name, { effects: [`first run: ${first}`], needsConfirmation: false });
     const intervalMs = intervalMsOf(job.schedule);
     if (intervalMs === null || job.startsAt === null) continue;
-    const example = fixedSchedule(job.schedule, intervalMs, localTimeOf(job, rules, wallMsOfInstant(job.startsAt)));
+    const example = fixedSchedule(job.schedule, intervalMs, localTimeOf(job, rules, periodOf(job).firstMs));
     notes.push(
       `job ${job.name}: @every counts from now, not from starts_at, so the first run is at ${first}. For fixed times, write a schedule such as ${example}`,
     );
@@ -48,9 +49,8 @@ function firstRunMs(job: SubmittedJob, rules: JobRules, nowMs: WallMs): number |
   if (job.disabled || job.parentJob !== '') return null;
   // Each node gets its own value of `H` and `~`, so there is no common time.
   if (job.perNode === true && /\bH\b|~/.test(job.schedule)) return null;
-  const firstMs = firstDueMs(job, rules, nowMs, job.startsAt === null ? nowMs : wallMsOfInstant(job.startsAt));
-  const isExpired = job.expiresAt !== null && firstMs > wallMsOfInstant(job.expiresAt);
-  return Number.isFinite(firstMs) && !isExpired ? firstMs : null;
+  const firstMs = firstDueMs(job, rules, nowMs, periodOf(job).firstMs || nowMs);
+  return Number.isFinite(firstMs) && !hasExpired(job, firstMs) ? firstMs : null;
 }
 
 /** Returns the schedule with fixed times that comes closest to an interval from `start`, a local time. */

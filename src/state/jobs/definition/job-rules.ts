@@ -3,6 +3,7 @@ import type { StringMap } from '../../../common/string-map.ts';
 import type { Instant, WallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { ZonedInstant } from '../../../encoding/json-time.ts';
+import { readHours } from '../../../schedule/hours/read-hours.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
@@ -13,7 +14,7 @@ import type { ConfigKey } from '../executor-keys.ts';
 import { executorKeys } from '../executor-keys.ts';
 import { executorsWithEnvironment, runsOutsideNodes } from '../executors.ts';
 import { perNodeError } from '../instances/key-rules.ts';
-import { type FieldType, jobFields, keyOf, leastOf, namedFields, type Part } from '../job-fields.ts';
+import { endOfHours, type FieldType, jobFields, keyOf, leastOf, namedFields, type Part } from '../job-fields.ts';
 import { jobLimits } from '../limits.ts';
 import { declarationError, getParamVariableName, unattendedError } from '../params.ts';
 import { readContainerConfig } from './container-config.ts';
@@ -40,6 +41,8 @@ export interface TimedJobs {
 export interface LeftOutTime extends ZonedInstant {
   /** Null if daylight saving time skips it. */
   readonly calendar: string | null;
+  /** Set if the job's `hours` leave it out instead. */
+  readonly isOutsideHours?: true;
 }
 
 export interface PreviewRange {
@@ -232,6 +235,14 @@ function ruleError(job: JobDraft, property: keyof JobDraft, rules: OwnRules): Jo
       return at('placement', placementError(job));
     case 'perNode':
       return at('per_node', job.perNode === true ? perNodeError(job) : null);
+    case 'hours': {
+      const read = readHours(job.hours ?? '');
+      return at('hours', 'error' in read ? read.error : null);
+    }
+    case 'runTimeout': {
+      const lacksHours = job.runTimeout === endOfHours && !job.hours;
+      return at('run_timeout', lacksHours ? `run_timeout "${endOfHours}" requires hours, such as "22:00-05:00"` : null);
+    }
     case 'queueLimit':
       return at('queue_limit', job.concurrency === 'queue' ? null : 'queue_limit requires concurrency "queue"');
     case 'retry':

@@ -26,6 +26,7 @@ import { mailAddressesIn, readAddresses, readRecipient } from '../../notificatio
 import { describeRetiredUrl } from '../../notifications/retired-urls.ts';
 import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
 import { runLimits } from '../../runs/limits.ts';
+import { periodOf } from '../../runs/timing/period.ts';
 import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
@@ -578,7 +579,7 @@ function isHeaderList(text: string): boolean {
 function* scheduleWarnings(job: CheckedJob, rules: JobRules, nowMs: WallMs): Generator<string> {
   const { schedule } = job;
   if (!hasDueTimes(schedule)) return;
-  const startMs = job.startsAt === null ? nowMs : wallMs(Math.max(nowMs, wallMsOfInstant(job.startsAt) - 1));
+  const startMs = wallMs(Math.max(nowMs, periodOf(job).firstMs - 1));
   const [firstDueMs] = rules.dueTimes(job, nowMs, startMs);
   if (firstDueMs === undefined && rules.scheduleError(job) === null)
     yield `the schedule ${JSON.stringify(schedule)} has no future run times, so the job will not run`;

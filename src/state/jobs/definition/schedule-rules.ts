@@ -21,7 +21,7 @@ import { checkTimezone, type ZoneSource } from '../../../schedule/zone-table.ts'
 import type { CalendarRecord } from '../../calendars/records.ts';
 import { jobLimits } from '../limits.ts';
 import { readTimingText } from '../listed-job.ts';
-import type { JobRules, Preview, PreviewRange, TimedJobs, Timing, Wording } from './job-rules.ts';
+import type { JobRules, LeftOutTime, Preview, PreviewRange, TimedJobs, Timing, Wording } from './job-rules.ts';
 import { parseMemoryLimit, parseSuccessCodes } from './shell-config.ts';
 
 export const limits = {
@@ -100,7 +100,7 @@ export class ScheduleRules implements JobRules {
     const compiled = this.#compile(timing);
     // The same schedule, but also on excluded days, and with a due time for each time that daylight saving time skips. Due
     // times that only this schedule has are returned as `leftOut`.
-    const whole = this.#compile({ ...timing, includesClosedDays: true, clockChange: 'once' });
+    const whole = this.#compile({ ...timing, includesClosedDays: true, clockChange: 'once', hours: null });
     if (!compiled.ok) return { ok: false, error: compiled.explanation ?? compiled.error };
     if (!whole.ok) return { ok: false, error: "the schedule can't be parsed" };
     const from =
@@ -114,7 +114,15 @@ export class ScheduleRules implements JobRules {
     const isDue = new Set(dueTimes.map(({ instant }) => instant.join()));
     const leftOut = timesOf(whole.schedule, jobLimits.previewedDueTimes)
       .filter(({ instant }) => !isDue.has(instant.join()) && (last === null || compareInstants(instant, last) < 0))
-      .map((time) => ({ ...time, calendar: this.#closingCalendar(timing, time) }));
+      .map((time): LeftOutTime => {
+        const [plainMs] = this.dueTimes(
+          { ...timing, hours: null },
+          anchorMs,
+          wallMs(wallMsOfInstant(time.instant) - 1),
+        );
+        if (plainMs === wallMsOfInstant(time.instant)) return { ...time, calendar: null, isOutsideHours: true };
+        return { ...time, calendar: this.#closingCalendar(timing, time) };
+      });
     return { ok: true, dueTimes, leftOut };
   }
 

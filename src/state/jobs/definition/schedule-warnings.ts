@@ -2,8 +2,8 @@ import { weekday as weekdayOf } from '../../../encoding/calendar.ts';
 import { dateOfDay } from '../../../schedule/calendars.ts';
 import { convertField, withPlus } from '../../../schedule/foreign-fields.ts';
 import { isAwsSchedule, translateSchedule } from '../../../schedule/foreign-schedules.ts';
+import { zonePrefix } from '../../../schedule/own-zone.ts';
 import { type FieldValues, fieldKinds, parseField } from '../../../schedule/parse.ts';
-import { zonePrefix } from '../../schedules/local-time.ts';
 
 /** The six fields of a cron schedule, as written. */
 type Fields = readonly [second: string, minute: string, hour: string, day: string, month: string, weekday: string];

@@ -3,6 +3,7 @@ import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { formatInstant } from '../../../encoding/json-time.ts';
 import { hasFixedDueTimes } from '../../../schedule/kinds.ts';
+import { periodOf } from '../../runs/timing/period.ts';
 import type { SubmittedJob } from '../records.ts';
 import type { JobRules, Timing } from './job-rules.ts';
 import { monthNote } from './month-notes.ts';
@@ -99,7 +100,7 @@ function endDateNote(job: TimedJob, rules: JobRules, nowMs: WallMs): string | nu
 
 /** Schedules can only be searched forwards, so this bisects the period. Null if it contains no due time. */
 function lastDueMs(job: Timing, rules: JobRules, nowMs: WallMs, untilMs: number): number | null {
-  let lastMs = firstDueMs(job, rules, nowMs, job.startsAt === null ? nowMs : wallMsOfInstant(job.startsAt));
+  let lastMs = firstDueMs(job, rules, nowMs, periodOf(job).firstMs || nowMs);
   if (lastMs > untilMs) return null;
   for (let limitMs = untilMs; limitMs > lastMs; ) {
     const middleMs = Math.ceil((lastMs + limitMs) / 2);

@@ -12,7 +12,7 @@ import { checkRequestedRun, refusalOf } from '../../runs/launch/check-run.ts';
 import { forRequest } from '../../runs/launch/purposes.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from '../../runs/launch/run-keys.ts';
 import { because } from '../../runs/reasons/reasons.ts';
-import { runInput } from '../../runs/records.ts';
+import { runInput, startPermission } from '../../runs/records.ts';
 import { instanceName } from './names.ts';
 
 export const runInstancesFields = record({
@@ -23,6 +23,7 @@ export const runInstancesFields = record({
   input: later(runInput),
   /** The client's `Idempotency-Key`. */
   key: later(text()),
+  permission: later(startPermission),
 });
 
 /** Runs a job with `per_node` now, as one rerun with a step for each instance. The stamp in the result is the ID of that rerun. */
@@ -59,7 +60,14 @@ export function applyRunInstances(
     }),
   );
   const given = { kind: 'nodes', who: ledger.requester, atOnce: steps.length, input: input ?? { params: {} } } as const;
-  const rerun = beginRerun(ledger, { ...given, ...runnableOf(ledger) }, steps, nowNs, out);
+  const { permission } = command;
+  const rerun = beginRerun(
+    ledger,
+    { ...given, ...runnableOf(ledger), ...(permission && { permission }) },
+    steps,
+    nowNs,
+    out,
+  );
   const runStamp = stamp(BigInt(rerun.id));
   if (key !== undefined) storeRunKey(ledger.overlay, name, key, { runStamp, input, nowMs });
   return { type: 'launched', runStamp };

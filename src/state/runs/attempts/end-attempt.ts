@@ -26,6 +26,7 @@ import type { ExecutionRecord } from '../records.ts';
 import { countResult } from '../results/job-counters.ts';
 import { hasSucceeded } from '../results/run-results.ts';
 import { nextAttempt } from '../retries/retries.ts';
+import { releasedMsOf } from '../timing/held-work.ts';
 import { nodeEnded, repeatedBy } from '../waiting/drop-work.ts';
 import { type AttemptState, isReportedByApplication, plainStates } from './attempt-state.ts';
 import { detailsOf } from './execution-result.ts';
@@ -193,9 +194,9 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
 
 /** A node gets a few more calls than it has connections, so a run that was handed over on time can still start late. */
 function noteConnectionWait(ledger: Ledger, ended: ExecutionRecord): void {
-  const { cause, attempt, scheduledAtMs, startedAtNs, measured } = ended;
+  const { cause, attempt, startedAtNs, measured } = ended;
   if (measured?.connectionWaitMs === undefined) return;
-  if (cause !== 'schedule' || attempt > 1 || !isStartedLate(scheduledAtMs, startedAtNs)) return;
+  if (cause !== 'schedule' || attempt > 1 || !isStartedLate(releasedMsOf(ended), startedAtNs)) return;
   ledger.runs.change(ended, (run) => (run.waitedFor === undefined ? { ...run, waitedFor: 'connection' } : run));
 }
 

@@ -21,7 +21,7 @@ import {
 import { requester } from '../../access/records.ts';
 import type { ExecutionStart } from '../../machine/changes.ts';
 import { origin } from '../../machine/command-results.ts';
-import { runSeries, stopReason } from '../records.ts';
+import { runSeries, startPermission, stopReason } from '../records.ts';
 import { resultDetails } from './execution-result.ts';
 import { outsideProgress } from './outside-progress.ts';
 
@@ -280,5 +280,6 @@ export const manualRun = {
   nodes: optional(listOf(text<NodeName>())),
   /** For a rerun on some nodes: the first run that it repeats, and the nodes that have succeeded since then. */
   series: optional(runSeries),
+  permission: optional(startPermission),
 };
 export type ManualRun = Omit<StaticFields<typeof manualRun>, 'origin'>;

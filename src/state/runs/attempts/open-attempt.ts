@@ -74,13 +74,14 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
     droppedBytes: 0,
     stop: null,
   };
-  const { input, startedBy } = run;
+  const { input, startedBy, heldUntilMs } = run;
   const { repeats } = opening;
   const pool = ledger.pools.of(job);
   if (target.node !== noNode) ledger.pools.countStart(job, nowNs);
   const isKept = target.node !== noNode && keepsSlot(job, pool);
   if (input !== undefined) record.input = input;
   if (startedBy !== undefined) record.startedBy = startedBy;
+  if (heldUntilMs !== undefined) record.heldUntilMs = heldUntilMs;
   if (repeats !== undefined) record.repeats = repeats;
   if (isKept) record.keepsSlot = true;
   ledger.runs.addExecution(withSeries(job, run), record);

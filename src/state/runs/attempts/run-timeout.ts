@@ -3,11 +3,13 @@ import type { JobName, NodeName, Stamp } from '../../../common/units.ts';
 import { nodeOf, stampOf, wallMsOf, wallNs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { executorKeys } from '../../jobs/executor-keys.ts';
+import { endOfHours } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import type { ExecutionRecord } from '../records.ts';
+import type { ExecutionRecord, Run, RunRef } from '../records.ts';
 
 interface Attempts {
   execution(job: JobName, stamp: Stamp, node: NodeName): ExecutionRecord | undefined;
+  get(run: RunRef): Run | undefined;
 }
 
 /** Returns when `run_timeout` ends for an attempt and its retries. Infinite if the job has none. */
@@ -17,6 +19,7 @@ export function deadlineOf(
   attempt: ExecutionRecord,
 ): number {
   if (runTimeout === null) return Number.POSITIVE_INFINITY;
+  if (runTimeout === endOfHours) return attempts.get(attempt)?.closing?.atMs ?? Number.POSITIVE_INFINITY;
   const { job, repeats, startedAtNs } = attempt;
   const before = repeats === undefined ? undefined : attempts.execution(job, stampOf(repeats), nodeOf(repeats));
   if (before !== undefined) return deadlineOf(attempts, { runTimeout }, before);

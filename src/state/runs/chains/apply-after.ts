@@ -4,7 +4,6 @@ import { jobName, stamp, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { findPeriodReason } from '../launch/launch-rules.ts';
 import {
   eachPurposeOf,
   forDelivery,
@@ -19,6 +18,7 @@ import {
 import { because } from '../reasons/reasons.ts';
 import type { EndedRun, RunParent, RunPurpose, WorkRef } from '../records.ts';
 import { runId } from '../runs.ts';
+import { findPeriodReason } from '../timing/period.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { findUnrepeated } from '../unrepeated/unrepeated-reads.ts';
 import { recordDecision } from '../verdict/decisions.ts';

@@ -1,5 +1,5 @@
 import { oncePerKey } from '../../../common/caches.ts';
-import { type JobName, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
+import { type JobName, type WallMs, wallMs } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import { selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
@@ -7,6 +7,8 @@ import type { SchedulePause } from '../../pauses/records.ts';
 import { awaitsAll, lineOf } from '../chains/after.ts';
 import { currentGapMs } from '../launch/purposes.ts';
 import { firstAfter, type Period } from '../report/due-times.ts';
+import { releasedMsOf } from '../timing/held-work.ts';
+import { hasExpired } from '../timing/period.ts';
 import {
   createdMsOf,
   dueFatesOf,
@@ -40,7 +42,7 @@ export function findOverdueSince(
   const { overdueMs, nowMs } = limit;
   const sinceMs = wallMs(Math.max(job.lastDone?.atMs ?? 0, createdMsOf(reads, job)));
   if (job.disabled || nowMs - sinceMs <= overdueMs) return null;
-  if (job.expiresAt !== null && nowMs > wallMsOfInstant(job.expiresAt)) return null;
+  if (hasExpired(job, nowMs)) return null;
   const { firstMs, excused } = demandsIn(reads, job, { fromMs: sinceMs, toMs: nowMs }, pauses)(job.name);
   const fromMs = wallMs(firstMs - sinceMs > overdueMs ? firstMs : sinceMs);
   if (fromMs > nowMs) return null;
@@ -62,7 +64,11 @@ function demandsIn(
         ? ofSchedule(reads, job, period, name !== watched.name)
         : ofChild(reads, job, period, demandOf);
     const paused = pauses.filter(({ selector }) => selectsJob(selector, job));
-    const own = [...paused.map(({ fromMs, untilMs }) => ({ fromMs, toMs: untilMs })), ...disabledPeriod(job, period)];
+    const own = [
+      ...paused.map(({ fromMs, untilMs }) => ({ fromMs, toMs: untilMs })),
+      ...disabledPeriod(job, period),
+      ...waitsForHours(reads, job),
+    ];
     return { firstMs, excused: [...excused, ...own] };
   });
   return demandOf;
@@ -96,6 +102,11 @@ function ofChild(reads: FateReads, job: JobRecord, period: Period, demandOf: (na
   const gapMs = Math.max(...lineOf(reads.state, job.name).map(currentGapMs));
   const skipped = excusedCycles(reads, job).map(({ fromMs, toMs }) => ({ fromMs, toMs: wallMs(toMs + gapMs) }));
   return { firstMs, excused: [...deciding.flatMap(({ excused }) => excused), ...skipped] };
+}
+
+function waitsForHours({ state }: FateReads, { name, hours, openRuns }: JobRecord): readonly Period[] {
+  const open = hours === null || openRuns === 0 ? [] : state.openRuns(name);
+  return open.map((run) => ({ fromMs: run.scheduledAtMs, toMs: releasedMsOf(run) }));
 }
 
 function disabledPeriod({ disabled, lastDisabled }: JobRecord, whole: Period): readonly Period[] {

@@ -1,4 +1,4 @@
-import { jobName, stampOfText, type WallMs, wallMs, wallMsOf, wallMsOfInstant, wallNs } from '../../../common/units.ts';
+import { jobName, stampOfText, type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import { selectsJob } from '../../jobs/job-selector.ts';
@@ -7,12 +7,12 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import { parentsOf } from '../chains/after.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import { type DueRange, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
-import { findPeriodReason } from '../launch/launch-rules.ts';
 import { purposeOf, sourceOf } from '../launch/purposes.ts';
 import { isExcuse } from '../reasons/reason-rows.ts';
 import { keyOfRun, keyOfRunsSince, type Run, type RunNote, startedRuns } from '../records.ts';
 import type { Period } from '../report/due-times.ts';
 import { isFailedResult } from '../results/run-results.ts';
+import { findPeriodReason, periodOf } from '../timing/period.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
 
@@ -84,7 +84,7 @@ function unlaunchedTime({ state, rules }: FateReads, job: JobRecord, fromMs: Wal
 /** Returns the first due time from `fromMs` that has no fate yet. Null if the job isn't due again. */
 export function nextDueMsOf({ rules }: Pick<FateReads, 'rules'>, job: JobRecord, fromMs = 0): WallMs | null {
   if (job.disabled || job.parentJob !== '' || !hasDueTimes(job.schedule)) return null;
-  const startsMs = job.startsAt === null ? 0 : wallMsOfInstant(job.startsAt) - 1;
+  const startsMs = periodOf(job).firstMs - 1;
   const afterMs = wallMs(
     Math.max(job.highWaterMs, job.excusedUntilMs, job.effectiveFromMs, job.movedUntilMs, startsMs, fromMs - 1),
   );

@@ -27,7 +27,7 @@ export function* makeRoom(ledger: Ledger, job: JobRecord, request: StartRequest,
       yield* skipWaitingRuns(ledger, job, pause, run.nowNs, out);
     forgetEndedPauses(ledger, job, run.scheduledAtMs, forDueTime(run.scheduledAtMs), out);
   }
-  if (job.openRuns > 0 && isExclusive(job) && appliesTo(startRules.forbid, origin.type))
+  if (job.openRuns > 0 && isExclusive(job) && run.awaits === undefined && appliesTo(startRules.forbid, origin.type))
     yield* endIdleRuns(ledger, job, run.nowNs, out);
   const replaces = job.concurrency === 'replace' && appliesTo(roomRules.replace, origin.type) && !takesTurns(job, run);
   if (replaces) wakeReplacedRuns(ledger, job);
@@ -43,7 +43,7 @@ function* endIdleRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change
   }
 }
 
-/** Stops all running executions of a job, and drops its waiting attempts. */
+/** Stops all running executions of a job, and drops its waiting attempts, unless they are held. */
 function* replaceOpenRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change[]): Generator<RunRef> {
   const executions = ledger.runs.openRunsOf(job).flatMap((run) => ledger.runs.executionsOf(run));
   for (const record of executions.sort((a, b) => (isEarlier(a, b) ? -1 : 1))) {
@@ -51,7 +51,7 @@ function* replaceOpenRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Ch
   }
   const waiting: UnplacedWork[] = [];
   ledger.visitWork(job.name, (work) => waiting.push(work) > 0);
-  for (const work of waiting) {
+  for (const work of waiting.filter(({ awaits }) => awaits === undefined)) {
     const before = repeatedBy(ledger, work);
     if (before !== undefined) markRetryCancelled(ledger, before, 'replaced');
     const leftOut = isFirstAttempt(work.reason) ? [work] : [];

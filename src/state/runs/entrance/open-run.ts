@@ -16,10 +16,10 @@ import { forPlan, forRequest, isPart, partOf, planKeyOf, wholeOf } from '../laun
 import { planOpened } from '../planned/plan-events.ts';
 import { repetitionBegan } from '../planned/plan-repetitions.ts';
 import { isPlanned } from '../planned/planned-record.ts';
-import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
 import { awaitsPool } from '../waiting/capacity.ts';
+import { countActiveRuns, findHeldRuns } from '../waiting/hold-work.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Fate, NewRun, StartRequest } from './requests.ts';
 import { appliesTo, roomRules, startRules, takesTurns } from './rules.ts';
@@ -38,6 +38,10 @@ export function openRun(
   if (origin.type === 'done') {
     openDone(ledger, job, run, runStamp, out);
     return { type: 'starts', runStamp };
+  }
+  if (run.awaits !== undefined) {
+    openHeld(ledger, job, { origin, run }, runStamp, out);
+    return { type: 'queued', runStamp };
   }
   const waitsFor = waitForOtherRuns(ledger, job, request);
   if (waitsFor !== null) {
@@ -79,7 +83,7 @@ function waitForOtherRuns(ledger: Ledger, job: JobRecord, { origin, run }: Start
   if (!isExclusive(job) || !appliesTo(roomRules.queue, origin.type) || countActiveRuns(ledger, job) === 0) return null;
   if (job.concurrency === 'queue' || takesTurns(job, run)) return 'queue';
   assert(job.concurrency === 'replace', 'with forbid, no run may overlap another one');
-  return job.openRuns > 0 ? 'replace' : null;
+  return job.openRuns > findHeldRuns(ledger, job.name).length ? 'replace' : null;
 }
 
 interface Nodes {
@@ -127,6 +131,13 @@ function openOnNodes(
   const keepsStamp = targets.length === 1;
   for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out, keepsStamp);
   openParts(ledger, job, isCatchUp ? { ...opening, isCatchUp } : opening, absent, nowNs, out);
+}
+
+/** The dispatcher chooses the nodes when the hold is over, unless the run only repeats the parts of some. */
+function openHeld(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest, runStamp: Stamp, out: Change[]): void {
+  const chosen = origin.type === 'manual' && run.series !== undefined ? origin.command.targets : [];
+  if (chosen.length === 0) openWithoutNode(ledger, job, run, runStamp, null, out);
+  else openOnNodes(ledger, job, run, runStamp, { targets: [], absent: chosen.map(({ node }) => node) }, out);
 }
 
 /** Opens the run of a heartbeat. If its ping is missing, nothing has started, so nobody is told of a start. */
@@ -178,6 +189,7 @@ function openWithoutNode(
     // The input only contains a node if the run is part of a rerun.
     node: input?.node ?? null,
     waits: waitsFor === null ? null : { for: waitsFor, sinceMs },
+    ...(run.awaits && { awaits: run.awaits }),
   };
   storeRun(ledger, job, run, runStamp, 1, out);
   openUnplacedWork(ledger, work, job, out);
@@ -206,6 +218,8 @@ function storeRun(
     absentNodes,
     windowMs,
     runnable,
+    permission,
+    closing,
   } = given;
   const nowMs = wallMsOf(given.nowNs);
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
@@ -223,6 +237,8 @@ function storeRun(
     absentNodes,
     windowMs,
     runnable,
+    permission,
+    closing,
   };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : Object.assign(plain, Object.fromEntries(set));

@@ -7,6 +7,7 @@ import type { RunPlan } from '../planned/records.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import type {
   Cause,
+  Closing,
   LateStartCause,
   RerunRef,
   RunInput,
@@ -14,6 +15,8 @@ import type {
   RunPurpose,
   RunSeries,
   StartedBy,
+  StartPermission,
+  UnplacedWork,
 } from '../records.ts';
 
 /** What the record of a run will say about it. */
@@ -43,6 +46,12 @@ export interface NewRun {
   /** See `Run`. */
   readonly absentNodes?: readonly NodeName[] | undefined;
   readonly windowMs?: number | undefined;
+  readonly permission?: StartPermission | undefined;
+  readonly closing?: Closing | undefined;
+  /** Set if the run is held from the beginning. The dispatcher decides until when. */
+  readonly awaits?: UnplacedWork['awaits'] | undefined;
+  /** See `LaunchItem`. */
+  readonly isReleasedLate?: true | undefined;
 }
 
 /** Where a request for a run comes from. `isSkipped`: a user has skipped the next due time of the job. */

@@ -13,14 +13,17 @@ import { findIdleRuns } from '../absences/absent-parts.ts';
 import { findParentNodes, followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts';
 import { findOwedParts } from '../chains/partly-done-steps.ts';
 import { checkRequestedRun, checkRun } from '../launch/check-run.ts';
-import { findPeriodReason, hasTooManyRuns, isExclusive, missingNodeReason } from '../launch/launch-rules.ts';
+import { hasTooManyRuns, isExclusive, missingNodeReason } from '../launch/launch-rules.ts';
 import { isBelated, isPart, isRepair } from '../launch/purposes.ts';
-import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { owed } from '../reasons/reason-rows.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
+import type { Run } from '../records.ts';
+import { originsWith, timeRules } from '../timing/origins.ts';
+import { findPeriodReason } from '../timing/period.ts';
 import { findOutdatedReason } from '../unrepeated/latest-only.ts';
 import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { overloadOf, queueFull } from '../waiting/capacity.ts';
+import { countActiveRuns, findHeldRuns } from '../waiting/hold-work.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Hold, NewRun, OriginType, StartRequest } from './requests.ts';
 
@@ -49,6 +52,7 @@ export interface Rule {
 /** The origins that nobody has requested by hand, so that the settings of the job decide. */
 const automatic = ['schedule', 'parents', 'end_of_pause', 'delivery'] as const;
 const requested = ['manual', 'bulk_change', 'plan', 'rerun'] as const;
+const needingActiveJob = originsWith(({ needsActiveJob }) => needsActiveJob);
 
 /** Which rule applies to which origin. The first obstacle in this order decides. */
 export const startRules = {
@@ -66,7 +70,7 @@ export const startRules = {
   },
   pause: {
     about: 'The job is paused',
-    origins: ['schedule', 'past_due_times', 'parents', 'delivery', 'held_delivery', 'silence'],
+    origins: originsWith(({ pause }) => pause === 'applies'),
     check: checkPause,
   },
   outage: { about: 'No server was available', origins: ['past_due_times', 'silence'], check: checkOutage },
@@ -81,19 +85,20 @@ export const startRules = {
     origins: ['rerun', 'held_delivery', 'absent_parts'],
     check: checkNeeded,
   },
-  enabled: { about: 'The job is disabled', origins: [...automatic, 'held_delivery'], check: checkEnabled },
+  enabled: { about: 'The job is disabled', origins: needingActiveJob, check: checkEnabled },
   failures: {
     about: 'Failures have paused the job',
     keys: ['pauseAfterFailures'],
-    origins: [...automatic, 'held_delivery'],
+    origins: needingActiveJob,
     check: checkFailures,
   },
   period: {
     about: 'It is before `starts_at` or after `expires_at`',
     keys: ['startsAt', 'expiresAt'],
-    origins: [...automatic, 'held_delivery'],
+    origins: originsWith(({ period }) => period !== 'ignored'),
     check: checkPeriod,
   },
+  hours: { about: 'It is outside the `hours`, without `queue` or `anyway`', origins: ['manual'], check: checkHours },
   order: { about: 'Earlier deliveries are still waiting', origins: ['delivery', 'parents'], check: checkOrder },
   forbid: { about: 'The job is running, with `concurrency: forbid`', origins: automatic, check: checkForbid },
   turn: {
@@ -153,9 +158,12 @@ export const canBeHeld = (ledger: Ledger, { origin, run }: StartRequest): boolea
   origin.type === 'held_delivery' ||
   (origin.type === 'parents' && canHoldCycle(ledger, run));
 
-/** A rerun can complete several cycles at once. Their runs wait for each other, instead of being skipped or replaced. */
-export const takesTurns = (job: JobRecord, { cause, purpose }: NewRun): boolean =>
-  cause === 'parent' && isBelated(purpose) && isExclusive(job);
+/**
+ * A rerun can complete several cycles at once, and catch-up or an opening can release several runs. These wait for each
+ * other, instead of being skipped or replaced.
+ */
+export const takesTurns = (job: JobRecord, { cause, purpose, isReleasedLate, awaits }: NewRun): boolean =>
+  ((cause === 'parent' && isBelated(purpose)) || isReleasedLate === true || awaits !== undefined) && isExclusive(job);
 
 /** Whether the run gets a place in a full queue. An older delivery or cycle then gives way. */
 export const alwaysGetsPlace = ({ cause, input }: NewRun): boolean =>
@@ -265,9 +273,14 @@ function checkFailures(ledger: Ledger, job: JobRecord, request: StartRequest): O
 }
 
 function checkPeriod(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
-  // A delivery that has waited was accepted when it arrived.
-  const isDated = origin.type === 'schedule' || origin.type === 'held_delivery';
+  const isDated = timeRules[origin.type].period === 'due_time';
   return stoppedBy(findPeriodReason(job, isDated ? run.scheduledAtMs : wallMsOf(run.nowNs)));
+}
+
+/** Work of all other origins waits for the hours. */
+function checkHours(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  const opensAt = origin.type === 'manual' && run.awaits === undefined ? origin.command.opensAt : undefined;
+  return opensAt === undefined ? null : stoppedBy(because('outside_hours', job.name, job.hours ?? '', opensAt));
 }
 
 function checkOrder(ledger: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
@@ -282,6 +295,10 @@ function checkForbid(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obs
 }
 
 function checkTurn(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  // One held step is enough to go on at the opening. The others would all start at once.
+  const isOfSameRerun = ({ rerun }: Run): boolean => rerun !== undefined && rerun.rerun === run.rerun?.rerun;
+  if (job.hours !== null && job.openRuns > 0 && findHeldRuns(ledger, job.name).some(isOfSameRerun))
+    return { type: 'turn' };
   if (!isExclusive(job)) return null;
   // These steps are manual runs, to which `concurrency` doesn't apply.
   if (origin.type === 'rerun' && origin.kind === 'nodes') return null;
@@ -297,7 +314,8 @@ function checkParameters(ledger: Ledger, job: JobRecord, { run }: StartRequest):
   return stoppedBy(variable === null ? because('missing_parameter', needed) : because('missing_variable', variable));
 }
 
-function checkNode(ledger: Ledger, job: JobRecord, { origin }: StartRequest): Obstacle | null {
+function checkNode(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  if (run.awaits !== undefined) return null;
   if (origin.type === 'schedule') {
     const { targets, absentNodes = [], awaitsNode } = origin.launch;
     const hasNode = targets.length + absentNodes.length > 0 || awaitsNode === true || job.heartbeat !== null;
@@ -327,7 +345,8 @@ function checkQueue(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obst
   return hasPlace ? null : stoppedBy(because('queue_limit', most));
 }
 
-function checkCapacity(ledger: Ledger, job: JobRecord, { origin }: StartRequest): Obstacle | null {
+function checkCapacity(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+  if (run.awaits !== undefined) return null;
   if (origin.type === 'manual') return stoppedBy(queueFull(ledger, job, origin.command.targets));
   assert(origin.type === 'schedule', 'other runs get their nodes later');
   const { targets, absentNodes = [], isOverloaded } = origin.launch;

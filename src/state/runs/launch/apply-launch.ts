@@ -22,10 +22,10 @@ import { undoRewind } from '../../schedules/long-rewinds.ts';
 import { currentSchedule } from '../../schedules/past-schedules.ts';
 import { type Launch, type LaunchItem, type Missed, type MissedItem, rolledBackMark } from '../command-fields.ts';
 import { enterRun } from '../entrance/enter-run.ts';
-import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { because } from '../reasons/reasons.ts';
 import type { LateStartCause, RunPurpose } from '../records.ts';
 import { excuseWork } from '../verdict/decisions.ts';
+import { countActiveRuns } from '../waiting/hold-work.ts';
 import { isExclusive, isStartedLate } from './launch-rules.ts';
 import { forDueTime } from './purposes.ts';
 
@@ -54,7 +54,7 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     return;
   }
   const gapMs = item.next === null ? Number.POSITIVE_INFINITY : wallMsOfInstant(item.next) - scheduledAtMs;
-  const waitedFor = isStartedLate(scheduledAtMs, nowNs) ? lateLaunchCause(item) : undefined;
+  const waitedFor = isStartedLate(scheduledAtMs, nowNs) && !item.isOutsideHours ? lateLaunchCause(item) : undefined;
   const run = {
     job: name,
     cause: 'schedule',
@@ -63,6 +63,9 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     nowNs,
     waitedFor,
     windowMs: windowOfRun(job, ledger.timezone, gapMs),
+    closing: item.closing,
+    awaits: item.isOutsideHours && 'hours',
+    isReleasedLate: item.isReleasedLate,
   } as const;
   enterRun(ledger, { origin: { type: 'schedule', launch: item, isSkipped: stored.skipsNext }, run }, out);
   if (stored.skipsNext) putAndNotify(ledger, ledger.job(name) ?? job, 'updated', out);

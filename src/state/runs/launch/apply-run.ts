@@ -27,10 +27,12 @@ export function applyRun(ledger: Ledger, command: RunRequest, out: Change[]): Co
 }
 
 function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): CommandResult {
-  const { name: job, nowNs, input, series, key } = command;
+  const { name: job, nowNs, input, series, key, permission } = command;
   const isRerun = series !== undefined;
   const startedBy = { how: isRerun ? 'failed_nodes' : 'request', who: ledger.requester } as const;
-  const absentNodes = !isTrialRun({ input }) ? command.absentNodes : undefined;
+  // Like other reruns, one on failed nodes waits for the hours.
+  const isHeld = permission === 'queue' || (isRerun && command.opensAt !== undefined);
+  const absentNodes = !isHeld && !isTrialRun({ input }) ? command.absentNodes : undefined;
   const run = {
     job,
     cause: 'manual',
@@ -42,10 +44,13 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
     key,
     absentNodes,
     runnable: ledger.runnable,
+    permission,
+    closing: command.closing,
+    awaits: isHeld ? 'node' : undefined,
   } as const;
   const fate = enterRun(ledger, { origin: { type: 'manual', command }, run }, out);
   if (fate.type === 'refused') return refusalOf(job, fate.reason);
-  assert(fate.type === 'starts', 'a manual run starts at once, or is refused');
+  assert(fate.type === 'starts' || fate.type === 'queued', 'a manual run is opened at once, or is refused');
   const { runStamp } = fate;
   if (isRerun) listAsRerun(ledger, { job, runStamp }, nowNs);
   return { type: 'launched', runStamp };

@@ -32,6 +32,8 @@ export function refusalOf(job: JobName, reason: Reason): Refused {
       return refused('per_node_conflict', reasonText(reason));
     case 'job_disabled':
       return refused('job_disabled', `${reasonText(reason)}: enable it first`);
+    case 'outside_hours':
+      return refused('outside_hours', `${reasonText(reason)}: to wait for them, use --queue, or --anyway to start now`);
     case 'invalid_parameter':
     case 'unset_variable':
       return refused('run_invalid', reasonText(reason));

@@ -1,13 +1,5 @@
 import type { JobName, NodeName } from '../../../common/units.ts';
-import {
-  compareInstants,
-  instantOfMs,
-  type WallMs,
-  type WallNs,
-  wallMs,
-  wallMsOf,
-  wallNs,
-} from '../../../common/units.ts';
+import { type WallMs, type WallNs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { runsOutsideNodes } from '../../jobs/executors.ts';
 import { jobLimits } from '../../jobs/limits.ts';
@@ -22,12 +14,6 @@ import { hostOf } from '../calls/hosts.ts';
 import { runLimits } from '../limits.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { Run, RunInput, UnplacedWork, WaitCause } from '../records.ts';
-
-/** Returns a reason if this time is before the job's `starts_at` or after its `expires_at`. */
-export function findPeriodReason({ startsAt, expiresAt }: JobRecord, atMs: WallMs): Reason | null {
-  if (startsAt !== null && compareInstants(instantOfMs(atMs), startsAt) < 0) return because('not_yet_valid');
-  return expiresAt !== null && compareInstants(instantOfMs(atMs), expiresAt) > 0 ? because('expired') : null;
-}
 
 /** `cordonedNode`: a suitable node that is online, but cordoned. */
 export const missingNodeReason = (job: JobName, { cordonedNode }: { readonly cordonedNode?: NodeName }): Reason =>
@@ -106,7 +92,12 @@ export function placementOf(job: JobDefinition | undefined): PlacementWish {
   if (job === undefined) return {};
   const { placement, priority } = job;
   const host = hostOf(job);
-  return { ...(placement && { placement }), ...(priority && { priority }), ...(host !== undefined && { host }) };
+  return {
+    ...(placement && { placement }),
+    ...(priority && { priority }),
+    ...(host !== undefined && { host }),
+    ...(job.hours !== null && { hasHours: true }),
+  };
 }
 
 /**

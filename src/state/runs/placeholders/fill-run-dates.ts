@@ -132,7 +132,7 @@ export function dateOfWork(
     ? job.timezone || (first?.timezone ?? '')
     : timezoneAt(state, first === undefined ? [job] : [job, first], dueMs);
   if (first === undefined) return { job: timezone === job.timezone ? job : { ...job, timezone }, dueMs, previousMs };
-  const { schedule, anchorMs, startsAt, clockChange, calendars } = first;
+  const { schedule, anchorMs, startsAt, clockChange, calendars, hours, latestOnly } = first;
   const timing = {
     name: first.name,
     schedule,
@@ -140,6 +140,8 @@ export function dateOfWork(
     startsAt,
     clockChange,
     calendars,
+    hours,
+    latestOnly,
     timezone,
   };
   return { job: { ...job, ...timing }, dueMs, previousMs };

@@ -93,8 +93,3 @@ export function wakeReplacedRuns(ledger: Ledger, job: JobRecord): void {
   if (countSleepers(reads, job.name) > maxProtectedSleepers(job)) return;
   for (const retry of [...sleepingAttempts(reads, job.name)]) wakeRun(ledger, retry);
 }
-
-/** Returns the number of runs that have begun and not ended, and that a new run of the job would overlap. */
-export function countActiveRuns(ledger: Ledger, { name, openRuns }: JobRecord): number {
-  return openRuns + countSleepers(ledger.runs.reads, name);
-}

@@ -63,6 +63,7 @@ export function startPlan(ledger: Ledger, own: Plan, nowNs: WallNs, out: Change[
     plan,
     startedBy,
     runnable: planned.runnable,
+    closing: given?.closing,
   } as const;
   const stored = ledger.job(job);
   const launch = stored === undefined || getsNodesLater(stored) ? undefined : given;

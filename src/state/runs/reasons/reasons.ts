@@ -113,6 +113,14 @@ export const reasonCodes = [
   'parts_missing',
   'never_began',
   'later_part',
+  /** The job, its hours, and when they open next. */
+  'outside_hours',
+  'hours_ended',
+  /** The number of nodes on which the run wasn't started. */
+  'hours_ended_during_run',
+  /** The local time at which the hours end. */
+  'not_retried',
+  'queue_expired',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 
@@ -152,13 +160,16 @@ export const isLeftByPause = (reason: Reason | undefined): boolean => reason?.co
 
 /** Whether a run has started, but not on all of its nodes. */
 export const leavesOutNodes = (reason: Reason | undefined): boolean =>
-  reason?.code === 'rollout_stopped' || reason?.code === 'disabled_during_run';
+  reason?.code === 'rollout_stopped' ||
+  reason?.code === 'disabled_during_run' ||
+  reason?.code === 'hours_ended_during_run';
 
 /** Whether the reason belongs to a run that has started, and adds something to its result. */
 export const explainsResult = (reason: Reason | undefined): boolean =>
   reason?.code === 'nodes_long_away' ||
   leavesOutNodes(reason) ||
   reason?.code === 'nothing_to_do' ||
+  reason?.code === 'not_retried' ||
   reason?.code === 'nodes_away' ||
   reason?.code === 'retry_may_be_ignored';
 

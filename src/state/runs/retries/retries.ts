@@ -1,4 +1,5 @@
 import { executionId, type WallMs, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
+import { endOfHours } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { hadNoResult } from '../attempts/ending-rows.ts';
@@ -6,8 +7,10 @@ import { deadlineOf } from '../attempts/run-timeout.ts';
 import type { FinishItem } from '../command-fields.ts';
 import { isForFormerJob } from '../launch/ephemeral-jobs.ts';
 import { boundToNode, isWorkDisabled, noRetry, retryPauses } from '../launch/launch-rules.ts';
+import { planKeyOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
 import { hasHadLastAttempt } from '../planned/plan-events.ts';
+import { because } from '../reasons/reasons.ts';
 import type { ExecutionRecord, UnplacedWork } from '../records.ts';
 import { retryAt, retryPauseMs } from './retry-pauses.ts';
 
@@ -40,7 +43,8 @@ export function nextAttempt(
   if (job.ephemeral && isForFormerJob(ledger, job, ledger.runs.get(ended))) return null;
   if (hasHadLastAttempt(ledger.runs, ledger.runs.get(ended))) return null;
   const dueAtMs = reason === 'retry' ? item.retryAtMs : wallMsOf(nowNs);
-  if (dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
+  if (endsWithHours(ledger, ended, dueAtMs)) return null;
+  if (job.runTimeout !== endOfHours && dueAtMs >= deadlineOf(ledger.runs, job, ended)) return null;
   return {
     stamp: ledger.allotStamp(nowNs),
     job: ended.job,
@@ -54,6 +58,14 @@ export function nextAttempt(
     waits: null,
     repeats: executionId(ended.stamp, ended.node),
   };
+}
+
+/** People are told now, and not when the retry would be due. That of a planned run waits for the next opening instead. */
+function endsWithHours({ runs }: Ledger, ended: ExecutionRecord, retryAtMs: WallMs): boolean {
+  const run = runs.open(ended);
+  if (run?.closing === undefined || retryAtMs < run.closing.atMs || planKeyOf(run) !== undefined) return false;
+  runs.put({ ...run, reason: run.reason ?? because('not_retried', run.closing.localTime) });
+  return true;
 }
 
 /** Whether only the node that has lost an attempt can repeat it. */

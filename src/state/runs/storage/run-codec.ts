@@ -219,7 +219,7 @@ export function peekScheduledResult(bytes: Uint8Array): ScheduledResult | null {
 
 function readAttempt(
   reader: FieldReader,
-  { job, runStamp, scheduledAtMs, cause, input, startedBy }: Run,
+  { job, runStamp, scheduledAtMs, cause, input, startedBy, heldUntilMs }: Run,
 ): ExecutionRecord {
   const node = nodeName(reader.string());
   const nodeEpoch = epoch(reader.number());
@@ -245,5 +245,6 @@ function readAttempt(
     ...(isPlain(state) ? tail : withoutStoredState(tail)),
     ...(input === undefined ? undefined : { input }),
     ...(startedBy === undefined ? undefined : { startedBy }),
+    ...(heldUntilMs === undefined ? undefined : { heldUntilMs }),
   };
 }

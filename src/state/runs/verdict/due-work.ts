@@ -12,9 +12,9 @@ import { lateLaunches, withDefaultWindow } from '../../schedules/catchup.ts';
 import { awaitsAll, parentsOf, startsChild } from '../chains/after.ts';
 import { readCycles } from '../chains/cycle-reads.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
-import { findPeriodReason } from '../launch/launch-rules.ts';
 import { currentGapMs, purposeOf } from '../launch/purposes.ts';
 import { keyOfRun } from '../records.ts';
+import { findPeriodReason, periodOf } from '../timing/period.ts';
 
 /* Derives which work a job had to do, without asking whether a run was created for it. */
 
@@ -75,7 +75,7 @@ export function firstUnlaunchedTime(
     const zoneSinceMs = job.timezone === '' ? (state.meta().timezone?.sinceMs ?? 0) : 0;
     return dueMs <= zoneSinceMs ? firstAfter(zoneSinceMs) : dueMs;
   };
-  const startsMs = job.startsAt === null ? 0 : wallMsOfInstant(job.startsAt) - 1;
+  const startsMs = periodOf(job).firstMs - 1;
   const recordedMs = Math.max(job.highWaterMs, job.excusedUntilMs, job.lastDone?.forMs ?? 0);
   return firstAfter(Math.max(recordedMs, job.effectiveFromMs, job.movedUntilMs, startsMs));
 }

@@ -208,7 +208,7 @@ function findOpenWork(
     return isWaiting ? { state: 'open', forMs: job.highWaterMs } : undefined;
   }
   // A run has time until its job is due again. If runs overlap and keep succeeding, none of them hangs.
-  const sinceMs = oldest === undefined ? nowMs : wallMsOf(wallNs(oldest.runStamp));
+  const sinceMs = oldest === undefined ? nowMs : (oldest.heldUntilMs ?? wallMsOf(wallNs(oldest.runStamp)));
   const gapMs = oldest?.cause === 'parent' ? (oldest.purpose?.gapMs ?? 0) : 0;
   const isDueAgain = gapMs > 0 ? nowMs > sinceMs + gapMs : job.highWaterMs > sinceMs;
   return {

@@ -23,12 +23,13 @@ import {
 import { planKeyOf } from '../launch/purposes.ts';
 import { cancelAttemptAheadOfSweep } from '../planned/cancel-prefix.ts';
 import { holdPlannedAttempt } from '../planned/plan-holds.ts';
-import { countActiveRuns } from '../planned/sleeping-retries.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
-import type { ExecutionRecord, Target, UnplacedWork, WorkWait } from '../records.ts';
+import type { ExecutionRecord, LateStartCause, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
+import { hasAnyAttempt, releasedMsOf, withoutHold } from '../timing/held-work.ts';
 import { queueFull, waitOf } from './capacity.ts';
 import { checkWaiting, withLatestWorkFirst } from './check-waiting.ts';
 import { dropWork, hasStarted, leaveOutNodes } from './drop-work.ts';
+import { awaitsTurnAfterHold, countActiveRuns, findHeldRuns, holdWork } from './hold-work.ts';
 
 /**
  * Assigns nodes to waiting attempts. If an attempt has no node and doesn't wait for one, or if its job was disabled,
@@ -47,6 +48,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       continue;
     }
     if (cancelAttemptAheadOfSweep(ledger, work, out) || holdPlannedAttempt(ledger, job, work)) continue;
+    if (applyTiming(ledger, job, work, item, command.nowNs, out)) continue;
     if (item.refusingHost !== undefined) {
       missForHost(ledger, work, item.refusingHost, command.nowNs, out);
       continue;
@@ -64,7 +66,8 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
     if (!stops && item.awaitsNode === true) {
       // While the attempt waits for its node, it gives up its capacity and its place in the queue, so that it doesn't
       // block other attempts.
-      openUnplacedWork(ledger, { ...work, waits: null }, job, out);
+      const isQueued = ledger.runs.open(work)?.permission === 'queue' && isFirstAttempt(work.reason);
+      openUnplacedWork(ledger, { ...work, waits: null, ...(isQueued && { awaits: 'node' }) }, job, out);
       continue;
     }
     const isUnmatched = item.isUnmatched === true;
@@ -87,6 +90,33 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
     dropUnplaced(ledger, work, !stops || isFirstAttempt(work.reason) ? reason : null, command.nowNs, out);
   }
   return DONE;
+}
+
+/** Returns true if the leader has found that the work may not start now, or not any more. */
+function applyTiming(
+  ledger: Ledger,
+  job: JobRecord,
+  work: UnplacedWork,
+  { hold, isOver }: AssignItem,
+  nowNs: WallNs,
+  out: Change[],
+): boolean {
+  if (hold !== undefined) holdWork(ledger, job, work, hold, out);
+  else if (isOver === 'queue') dropUnplaced(ledger, work, because('queue_expired'), nowNs, out);
+  else if (isOver === 'hours') endWithHours(ledger, job, work, nowNs, out);
+  return (hold ?? isOver) !== undefined;
+}
+
+function endWithHours(ledger: Ledger, job: JobRecord, work: UnplacedWork, nowNs: WallNs, out: Change[]): void {
+  const run = ledger.runs.open(work);
+  if (!isFirstAttempt(work.reason)) {
+    ledger.runs.change(work, (open) => ({ ...open, reason: because('not_retried') }));
+    dropWork(ledger, work, null, nowNs, out);
+  } else if (run === undefined || !hasAnyAttempt(run)) dropWork(ledger, work, because('hours_ended'), nowNs, out);
+  // A node that is away hasn't failed.
+  else if (work.isPart !== true || !giveUpPart(ledger, job, work))
+    leaveOutNodes(ledger, run, (nodes) => because('hours_ended_during_run', nodes), out);
+  settleRun(ledger, work, nowNs, out);
 }
 
 /**
@@ -172,17 +202,19 @@ export function dropUnplaced(
 /** Starts a waiting attempt on its nodes, or lets it continue to wait. The dispatcher is notified in both cases. */
 function place(
   ledger: Ledger,
-  work: UnplacedWork,
+  given: UnplacedWork,
   job: JobRecord,
   item: AssignItem,
   nowNs: WallNs,
   out: Change[],
 ): void {
-  const run = ledger.runs.open(work);
+  const run = ledger.runs.open(given);
   if (run === undefined) {
-    ledger.deleteWork(work);
+    ledger.deleteWork(given);
     return;
   }
+  if (awaitsTurnAfterHold(ledger, { job, run, work: given }, nowNs, out)) return;
+  const work = withoutHold(given);
   const { waits } = work;
   if (waits !== null && !isItsTurn(ledger, job, waits)) {
     openUnplacedWork(ledger, work, job, out);
@@ -197,7 +229,8 @@ function place(
   // A run that has begun on other nodes isn't limited by the queue, so its remaining parts always find space.
   const hasBegun = (keepsItsNodes(job) && work.node !== null) || work.isPart === true;
   // Planned runs and their reruns are only opened when it is their turn, so their number is already limited.
-  const isPaced = planKeyOf(run) !== undefined;
+  // Held work was accepted long ago.
+  const isPaced = planKeyOf(run) !== undefined || given.awaits !== undefined;
   const full = hasBegun || isPaced || isCapacityWait(waits?.for) ? null : queueFull(ledger, job, targets);
   if (full !== null) {
     dropUnplaced(ledger, work, full, nowNs, out);
@@ -205,20 +238,38 @@ function place(
   }
   ledger.deleteWork(work);
   const { reason, dueAtMs, node, waits: waited, isPart: _, ...opening } = work;
-  const hasWaited = isFirstAttempt(reason) && work.cause === 'schedule' && isStartedLate(work.scheduledAtMs, nowNs);
+  noteOpening(ledger, work, item, nowNs);
   const current = ledger.runs.open(work) ?? run;
   const pending = run.pending + targets.length + absent.length - 1;
   const placed = pending === current.pending ? current : { ...current, pending };
-  // After an outage, many runs start together and wait briefly for each other. The longer delay is the reason.
-  const launchedMs = waited?.sinceMs ?? dueAtMs;
-  const wasLaunchedLate = run.waitedFor === 'launch' && launchedMs - work.scheduledAtMs >= wallMsOf(nowNs) - launchedMs;
-  if (hasWaited && !wasLaunchedLate) ledger.runs.put(withFields(placed, { waitedFor: waited?.for ?? 'nodes' }));
+  const waitedFor = findCauseOfDelay(run, work, nowNs);
+  if (waitedFor !== null) ledger.runs.put(withFields(placed, { waitedFor }));
   else if (placed !== current) ledger.runs.put(placed);
   const [only, ...others] = targets;
   if (only !== undefined && others.length === 0) placeOne(ledger, work, only, nowNs, out);
   else for (const target of targets) openOrQueue(ledger, opening, target, nowNs, out);
   openParts(ledger, job, opening, absent, nowNs, out);
   noteDeadNodes(ledger, work, item);
+}
+
+/** Null if the attempt isn't a late start, or if its run already names the cause. */
+function findCauseOfDelay(run: Run, work: UnplacedWork, nowNs: WallNs): LateStartCause | null {
+  const { reason, cause, waits, dueAtMs, scheduledAtMs } = work;
+  if (!isFirstAttempt(reason) || cause !== 'schedule' || !isStartedLate(releasedMsOf(work), nowNs)) return null;
+  // After an outage, many runs start together and wait briefly for each other. The longer delay is the reason.
+  const launchedMs = waits?.sinceMs ?? dueAtMs;
+  const wasLaunchedLate = run.waitedFor === 'launch' && launchedMs - scheduledAtMs >= wallMsOf(nowNs) - launchedMs;
+  return wasLaunchedLate ? null : (waits?.for ?? 'nodes');
+}
+
+/** Runs that have waited for the same opening take turns by design, so that isn't a delay either. */
+function noteOpening(ledger: Ledger, work: UnplacedWork, { closing }: AssignItem, nowNs: WallNs): void {
+  const run = ledger.runs.open(work);
+  if (run === undefined || (closing ?? run.closing ?? run.heldUntilMs) === undefined) return;
+  const { closing: _, ...rest } = run;
+  const hasHadTurn =
+    run.heldUntilMs !== undefined && !hasAnyAttempt(run) && (work.waits?.isTurn ?? work.waits?.for === 'queue');
+  ledger.runs.put({ ...rest, ...(closing && { closing }), ...(hasHadTurn && { heldUntilMs: wallMsOf(nowNs) }) });
 }
 
 /** Assigns the attempt to one node. If it still has to wait, it keeps its position in the queue. */
@@ -241,7 +292,8 @@ function placeOne(ledger: Ledger, work: UnplacedWork, target: Target, nowNs: Wal
  */
 function isItsTurn(ledger: Ledger, job: JobRecord, waits: WorkWait): boolean {
   if (isCapacityWait(waits.for)) return true;
-  const active = waits.for === 'replace' ? job.openRuns : countActiveRuns(ledger, job);
+  const active =
+    waits.for === 'replace' ? job.openRuns - findHeldRuns(ledger, job.name).length : countActiveRuns(ledger, job);
   return job.concurrency === 'allow' || job.concurrency === '' || active === job.runsWaiting;
 }
 

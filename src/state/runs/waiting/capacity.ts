@@ -23,6 +23,7 @@ export function waitOf(
   { reason, waits }: Pick<UnplacedWork, 'reason' | 'waits'>,
   nowNs: WallNs,
 ): Omit<WorkWait, 'sinceMs'> | null {
+  if (target.isBehind) return { for: 'job', isTurn: true };
   const hasPlace = job.rollout !== null && !isFirstAttempt(reason);
   if (freeOfJob(ledger, job, !hasPlace && !isCapacityWait(waits?.for)) <= 0) return { for: 'job' };
   if (freeInPool(ledger, job, waits?.for !== 'pool' && !isNodeWait(waits?.for)) <= 0) return { for: 'pool' };

@@ -1,12 +1,5 @@
 import type { TimeSliced } from '../../../common/time-slices.ts';
-import {
-  compareInstants,
-  type JobName,
-  type NodeName,
-  type WallMs,
-  wallMs,
-  wallMsOfInstant,
-} from '../../../common/units.ts';
+import { type JobName, type NodeName, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { secondOf } from '../../../encoding/json-time.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../jobs/records.ts';
@@ -16,6 +9,8 @@ import { awaitsNode } from '../launch/launch-rules.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
 import { JOBS_PER_SLICE } from '../storage/active-runs.ts';
+import { releasedMsOf } from '../timing/held-work.ts';
+import { hasExpired, periodOf } from '../timing/period.ts';
 
 /** If a job is overdue for this long, the leader may not only be busy. */
 const STALLED_MS = 30_000;
@@ -88,10 +83,10 @@ export function unstartedRuns(
   nowMs: WallMs,
 ): readonly HeldRun[] {
   const awaiting = work
-    .filter((each) => awaitsNode(each, nowMs) && each.isPart !== true)
-    .map(({ job, scheduledAtMs }) => ({
-      job,
-      dueAtMs: scheduledAtMs,
+    .filter((each) => awaitsNode(each, nowMs) && each.isPart !== true && each.awaits !== 'node')
+    .map((each) => ({
+      job: each.job,
+      dueAtMs: releasedMsOf(each),
       reason: awaitedNodeReason,
       awaitsNode: true as const,
     }));
@@ -103,12 +98,11 @@ export function unstartedRuns(
  * stored next run of the job can't be used, because it may be before the job's start date or after its end date.
  */
 function firstDueTime(job: JobRecord, rules: OverdueSources['rules']): WallMs | null {
-  const { parentJob, schedule, disabled, quarantine, startsAt, expiresAt, anchorMs, recordedAhead } = job;
+  const { parentJob, schedule, disabled, quarantine, anchorMs, recordedAhead } = job;
   if (disabled || job.perNode === true || quarantine !== null || parentJob !== '' || schedule === '') return null;
-  const startsAtMs = startsAt === null ? 0 : wallMsOfInstant(startsAt) - 1;
-  const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, startsAtMs));
+  const afterMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, periodOf(job).firstMs - 1));
   const due = rules.next({ ...job, startsAt: null }, anchorMs, afterMs);
-  if (due === null || (expiresAt !== null && compareInstants(due, expiresAt) > 0)) return null;
+  if (due === null || hasExpired(job, wallMsOfInstant(due))) return null;
   const dueAtMs = wallMsOfInstant(due);
   return recordedAhead.some(({ fromMs, toMs }) => fromMs <= dueAtMs && dueAtMs <= toMs) ? null : dueAtMs;
 }

@@ -34,9 +34,11 @@ interface Situation {
   readonly targets?: readonly Target[];
   readonly isSkipped?: true;
   readonly isRepair?: true;
+  /** The leader's finding that the hours of the job are closed. */
+  readonly opensAt?: string;
 }
 
-function requestsIn({ targets = [{ node: NODE, epoch: epoch(1) }], isSkipped, isRepair }: Situation) {
+function requestsIn({ targets = [{ node: NODE, epoch: epoch(1) }], isSkipped, isRepair, opensAt }: Situation) {
   const base = { job, scheduledAtMs: nowMs, nowNs };
   const due: NewRun = { ...base, cause: 'schedule', purpose: forDueTime(nowMs) };
   const requested: NewRun = { ...base, cause: 'manual' };
@@ -56,7 +58,10 @@ function requestsIn({ targets = [{ node: NODE, epoch: epoch(1) }], isSkipped, is
       origin: { type: 'held_delivery' },
       run: { ...delivery, purpose: isRepair ? again(delivered) : delivered },
     },
-    manual: { origin: { type: 'manual', command: { name: job, nowNs, targets } }, run: requested },
+    manual: {
+      origin: { type: 'manual', command: { name: job, nowNs, targets, ...(opensAt && { opensAt }) } },
+      run: requested,
+    },
     bulk_change: { origin: { type: 'bulk_change' }, run: requested },
     plan: { origin: { type: 'plan', planned }, run: { ...requested, plan: planned.plan } },
     rerun: { origin: { type: 'rerun', kind: 'rerun' }, run: { ...requested, purpose: again(forDueTime(nowMs)) } },
@@ -110,6 +115,8 @@ const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readon
   enabled: ['k N k k k w r r N r k k S S', { job: { disabled: true } }],
   failures: ['N N N N w w S S S S . . S S', { job: { pauseAfterFailures: 1 }, progress: { failuresInRow: 1 } }],
   period: ['k N k k k N S S S S S S S S', { job: { expiresAt: instantOfMs(T0) } }],
+  // The others are opened, and wait for the hours when they need a node.
+  hours: ['S N S S S S r S S S . . S S', { job: { hours: '22:00-05:00' }, opensAt: '22:00' }],
   order: ['S N S S w S S S S S . . S S', { progress: { heldDeliveries: 1 } }],
   forbid: ['k N N k N w S S S w . . w S', { job: { concurrency: 'forbid' }, before: running(1) }],
   turn: ['Q N Q Q Q w S S S w . . w S', { job: { concurrency: 'queue' }, before: running(1) }],

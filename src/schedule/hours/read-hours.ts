@@ -1,4 +1,4 @@
-import { wrappedRange } from '../../../schedule/wrapped-ranges.ts';
+import { wrappedRange } from '../wrapped-ranges.ts';
 import { dayOfName } from './day-names.ts';
 import { type Hours, hoursOf, MINUTES_PER_DAY, MINUTES_PER_WEEK, type WeekRange } from './hours.ts';
 import { respellHours } from './respell-hours.ts';

@@ -1,5 +1,4 @@
-import { assert } from '../../../common/assert.ts';
-import type { Zone } from '../local-time.ts';
+import { assert } from '../../common/assert.ts';
 import { type Hours, isAlwaysOpen, MINUTES_PER_DAY, MINUTES_PER_WEEK } from './hours.ts';
 
 const MINUTE_MS = 60_000;
@@ -7,11 +6,18 @@ const WEEK_MS = MINUTES_PER_WEEK * MINUTE_MS;
 /** 1970-01-01 was a Thursday. */
 const FIRST_MONDAY_MS = -3 * MINUTES_PER_DAY * MINUTE_MS;
 
+interface Zone {
+  readonly offsetMs: (atMs: number) => number;
+}
+
 /** An unbroken period in which a job may start. It excludes its end. Both ends are infinite if the hours are always open. */
 export interface Opening {
   readonly fromMs: number;
   readonly untilMs: number;
 }
+
+/** Returns the opening that contains a time, or else the next one. */
+export type Openings = (atMs: number) => Opening;
 
 const endlessOpening: Opening = { fromMs: Number.NEGATIVE_INFINITY, untilMs: Number.POSITIVE_INFINITY };
 

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { cronExtensions } from '../../../../../../src/schedule/cron-extensions.ts';
-import { ScheduleRules } from '../../../../../../src/state/jobs/definition/schedule-rules.ts';
-import type { Hours } from '../../../../../../src/state/schedules/hours/hours.ts';
-import { openingAt } from '../../../../../../src/state/schedules/hours/opening.ts';
-import { limits, readHours } from '../../../../../../src/state/schedules/hours/read-hours.ts';
-import { type Zone, zoneOfJob } from '../../../../../../src/state/schedules/local-time.ts';
-import { testZones } from '../../../../../support/state/schedules.ts';
+import { cronExtensions } from '../../../../../src/schedule/cron-extensions.ts';
+import type { Hours } from '../../../../../src/schedule/hours/hours.ts';
+import { openingAt } from '../../../../../src/schedule/hours/opening.ts';
+import { limits, readHours } from '../../../../../src/schedule/hours/read-hours.ts';
+import { ScheduleRules } from '../../../../../src/state/jobs/definition/schedule-rules.ts';
+import { type Zone, zoneOfJob } from '../../../../../src/state/schedules/local-time.ts';
+import { testZones } from '../../../../support/state/schedules.ts';
 
 const rules = new ScheduleRules(testZones, cronExtensions);
 const zoneNamed = (timezone: string): Zone => zoneOfJob(rules, { schedule: '', timezone });

@@ -1,0 +1,24 @@
+import type { WallMs } from '../../../common/units.ts';
+import type { Run, UnplacedWork } from '../records.ts';
+
+/*
+ * Work that waits for its hours, for its turn in a spread, or as a queued run for its node, is *held*. Its run is open, but
+ * it overlaps nothing, and takes no place in a queue.
+ */
+
+export const hasAnyAttempt = ({ attempts, more, succeeded, failed }: Run): boolean =>
+  attempts.length + succeeded + failed > 0 || more !== undefined;
+
+/** Returns since when a run could have started. Its wait for its first opening is no delay. */
+export const releasedMsOf = (of: { readonly scheduledAtMs: WallMs; readonly heldUntilMs?: WallMs }): WallMs =>
+  of.heldUntilMs ?? of.scheduledAtMs;
+
+/** Whether the work waits for a time, until which nothing is wrong with it. */
+export const awaitsItsTime = ({ awaits, dueAtMs }: UnplacedWork, nowMs: WallMs): boolean =>
+  (awaits === 'hours' || awaits === 'spread') && dueAtMs > nowMs;
+
+export function withoutHold(work: UnplacedWork): UnplacedWork {
+  if (work.awaits === undefined) return work;
+  const { awaits: _, ...released } = work;
+  return released;
+}

@@ -1,0 +1,70 @@
+import { type JobName, type Stamp, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
+import type { JobRecord } from '../../jobs/records.ts';
+import type { Change } from '../../machine/changes.ts';
+import type { Ledger } from '../../machine/ledger.ts';
+import { openUnplacedWork } from '../attempts/open-attempt.ts';
+import type { AssignItem } from '../command-fields.ts';
+import { isExclusive, isFirstAttempt } from '../launch/launch-rules.ts';
+import { planKeyOf } from '../launch/purposes.ts';
+import { countSleepers } from '../planned/plan-counts.ts';
+import type { Run, UnplacedWork } from '../records.ts';
+import { hasAnyAttempt, withoutHold } from '../timing/held-work.ts';
+
+/* Records the leader's decision that work is held, and keeps held runs out of the rules for overlaps. */
+
+/** The parts of a run can't join the queue of their job one by one, so they look again after this time. */
+const PARTS_RETRY_MS = 30_000;
+
+export function holdWork(
+  ledger: Ledger,
+  job: JobRecord,
+  work: UnplacedWork,
+  { awaits, untilMs }: NonNullable<AssignItem['hold']>,
+  out: Change[],
+): void {
+  const heldUntilMs = isFirstAttempt(work.reason) ? { heldUntilMs: untilMs } : {};
+  ledger.runs.change(work, (run) => (hasAnyAttempt(run) ? run : { ...run, ...heldUntilMs }));
+  openUnplacedWork(ledger, { ...work, ...heldUntilMs, awaits, dueAtMs: untilMs, waits: null }, job, out);
+  const run = ledger.runs.open(work);
+  const rerun = run?.rerun && ledger.reruns.get(run.rerun.rerun);
+  // The other jobs of a rerun must not wait for the hours of this one.
+  if (run !== undefined && rerun?.kind === 'rerun' && rerun.jobsPrefix !== job.name)
+    ledger.reruns.releasePlace(run, ledger.lastStampNs);
+  ledger.reruns.jobChanged(job.name, ledger.lastStampNs);
+}
+
+/** Returns the open runs of a job whose attempts are all held. */
+export function findHeldRuns(ledger: Ledger, job: JobName): readonly Run[] {
+  const counts = new Map<Stamp, number>();
+  ledger.visitWork(job, ({ awaits, runStamp }) => {
+    if (awaits !== undefined) counts.set(runStamp, (counts.get(runStamp) ?? 0) + 1);
+    return true;
+  });
+  const runs = [...counts.keys()].flatMap((runStamp) => ledger.runs.open({ job, runStamp }) ?? []);
+  return runs.filter(({ runStamp, pending }) => pending === counts.get(runStamp));
+}
+
+/** Returns the number of runs that have begun and not ended, and that a new run of the job would overlap. */
+export function countActiveRuns(ledger: Ledger, { name, openRuns }: JobRecord): number {
+  const held = openRuns === 0 ? 0 : findHeldRuns(ledger, name).length;
+  return openRuns - held + countSleepers(ledger.runs.reads, name);
+}
+
+/** Called when held work could start. Returns true if it has to wait for other runs of its job instead. */
+export function awaitsTurnAfterHold(
+  ledger: Ledger,
+  { job, run, work }: { readonly job: JobRecord; readonly run: Run; readonly work: UnplacedWork },
+  nowNs: WallNs,
+  out: Change[],
+): boolean {
+  if (work.awaits === undefined || !isExclusive(job) || planKeyOf(run) !== undefined || hasAnyAttempt(run))
+    return false;
+  if (countActiveRuns(ledger, job) === 0) return false;
+  const sinceMs = wallMsOf(nowNs);
+  const waiting: UnplacedWork =
+    run.pending === 1
+      ? { ...withoutHold(work), waits: { for: 'queue', sinceMs } }
+      : { ...work, dueAtMs: wallMs(sinceMs + PARTS_RETRY_MS) };
+  openUnplacedWork(ledger, waiting, job, out);
+  return true;
+}
