@@ -17,7 +17,8 @@ export function monthNote(job: Timing, rules: JobRules, nowMs: WallMs): string |
   const parsed = parseField(monthField, fieldKinds.month);
   // Whoever writes a date such as 29 February knows how often it occurs.
   if (!parsed.ok || (parsed.field.values.length === 1 && /^\d+$/.test(day))) return null;
-  const except = day.endsWith('W') || day.endsWith('B') ? (job.calendars?.except ?? []) : [];
+  // People expect that a calendar skips a fixed date, but not a whole month of a schedule that looks for a weekday.
+  const except = /[WB]$/.test(day) ? (job.calendars?.except ?? []) : [];
   if (day.endsWith('W') && except.length === 0) return null;
   const zone = zoneOfJob(rules, job);
   const today = civilDay(localDay(zone, nowMs), { year: 0, month: 0, day: 0 });
@@ -28,7 +29,10 @@ export function monthNote(job: Timing, rules: JobRules, nowMs: WallMs): string |
     const [dueMs = Number.POSITIVE_INFINITY] = rules.dueTimes(timing, nowMs, wallMs(startOf(index) - 1));
     return dueMs;
   };
-  const months = Array.from({ length: 12 }, (_, ahead) => today.year * 12 + today.month - 1 + ahead)
+  const thisMonth = today.year * 12 + today.month - 1;
+  // A schedule that is never due has its own warning.
+  if (!Number.isFinite(firstDueMs(thisMonth, []))) return null;
+  const months = Array.from({ length: 12 }, (_, ahead) => thisMonth + ahead)
     .filter((index) => parsed.field.values.includes((index % 12) + 1))
     .filter((index) => firstDueMs(index, except) >= startOf(index + 1) && firstDueMs(index, []) > nowMs)
     .map((index) => `${monthNames[index % 12]} ${Math.floor(index / 12)}`);

@@ -84,7 +84,7 @@ describe('the error for a schedule of another scheduler suggests the same schedu
     ['CRON_TZ=UTC 0 x-5 9 * * *', '"x-5" is not a valid minute'],
     ['@every soon', '"@every soon" needs an interval such as 90s or 1h30m'],
     ['@at noon', '"@at noon" needs a time such as 2027-01-04T09:00:00Z'],
-    ['Mon *-*-13 09:00', 'expected exactly 6 fields, found 3: [Mon *-*-13 09:00]'],
+    ['Mon 2030-*-13 09:00', 'expected exactly 6 fields, found 3: [Mon 2030-*-13 09:00]'],
   ])('or explains the reason: %s', (written, explanation) => {
     expect(explain(written)).toBe(explanation);
   });

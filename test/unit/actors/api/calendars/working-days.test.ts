@@ -45,6 +45,13 @@ describe('a job with working days', () => {
     expect(fillRunDates({ from: '${run.previous}' }, world.api.services.rules, date)).toEqual({ from: '2027-05-28' });
   });
 
+  it('has them in jobs next', async () => {
+    const api = await HttpApi.serve(worldWith('LB', '05-01', ['05-31']).api);
+    onTestFinished(() => api.close());
+    const { out } = await api.cli(['jobs', 'next', 'close', '-n', '2']);
+    expect(out).toBe('2027-05-28T09:00:00Z\n2027-06-30T09:00:00Z\n');
+  });
+
   it('leaves out no time in the preview because a holiday has moved it', () => {
     const world = worldWith('3B', '02-01', ['02-01']);
     const job = world.state.job('close');

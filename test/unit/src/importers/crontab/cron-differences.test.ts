@@ -561,7 +561,12 @@ describe('ranges that end before they start', () => {
 
   it("Debian's cron never runs ranges that end before they start, so they are not imported", async () => {
     const { jobs } = await importOf(crontab);
-    expect(jobs.map(({ schedule }) => schedule)).toEqual(['0 0 6 * * 0']);
+    expect(jobs.map(({ schedule }) => schedule)).toEqual(['0 0 0 */2 * +MON', '0 0 6 * * 0']);
+  });
+
+  it("the check finds that a line with a step in its days runs when Debian's cron runs it", async () => {
+    const { out, exitCode } = await importOf('0 0 */2 * 1 /c.sh\n', { flags: ['--check'] });
+    expect([out.match(/at the same times as in cron/g)?.length, exitCode]).toEqual([1, 0]);
   });
 });
 

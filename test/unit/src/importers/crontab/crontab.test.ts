@@ -145,13 +145,13 @@ describe('carillon jobs import', () => {
 
   it("reports each line that can't be imported, with the reason", async () => {
     const { out, error, jobs } = await imported(
-      '@reboot /t.sh\n* * * * fri-sun /f.sh\n0 0 */2 * 1 /x.sh\nwhat?\n0 1 * * *\n@daily /y.sh\n',
+      '@reboot /t.sh\n* * * * fri-sun /f.sh\n0 0 */2 * 1~5 /x.sh\nwhat?\n0 1 * * *\n@daily /y.sh\n',
     );
     expect(jobs).toHaveLength(1);
     for (const line of [
       'line 1: @reboot /t.sh',
       'line 2: * * * * fri-sun /f.sh',
-      'line 3: 0 0 */2 * 1 /x.sh',
+      'line 3: 0 0 */2 * 1~5 /x.sh',
       'line 4: what?',
       'line 5: 0 1 * * *',
     ]) {
