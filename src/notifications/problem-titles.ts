@@ -101,6 +101,8 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
   refusing_host: ({ host, job }) =>
     `${host} refuses calls (Retry-After), so runs have been waiting for long, such as one of ${job}`,
   planned_runs: (values) => `${values.job} ${describePlans(values)}`,
+  long_shutdown: ({ server }) =>
+    `Due runs don't start, because server ${server} is shutting down and still waits for its running jobs`,
   end_date: ({ thing = '', date, advice }) => `${capital(thing)} only lasts until ${date}. ${advice}`,
 };
 

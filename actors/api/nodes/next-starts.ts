@@ -4,6 +4,7 @@ import { instanceName, jobOfInstance } from '../../../src/state/jobs/instances/n
 import { mayRunOn, placeTest } from '../../../src/state/nodes/job-places.ts';
 import { countUpcoming } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
+import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import { readPausedJobs } from '../pauses/paused-jobs.ts';
 import type { ScheduledJobs } from '../schedules/agenda-jobs.ts';
@@ -52,7 +53,7 @@ export function* readNextStarts(
   const { scheduled, triggered } = index.agenda(filter);
   const paused = yield* readPausedJobs(state, state.list('schedulePauses'));
   const plans = yield* mapInSlices(countUpcoming(state, null), STEPS_PER_SLICE, ([first]) => first);
-  const retries = waiting.filter(({ reason }) => reason === 'retry');
+  const retries = waiting.filter((work) => work.reason === 'retry' || awaitsItsTime(work, period.nowMs));
   // The index only has the schedule of a job, and its instances can be due at other times.
   const perNode = new Set<JobName>();
   state.scan('perNodeJobs', prefix, (name) => perNode.add(jobName(name)).size > 0);

@@ -208,6 +208,7 @@ const causeNotes: Readonly<Partial<Record<NextStart['cause'], string>>> = {
   plan: 'planned run',
   retry: 'retry',
   end_of_pause: 'when the pause ends',
+  hours: 'when its hours open',
 };
 
 function noteOnStart(cause: NextStart['cause'], { cordon }: ClusterMember): string | undefined {

@@ -13,6 +13,7 @@ import { includesPlans } from '../../../src/state/problems/unrepeated-work.ts';
 import { type PlanBacklog, readPlanBacklogs } from '../../../src/state/runs/planned/plan-backlogs.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
 import { undoneTotalsOf } from '../../../src/state/runs/unrepeated/undone-plans.ts';
+import type { Services } from '../server/services.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
 
 /** After an outage of the servers, or if a run was planned for a past time, it is late, but usually starts within this time. */
@@ -24,12 +25,12 @@ export class PlanWatch {
   #overdueSinceMs: ReadonlyMap<JobName, WallMs> = new Map();
 
   *findChanges(
-    state: StateReads,
+    { state, rules }: Pick<Services, 'state' | 'rules'>,
     stored: readonly ProblemWithJobs[],
     work: readonly UnplacedWork[],
     nowMs: WallMs,
   ): TimeSliced<readonly PlanFinding[]> {
-    this.#backlogs = yield* readPlanBacklogs(state, work, nowMs);
+    this.#backlogs = yield* readPlanBacklogs(state, rules, work, nowMs);
     const overdue = [...this.#backlogs].filter(
       ([, { dueSinceMs }]) => nowMs - (dueSinceMs ?? nowMs) >= limits.stuckPlansMs,
     );

@@ -9,6 +9,7 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
+import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outboundTag, silentKeeperTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
@@ -54,6 +55,8 @@ export const limits = {
   hangMs: 3_600_000,
   /** The same for a job that has no usual duration yet. */
   firstHangMs: 86_400_000,
+  /** People are told when the shutdown of the leader has held back a due run for this long. */
+  heldByShutdownMs: 600_000,
   /** Maximum number of jobs whose expired runs one log entry deletes. Each can have more than a thousand. */
   expiringJobsPerEntry: 50,
 } as const;
@@ -78,6 +81,7 @@ interface Findings {
 
 type Sources = ConditionSources &
   VerdictSources & {
+    readonly rules: Services['rules'];
     readonly warn: Services['warn'];
     readonly problems: Pick<OpenProblems, 'read'>;
     readonly metrics: Pick<MetricsSource, 'readGauges'>;
@@ -118,8 +122,10 @@ export class ProblemWatch {
     const { cluster, node, metrics, nowMs } = this.#sources;
     this.#secondsSinceJump = Math.abs(nowMs() - this.#checkedMs) > CLOCK_JUMP_MS ? 0 : this.#secondsSinceJump + 1;
     this.#checkedMs = nowMs();
-    // That jobs don't start during a shutdown is expected, and they catch up afterwards.
-    if (isStopping(cluster, node.name)) return;
+    if (isStopping(cluster, node.name)) {
+      this.#checkShutdown();
+      return;
+    }
     this.#secondsAsLeader = cluster.isLeader() && cluster.isReady() ? this.#secondsAsLeader + 1 : 0;
     this.#secondsInBurst = metrics.readGauges().get('scheduler_due_held') === 1 ? this.#secondsInBurst + 1 : 0;
     if (this.#secondsInBurst > 0 && this.#secondsInBurst <= BURST_SECONDS) return;
@@ -129,6 +135,22 @@ export class ProblemWatch {
     // The clock may have been set back.
     if (this.#isSearching || Math.abs(nowMs() - this.#endedMs) < this.#restMs) return;
     if (this.#secondsAsLeader > SETTLING_SECONDS) this.search();
+  }
+
+  /** That jobs don't start during a shutdown is expected, and they catch up afterwards. But that must not take hours unnoticed. */
+  #checkShutdown(): void {
+    const { state, cluster, node, activeWork, problems, nowMs } = this.#sources;
+    if (this.#isSearching || Math.abs(nowMs() - this.#endedMs) < MAX_REST_MS) return;
+    if (!cluster.isLeader() || !hasCurrentRules(state)) return;
+    this.#isSearching = true;
+    problems.read((stored) =>
+      activeWork.unstarted(null, ([first]) => {
+        const isLong = first !== undefined && nowMs() - first.dueAtMs >= limits.heldByShutdownMs;
+        const cause = isLong ? causeOf('long_shutdown', { server: node.name }) : null;
+        const reports = changedReport(reportedCause(stored, 'long_shutdown'), cause);
+        this.#propose({ nodes: [], reports, jobs: [], expired: [], expiredRuns: [] });
+      }),
+    );
   }
 
   search(): void {
@@ -159,6 +181,7 @@ export class ProblemWatch {
               reports: [
                 ...changedReports(stored, members),
                 ...changedKeepers(stored, members),
+                ...changedReport(reportedCause(stored, 'long_shutdown'), null),
                 ...ofNodes,
                 ...refusals,
                 ...ends.slice(0, limits.findingsPerEntry),
@@ -191,9 +214,9 @@ export class ProblemWatch {
   }
 
   #checkPlans(stored: readonly ProblemWithJobs[], waiting: readonly UnplacedWork[], done: () => void): void {
-    const { state, writes, after } = this.#sources;
+    const { writes, after } = this.#sources;
     const nowMs = wallMs(Math.trunc(this.#sources.nowMs()));
-    runInSlices(this.#plans.findChanges(state, stored, waiting, nowMs), after, (found) => {
+    runInSlices(this.#plans.findChanges(this.#sources, stored, waiting, nowMs), after, (found) => {
       const findings = found.slice(0, limits.findingsPerEntry);
       if (findings.length > 0) writes.propose({ type: 'recordPlanFindings', nowMs, findings }, () => undefined);
       done();

@@ -26,7 +26,7 @@ const JOBS_PER_SLICE = 500;
  * `isCounted` decides which jobs are counted.
  */
 export function readActivity(
-  services: Pick<Services, 'state' | 'activeWork' | 'nowMs' | 'after'>,
+  services: Pick<Services, 'state' | 'rules' | 'activeWork' | 'nowMs' | 'after'>,
   isCounted: (job: JobName) => boolean,
   done: (activity: Activity) => void,
 ): void {
@@ -39,7 +39,7 @@ export function readActivity(
 }
 
 function* activityOf(
-  { state, nowMs }: Pick<Services, 'state' | 'nowMs'>,
+  { state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   jobs: ReadonlySet<JobName>,
   running: readonly ExecutionRecord[],
   waiting: readonly UnplacedWork[],
@@ -51,7 +51,8 @@ function* activityOf(
     if (kind !== null && isCounted(work.job)) counts[kind] += 1;
     if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
   }
-  for (const { job, like, runs } of yield* readBacklog(state, waiting, nowMs())) {
+  for (const { job, like, runs, awaitsHours } of yield* readBacklog(state, rules, waiting, nowMs())) {
+    if (awaitsHours) continue;
     const kind = like === undefined ? 'slot' : awaitedBy(like);
     if (kind !== null && isCounted(job)) counts[kind] += runs;
   }
@@ -61,5 +62,5 @@ function* activityOf(
 /** Returns what the waiting execution needs before it can start. Null if it only waits until a node has been chosen. */
 function awaitedBy({ waits, reason }: UnplacedWork): 'slot' | 'retry' | 'previous' | null {
   if (waits === null) return reason === 'retry' ? 'retry' : null;
-  return waits.for === 'queue' || waits.for === 'replace' ? 'previous' : 'slot';
+  return waits.for === 'queue' || waits.for === 'replace' || waits.isTurn ? 'previous' : 'slot';
 }

@@ -21,6 +21,7 @@ import { hasRunDates } from '../../../src/state/runs/placeholders/run-dates.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
+import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { repetitionsOf } from '../reruns/repetitions.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
@@ -224,6 +225,7 @@ export function waitingJson(
     node_name: work.node ?? undefined,
     reason: next?.text ?? waitReasonOf(services.state, work, services.nowMs()),
     waits_for: waitCodeOf(work, services.nowMs()),
+    starts_at: awaitsItsTime(work, services.nowMs()) ? timeOf(work.dueAtMs) : undefined,
     owner: owner || undefined,
   };
 }

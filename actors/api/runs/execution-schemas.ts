@@ -119,6 +119,7 @@ export const waitingExecutionSchema = named(
     }),
     reason: text,
     waits_for: { ...oneOf(waitCodes), description: 'The reason as a code. Later releases may add codes.' },
+    starts_at: optional({ ...time, description: 'Only for `hours` and `spread`: when that wait ends.' }),
     owner: optional({ ...text, description: 'Owner of the job. Omitted if it has none.' }),
   }),
 );

@@ -72,7 +72,9 @@ const listLaunches = route('GET /v1/launches', {
       else if (state !== 'queued') answer(reads.recentNotes(state, asked), noteJson);
       else
         activeWork.waiting(job, (work) => {
-          const queued = work.filter((each) => each.waits !== null || awaitsNode(each, nowMs()));
+          const queued = work.filter(
+            (each) => each.waits !== null || each.awaits !== undefined || awaitsNode(each, nowMs()),
+          );
           answer(pageOf(queued), (each) => queuedJson(reads, each, nowMs()));
         });
     };
@@ -105,7 +107,7 @@ const queuedJson = (state: StateReads, work: UnplacedWork, nowMs: WallMs): Launc
   attempt: work.attempt,
   run: runId(work.runStamp),
   node: work.node ?? undefined,
-  since: timeOf(work.waits?.sinceMs ?? work.dueAtMs),
+  since: timeOf(work.waits?.sinceMs ?? (work.dueAtMs > nowMs ? work.scheduledAtMs : work.dueAtMs)),
   reason: waitReasonOf(state, work, nowMs),
 });
 

@@ -65,6 +65,9 @@ const awaited: Readonly<Record<WaitCode, (name: string) => string>> = {
   offline_node: () => 'a node that is offline or cordoned',
   leader: () => 'a leader',
   launch: () => 'the leader to start them',
+  hours: () => 'the hours of their jobs',
+  spread: () => 'their turn among the nodes (H)',
+  turn: () => 'earlier runs that were caught up with them',
 };
 
 /** The values of placeholders in the URL of an ended run aren't known here, so such a job may have called any host. */
@@ -96,7 +99,7 @@ const queueSchema = named(
   }),
 );
 
-type Sources = Pick<Services, 'state' | 'cluster' | 'activeWork' | 'jobOwner' | 'nowMs' | 'after'>;
+type Sources = Pick<Services, 'state' | 'rules' | 'cluster' | 'activeWork' | 'jobOwner' | 'nowMs' | 'after'>;
 
 const listQueues = route('GET /v1/queues', {
   id: 'getQueues',
@@ -123,7 +126,7 @@ const listQueues = route('GET /v1/queues', {
 export const queueRoutes = [listQueues];
 
 function* summarize(
-  { state, cluster, nowMs }: Sources,
+  { state, rules, cluster, nowMs }: Sources,
   held: readonly HeldRun[],
   work: readonly UnplacedWork[],
   isCounted: (job: JobName) => boolean,
@@ -147,8 +150,9 @@ function* summarize(
     add(one.job, waitCodeOf(one, atMs), nameOf(one), one.waits?.sinceMs ?? wallMs(Math.min(one.dueAtMs, atMs)));
     if (at % RUNS_PER_SLICE === RUNS_PER_SLICE - 1) yield;
   }
-  for (const { job, like, firstDueMs, runs } of yield* readBacklog(state, work, atMs)) {
-    if (like === undefined) add(job, ...roomAwaitedBy({ state, cluster }, job), firstDueMs, runs);
+  for (const { job, like, firstDueMs, runs, awaitsHours } of yield* readBacklog(state, rules, work, atMs)) {
+    if (awaitsHours) add(job, 'hours', '', firstDueMs, runs);
+    else if (like === undefined) add(job, ...roomAwaitedBy({ state, cluster }, job), firstDueMs, runs);
     else add(job, waitCodeOf(like, atMs), nameOf(like), like.waits?.sinceMs ?? atMs, runs);
   }
   const all = [...queues.values()].filter(({ counted }) => counted > 0).sort((a, b) => b.counted - a.counted);

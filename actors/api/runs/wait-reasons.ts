@@ -3,6 +3,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { type HostHold, isRefusing } from '../../../src/state/runs/calls/refusing-hosts.ts';
 import { awaitsNode } from '../../../src/state/runs/launch/launch-rules.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
+import { findPlannedWait } from '../../../src/state/runs/timing/held-work.ts';
 import { awaitedNodeReason } from '../../../src/state/runs/waiting/held-runs.ts';
 
 /** `leader` and `launch` are for runs that are due, but haven't been launched. */
@@ -20,6 +21,9 @@ export const waitCodes = [
   'offline_node',
   'leader',
   'launch',
+  'hours',
+  'spread',
+  'turn',
 ] as const;
 
 const waitReasons: Readonly<Record<ReturnType<typeof waitCodeOf>, string>> = {
@@ -34,11 +38,14 @@ const waitReasons: Readonly<Record<ReturnType<typeof waitCodeOf>, string>> = {
   child: 'a parent job has just succeeded',
   start: 'the job has just become due',
   offline_node: awaitedNodeReason,
+  hours: 'waiting for the hours of the job (hours)',
+  spread: 'the nodes were held back together, and now start one after another (H)',
+  turn: 'an earlier run, which was caught up with this one, is still running on its node',
 };
 
 /** While a run has no node yet, the code is its reason to start. */
 export const waitCodeOf = (work: UnplacedWork, nowMs: WallMs) =>
-  work.waits?.for ?? (awaitsNode(work, nowMs) ? 'offline_node' : work.reason);
+  findPlannedWait(work, nowMs) ?? work.waits?.for ?? (awaitsNode(work, nowMs) ? 'offline_node' : work.reason);
 
 /** Returns the hold of the host for which the work waits. Undefined if that host doesn't refuse calls. */
 export function holdOf(state: Pick<StateReads, 'get'>, { waits }: UnplacedWork, nowMs: WallMs): HostHold | undefined {
@@ -50,6 +57,7 @@ export const describeHold = ({ host }: HostHold): string => `${host}, which has 
 
 export function waitReasonOf(state: Pick<StateReads, 'get' | 'job'>, work: UnplacedWork, nowMs: WallMs): string {
   if (work.isHeld) return 'a pause holds the planned runs of the job';
+  if (work.awaits === 'node' && awaitsNode(work, nowMs)) return 'the run is queued until its node is available';
   const hold = holdOf(state, work, nowMs);
   if (hold !== undefined) return `waiting for ${describeHold(hold)}`;
   const rate = work.waits?.for === 'pool' ? state.get('pools', state.job(work.job)?.pool ?? '')?.rate : undefined;

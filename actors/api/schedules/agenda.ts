@@ -15,6 +15,7 @@ import type { PlannedRecord } from '../../../src/state/runs/planned/planned-reco
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../src/state/runs/runs.ts';
+import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import { readPausedJobs } from '../pauses/paused-jobs.ts';
 import { runStates } from '../runs/run-schemas.ts';
 import type { WhyOutcome } from '../runs/why/situation.ts';
@@ -22,7 +23,7 @@ import { runningOf } from '../runs/why/verdict.ts';
 import type { Services } from '../server/services.ts';
 import { type AgendaFilter, type AgendaJobs, hasSelectedName } from './agenda-jobs.ts';
 import { DueMinutes } from './due-minutes.ts';
-import { ExpectedStarts } from './expected-starts.ts';
+import { ExpectedStarts, outlookOf, plannedStartMs, plansFromMs } from './expected-starts.ts';
 import { agendaLimits } from './limits.ts';
 
 /** The period and the filters of a requested agenda. */
@@ -144,6 +145,7 @@ export function* readAgenda(
     yield* addTriggered(sources, query, jobs, found);
     yield* addAfterPauses(sources, query, jobs, found);
     yield* addPlanned(sources, query, found);
+    yield* addHeld(sources, query, found);
   }
   if (query.fromMs <= nowMs) {
     const noted = yield* notedJobs(sources, query);
@@ -171,7 +173,7 @@ function* addUpcoming(
     const isHidden = !hasFrequent && due.isFrequentAt(nowMs);
     steps += STEPS_PER_SCHEDULE;
     if (isHidden) for (const job of jobs) hidden.add(job);
-    for (const atMs of isHidden ? [] : due.between(fromMs > nowMs ? fromMs : nowMs, toMs)) {
+    for (const atMs of isHidden ? [] : due.startsBetween(nowMs, fromMs > nowMs ? fromMs : nowMs, toMs)) {
       entries.add('upcoming', undefined, jobs, { atMs, run: null });
       steps += 1;
     }
@@ -230,32 +232,54 @@ function* addAfterPauses(
   }
 }
 
+/** Adds the starts of the runs that wait for their hours, or for their turn in a spread. */
+function* addHeld({ state }: Sources, query: AgendaQuery, { entries, active, nowMs }: Found): TimeSliced<void> {
+  for (const [index, name] of [...active.keys()].entries()) {
+    if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+    const held = state.openWork(name).filter((work) => awaitsItsTime(work, nowMs));
+    const job = held.length === 0 ? undefined : state.listedJob(name);
+    if (job === undefined || !isSelected(job, query) || !query.hasNode(job)) continue;
+    for (const atMs of new Map(held.map(({ runStamp, dueAtMs }) => [runStamp, dueAtMs])).values())
+      if (atMs >= query.fromMs && atMs < query.toMs) entries.add('upcoming', undefined, [name], { atMs, run: null });
+  }
+}
+
 /** Adds the runs that users have planned for a certain time. */
-function* addPlanned({ state }: Sources, query: AgendaQuery, found: Found): TimeSliced<void> {
+function* addPlanned(sources: Sources, query: AgendaQuery, found: Found): TimeSliced<void> {
+  const { state } = sources;
   for (const [first] of countUpcoming(state, null)) {
     const job = hasJob(state, first) ? state.listedJob(first.job) : undefined;
     if (job !== undefined && isSelected(job, query) && query.hasNode(job))
-      yield* addPlansOf(state, query, first, found);
+      yield* addPlansOf(sources, query, first, found);
     yield;
   }
 }
 
 function* addPlansOf(
-  state: Sources['state'],
+  sources: Sources,
   query: AgendaQuery,
   { job, plan: { jobId } }: PlannedRecord,
   { entries, nowMs }: Found,
 ): TimeSliced<void> {
-  const period = { fromMs: wallMs(Math.max(query.fromMs, nowMs)), toMs: query.toMs };
+  const { state } = sources;
+  const stored = state.job(job);
+  if (stored === undefined) return;
+  const outlook = outlookOf(sources, stored);
+  const fromMs = wallMs(Math.max(query.fromMs, nowMs));
+  const period = { fromMs: plansFromMs(outlook, nowMs, fromMs), toMs: query.toMs };
+  const startOf = (atMs: WallMs): WallMs => plannedStartMs(outlook, atMs, nowMs);
   const minutes = yield* readPlannedMinutes(state, jobId, period);
   if (minutes.length > STEPS_PER_SLICE) yield;
   let listed = 0;
   for (const minute of minutes) {
+    const startMs = startOf(minute.fromMs);
+    if (startMs < fromMs || startMs >= query.toMs) continue;
     // A response only has the numbers of later entries.
     const limit = listed > agendaLimits.agendaJobs ? 0 : Math.min(query.jobsPerEntry, minute.runs);
     const times = firstPlannedTimes(state, jobId, minute, limit);
-    for (const atMs of times) entries.add('upcoming', undefined, [job], { atMs, run: null, isPlanned: true });
-    entries.countUpcoming(minute.fromMs, minute.runs - times.length);
+    for (const atMs of times)
+      entries.add('upcoming', undefined, [job], { atMs: startOf(atMs), run: null, isPlanned: true });
+    entries.countUpcoming(startMs, minute.runs - times.length);
     listed += times.length;
   }
 }

@@ -1,22 +1,25 @@
 import { startOfMinute, type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { readTimingText } from '../../../src/state/jobs/listed-job.ts';
+import { firstAllowedMs, openingsOf, type ZoneRules } from '../../../src/state/runs/timing/may-start.ts';
 import { agendaLimits } from './limits.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
+type Rules = Pick<JobRules, 'dueTimes'> & ZoneRules;
+
 /** Computes the minutes in which jobs are due that have the same schedule. */
 export class DueMinutes {
   readonly #timing: ReturnType<typeof readTimingText> & { readonly name: string };
-  readonly #rules: Pick<JobRules, 'dueTimes'>;
+  readonly #rules: Rules;
 
   /**
    * `timing` must be a result of `timingText`. `name` is the name of the job. It is only needed if the schedule
    * contains `H` or `~`, which stand for values that are derived from the name.
    */
-  constructor(rules: Pick<JobRules, 'dueTimes'>, timing: string, name: string) {
+  constructor(rules: Rules, timing: string, name: string) {
     this.#rules = rules;
     this.#timing = { ...readTimingText(timing), name };
   }
@@ -34,6 +37,16 @@ export class DueMinutes {
     for (let atMs = this.#firstFrom(fromMs); atMs !== null && atMs < toMs; ) {
       yield atMs;
       atMs = this.#firstFrom(wallMs(startOfMinute(atMs) + MINUTE_MS));
+    }
+  }
+
+  /** Like `between`, for the times at which these runs start. Those that are due from `dueFromMs` on may wait for their hours. */
+  *startsBetween(dueFromMs: WallMs, fromMs: WallMs, toMs: WallMs): Generator<WallMs, void> {
+    const openings = openingsOf(this.#rules, this.#timing);
+    for (const dueMs of this.between(openings === null ? fromMs : dueFromMs, toMs)) {
+      const startMs = firstAllowedMs(openings, dueMs);
+      if (startMs >= toMs) return;
+      if (startMs >= fromMs) yield startMs;
     }
   }
 

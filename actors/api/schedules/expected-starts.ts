@@ -10,9 +10,11 @@ import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { awaitedParents, awaitsAll, parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { nextAttemptOf } from '../../../src/state/runs/explanations/next-attempt.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
+import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import { nextRetries } from '../../../src/state/runs/planned/plan-lists.ts';
 import { firstPlannedTimes } from '../../../src/state/runs/planned/plan-minutes.ts';
-import { findPeriodReason } from '../../../src/state/runs/timing/period.ts';
+import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
+import { type Outlook, openingsOf, predictStart } from '../../../src/state/runs/timing/may-start.ts';
 import { startOf, usualDurations } from '../runs/execution-texts.ts';
 import { runningOf } from '../runs/why/verdict.ts';
 import type { Services } from '../server/services.ts';
@@ -20,8 +22,8 @@ import { DueMinutes } from './due-minutes.ts';
 
 export interface ExpectedStart {
   readonly atMs: WallMs;
-  /** `running`: the start is in the past, but the children of the run are still to come. */
-  readonly cause: 'schedule' | 'parents' | 'plan' | 'retry' | 'end_of_pause' | 'running';
+  /** `hours`: the run is open, and waits for them or for its turn after them. `running`: the start is in the past, but the children of the run are still to come. */
+  readonly cause: 'schedule' | 'parents' | 'plan' | 'retry' | 'end_of_pause' | 'hours' | 'running';
   /** Whether a user has requested the run or begun its chain, so that pauses don't apply. */
   readonly ignoresPauses?: boolean;
   /** See `Run`. */
@@ -67,6 +69,29 @@ const pausesOf = (pauses: readonly SchedulePause[], job: JobRecord): readonly Sc
 /** Returns the time until which these pauses hold back the schedule of the job. 0 if none does. */
 export const endOfPauses = (pauses: readonly SchedulePause[], job: JobRecord): WallMs => endOf(pausesOf(pauses, job));
 
+export function outlookOf({ state, rules }: Sources, job: JobRecord, all = state.list('schedulePauses')): Outlook {
+  const pauses = pausesOf(all, job);
+  return {
+    job,
+    openings: openingsOf(rules, job),
+    pausedUntilMs: endOf(pauses),
+    heldUntilMs: endOf(pauses.filter((pause) => holdsPlansOf(pause, job))),
+  };
+}
+
+/** A run that was planned for a past time starts as soon as it may. */
+export function plannedStartMs(outlook: Outlook, atMs: WallMs, nowMs: WallMs): WallMs {
+  const fromMs = wallMs(Math.max(atMs, nowMs));
+  const start = predictStart(outlook, 'plan', fromMs);
+  return start.type === 'starts' ? start.atMs : fromMs;
+}
+
+/** Returns the time of the earliest planned run that can start at `fromMs` or later. */
+export function plansFromMs(outlook: Outlook, nowMs: WallMs, fromMs: WallMs): WallMs {
+  if (plannedStartMs(outlook, nowMs, nowMs) > nowMs) return wallMs(0);
+  return outlook.openings === null ? fromMs : nowMs;
+}
+
 /** Number of a parent's planned runs for which the starts of its children are predicted. It can have a million. */
 const PLANS_OF_PARENT = 1_000;
 
@@ -107,13 +132,13 @@ export class ExpectedStarts {
     const job = this.#sources.state.job(name);
     if (job === undefined || job.disabled) return none;
     const pauses = pausesOf(this.#pauses, job);
-    const pauseEndMs = endOf(pauses);
+    const outlook = outlookOf(this.#sources, job, pauses);
     const regular =
-      parentsOf(job).length === 0 ? this.#scheduled(job, pauseEndMs, dueTimes) : this.#triggered(job, pauseEndMs);
+      parentsOf(job).length === 0 ? this.#scheduled(job, endOf(pauses), dueTimes) : this.#triggered(outlook);
     const starts = [
       ...this.#open(job),
-      ...this.#planned(job, dueTimes === 'all' ? PLANS_OF_PARENT : dueTimes),
-      ...this.#afterPause(job, pauses, regular),
+      ...this.#planned(outlook, dueTimes === 'all' ? PLANS_OF_PARENT : dueTimes),
+      ...this.#afterPause(outlook, pauses, regular),
       ...regular.starts,
     ];
     starts.sort((a, b) => a.atMs - b.atMs);
@@ -130,14 +155,16 @@ export class ExpectedStarts {
     const fromMs = wallMs(Math.max(nowMs, skippedUntilMs + 1));
     const [firstPausedMs] = due.between(fromMs, pauseEndMs);
     const starts: ExpectedStart[] = [];
-    for (const atMs of due.between(wallMs(Math.max(fromMs, pauseEndMs)), toMs)) {
+    const freeMs = wallMs(Math.max(fromMs, pauseEndMs));
+    for (const atMs of due.startsBetween(freeMs, freeMs, toMs)) {
       starts.push({ atMs, cause: 'schedule' });
       if (starts.length === dueTimes) break;
     }
     return { ...none, starts, firstPausedMs };
   }
 
-  #triggered(job: JobRecord, pauseEndMs: WallMs): RegularRuns {
+  #triggered(outlook: Outlook): RegularRuns {
+    const { job } = outlook;
     // This job only runs if another job fails, and failures can't be predicted.
     if (job.after?.on === 'failure') return none;
     const parents = parentsOf(job);
@@ -150,9 +177,10 @@ export class ExpectedStarts {
       ended.add(parent);
       if (awaitsAll(job) && ended.size < parents.length) continue;
       ended.clear();
-      const isPaused = end.atMs < pauseEndMs && !end.ignoresPauses;
-      if (isPaused || isPausedByFailures(job)) prevented.push({ ...end, cause: 'parents' });
-      else starts.push({ ...end, cause: 'parents' });
+      const start = predictStart(outlook, 'parents', end.atMs, end.ignoresPauses);
+      if (start.type === 'never') continue;
+      if (start.type === 'paused' || isPausedByFailures(job)) prevented.push({ ...end, cause: 'parents' });
+      else starts.push({ ...end, atMs: start.atMs, cause: 'parents' });
     }
     const isHidden = parents.some((parent) => this.#ofParent(parent).isHidden);
     return { starts, prevented, isHidden, firstPausedMs: prevented[0]?.atMs };
@@ -171,29 +199,37 @@ export class ExpectedStarts {
     }));
   }
 
-  /** Yields the running attempts, and the retries whose time is known. */
+  /** Yields the running attempts, and the waiting ones whose time is known. */
   *#open(job: JobRecord): Generator<ExpectedStart> {
     if (job.openRuns === 0) return;
     const { state } = this.#sources;
-    const retries = state.openWork(job.name).filter((work) => nextAttemptOf(work, job, this.#period.nowMs) !== null);
+    const { nowMs } = this.#period;
+    const known = state
+      .openWork(job.name)
+      .filter((work) => awaitsItsTime(work, nowMs) || nextAttemptOf(work, job, nowMs) !== null);
     const keepsNode = job.retry?.elsewhere !== true;
     for (const run of state.openRuns(job.name)) {
       const ofRun = { runStamp: run.runStamp, ignoresPauses: ignoresPauses(run), runnable: run.runnable };
       const running = runningOf(run.executions);
       if (running !== undefined) yield { ...ofRun, atMs: startOf(running), cause: 'running' };
-      for (const { runStamp, dueAtMs, node } of retries)
-        if (runStamp === run.runStamp) yield { ...ofRun, atMs: dueAtMs, cause: 'retry', node: keepsNode ? node : null };
+      for (const { runStamp, dueAtMs, node, reason } of known) {
+        const cause = reason === 'retry' ? 'retry' : 'hours';
+        if (runStamp === run.runStamp) yield { ...ofRun, atMs: dueAtMs, cause, node: keepsNode ? node : null };
+      }
     }
   }
 
-  #planned({ name, retry }: JobRecord, limit: number): readonly ExpectedStart[] {
+  #planned(outlook: Outlook, limit: number): readonly ExpectedStart[] {
     const { state } = this.#sources;
-    const period = { fromMs: this.#period.nowMs, toMs: this.#period.toMs };
-    const times = firstPlannedTimes(state, state.get('jobIds', name) ?? '', period, limit);
+    const { name, retry } = outlook.job;
+    const { nowMs, toMs } = this.#period;
+    const period = { fromMs: plansFromMs(outlook, nowMs, nowMs), toMs };
+    const startOfPlan = (atMs: WallMs): WallMs => plannedStartMs(outlook, atMs, nowMs);
+    const times = firstPlannedTimes(state, state.get('jobIds', name) ?? '', period, limit).map(startOfPlan);
     const retries = nextRetries(state, name, Math.min(limit, runLimits.executionsPerJob)).map(
       ({ runStamp, dueAtMs, node }): ExpectedStart => ({
         runStamp,
-        atMs: dueAtMs,
+        atMs: startOfPlan(dueAtMs),
         cause: 'retry',
         node: retry?.elsewhere === true ? null : node,
         ignoresPauses: true,
@@ -203,7 +239,8 @@ export class ExpectedStarts {
   }
 
   /** Returns the run that makes up for paused times, or the first of the held deliveries. `pauses` select the job. */
-  #afterPause(job: JobRecord, pauses: readonly SchedulePause[], regular: RegularRuns): readonly ExpectedStart[] {
+  #afterPause(outlook: Outlook, pauses: readonly SchedulePause[], regular: RegularRuns): readonly ExpectedStart[] {
+    const { job } = outlook;
     if (job.heartbeat !== null || isPausedByFailures(job)) return [];
     const { state } = this.#sources;
     // A pause still owes its run to a job that it no longer selects.
@@ -212,9 +249,11 @@ export class ExpectedStarts {
     if (regular.starts.some((start) => start.cause === 'schedule' && start.atMs === atMs)) return [];
     const { firstPausedMs = Number.POSITIVE_INFINITY } = regular;
     const willOwe = pauses.some(({ onResume, untilMs }) => onResume === 'run-once' && firstPausedMs < untilMs);
-    const runsOnce = (owing.length > 0 || willOwe) && findPeriodReason(job, atMs) === null;
+    const runsOnce = owing.length > 0 || willOwe;
     const releasesDeliveries = pauses.length > 0 && job.heldDeliveries > 0;
-    return runsOnce || releasesDeliveries ? [{ atMs, cause: 'end_of_pause' }] : [];
+    if (!runsOnce && !releasesDeliveries) return [];
+    const start = predictStart(outlook, releasesDeliveries ? 'held_delivery' : 'end_of_pause', atMs);
+    return start.type === 'starts' ? [{ atMs: start.atMs, cause: 'end_of_pause' }] : [];
   }
 }
 

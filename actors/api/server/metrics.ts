@@ -303,13 +303,13 @@ function* lastFailures(state: StateReads, jobs: readonly EndedJob[], nowMs: Wall
 }
 
 function* readJobFacts(
-  state: StateReads,
+  { state, rules }: Pick<Services, 'state' | 'rules'>,
   counts: readonly EndCounts[],
   failed: readonly EndedJob[],
   nowMs: WallMs,
 ): TimeSliced<Pick<JobFacts, 'usage' | 'failed' | 'backlogs'>> {
   const work = hasOpenPlans(state) ? yield* readWaiting(state) : [];
-  const all = yield* readPlanBacklogs(state, work, nowMs);
+  const all = yield* readPlanBacklogs(state, rules, work, nowMs);
   const backlogs = [...all]
     .slice(0, limits.jobsInMetrics)
     .map(([job, backlog]) => ({ ...backlog, job, ageMs: nowMs - (backlog.dueSinceMs ?? nowMs) }));
@@ -399,7 +399,7 @@ const getMetrics = route('GET /metrics', {
                 // An alert can't fire for a job without a series.
                 ...jobs.neverSucceeded(limits.lastSuccessesInMetrics).map((name) => ({ name, at: 0 })),
               ];
-              runInSlices(readJobFacts(state, counts, failed, nowMs()), after, (facts) =>
+              runInSlices(readJobFacts({ state, rules }, counts, failed, nowMs()), after, (facts) =>
                 answer({
                   ...noJobFacts,
                   totals,

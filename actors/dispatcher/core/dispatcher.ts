@@ -41,7 +41,7 @@ import type { FinishItem, MissedItem, ProgressItem, ReassignItem } from '../../.
 import { lostAttemptKey } from '../../../src/state/runs/history/deleted-runs.ts';
 import type { JobsWithDuePlans } from '../../../src/state/runs/planned/due-plans.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
-import type { ZoneRules } from '../../../src/state/runs/timing/may-start.ts';
+import { inUtc, type ZoneRules } from '../../../src/state/runs/timing/may-start.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
 import type { ProposalOutcome } from '../../log/client.ts';
 import type { TakeOverNodes } from '../take-over.ts';
@@ -147,7 +147,7 @@ export class DispatcherCore {
     storedBytes: number,
     stored: StoredRuns,
     isFollowed: (id: ExecutionId) => boolean = () => false,
-    zones: ZoneRules = { defaultTimezone: () => 'UTC', offsetSeconds: () => 0 },
+    zones: ZoneRules = inUtc,
   ) {
     this.#isFollowed = isFollowed;
     this.#chooser = chooser;

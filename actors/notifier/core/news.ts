@@ -144,6 +144,7 @@ export const noticeCauses = [
   'node_down',
   'end_date',
   'refusing_host',
+  'long_shutdown',
 ] as const;
 export type NoticeCause = (typeof noticeCauses)[number];
 export type NoticeEvent = 'failure' | 'recovery' | 'missed' | 'not_run';
@@ -157,7 +158,7 @@ export function newsOfProblem(
   if (kindOf(problem.cause) === 'node') return newsOfNode(problem, listener, last);
   if (problem.cause.code === 'delivery_refused') return newsOfRefusal(problem, listener, last);
   // Programs get no new kinds of events unless they ask for them.
-  if (['end_date', 'refusing_host'].includes(problem.cause.code) && !listener.isPerson) return null;
+  if (['end_date', 'refusing_host', 'long_shutdown'].includes(problem.cause.code) && !listener.isPerson) return null;
   const isKnown = last !== undefined && !last.isOver;
   if (problem.resolvedMs === null) return !isKnown && listener.topics.has('failure') ? 'failure' : null;
   return isKnown ? 'recovery' : null;

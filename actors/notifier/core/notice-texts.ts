@@ -68,6 +68,7 @@ function sentenceOf(notice: Notice): string {
   if (event !== 'recovery') return titleOfCause(cause);
   if (code === 'end_date') return `${capital(namedValuesOf(cause).thing ?? '')} was renewed, or is no longer in use`;
   if (code === 'refusing_host') return `Runs no longer wait for ${cause.key}`;
+  if (code === 'long_shutdown') return `The shutdown of ${cause.key} no longer holds back runs`;
   if (code === 'other_cluster') return 'All nodes that are online belong to this cluster again';
   return `${UNDELIVERED_SUBJECT} ${describeChannel(namedValuesOf(cause))} no longer fail`;
 }
@@ -92,6 +93,7 @@ function sentenceOfSeveral(first: Notice, count: number): string {
         ? sentenceOf(first)
         : `Runs ${first.event === 'recovery' ? 'no longer ' : ''}wait for ${count} hosts that refuse calls`;
     case 'other_cluster':
+    case 'long_shutdown':
       return sentenceOf(first);
     default:
       return assertNever(first.code);

@@ -137,7 +137,8 @@ function writeTrouble(
   const run = stored === null || isCorrected ? runOfEvidence(name, evidence) : stored;
   const input = sources.inputOf(name, runStamp);
   const plain = failureNotification(run, { isAgain: isRelapse, others: evidence.others });
-  const failure = input.length === 0 ? plain : withRemark(plain, `with ${shorten(input.join(', '))}`);
+  const withInput = input.length === 0 ? plain : withRemark(plain, `with ${shorten(input.join(', '))}`);
+  const failure = evidence.remark === undefined ? withInput : withRemark(withInput, reasonText(evidence.remark));
   const own = sources.job(name);
   const job = own?.perNode === true ? sources.job(instanceName(name, evidence.node)) : own;
   return job !== undefined && isPausedByFailures(job) && (part !== undefined || evidence.row?.hasPaused === true)

@@ -86,6 +86,8 @@ export const causeRows = {
   silent_keeper: { kind: 'keeper', values: ['pid', 'node', 'nodes'] },
   /** All trouble of a job's planned runs. `flow`: see `PlanFlow`. */
   planned_runs: { kind: 'planned', values: ['job', 'notDone', 'flow'] },
+  /** The leader waits for its running jobs before it stops, and due runs have waited for long. */
+  long_shutdown: { kind: 'late', values: ['server'] },
   /** Work was due, and has left no trace. */
   unaccounted: { kind: 'unaccounted', values: [] },
 } as const satisfies Record<string, CauseRow>;

@@ -175,6 +175,8 @@ export const runEvidence = record({
   followsLongRow: later(flag),
   spread: later(spread),
   absent: later(absentNodes),
+  /** For a failure: why the run has ended before its retries or some of its nodes had their turn. */
+  remark: later(reasonShape),
 });
 export type RunEvidence = Static<typeof runEvidence>;
 

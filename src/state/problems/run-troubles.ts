@@ -11,6 +11,7 @@ import { hostOf } from '../runs/calls/hosts.ts';
 import type { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { reasonRows } from '../runs/reasons/reason-rows.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
+import { isCutShortByHours } from '../runs/reasons/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../runs/results/run-results.ts';
 import { visitSeparateAttempts } from '../runs/storage/attempt-reads.ts';
@@ -115,6 +116,7 @@ export function troubleOfFailure(runs: RunLedger, run: Run, filed?: ProblemCause
     way: { code, value },
     cause,
     ...(others.length > 0 && { others: { count: others.length, named } }),
+    ...(failure != null && isCutShortByHours(reason) && { remark: reason }),
   };
   return { cause, evidence, sinceMs };
 }

@@ -43,6 +43,7 @@ import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../../src/state/runs/storage/attempt-reads.ts';
+import { firstAllowedMs, openingsOf } from '../../../../src/state/runs/timing/may-start.ts';
 import { periodOf } from '../../../../src/state/runs/timing/period.ts';
 import { findUnrepeatedFor, latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
@@ -283,6 +284,7 @@ export class JobTimes {
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
       isDismissed:
         isSettled && record?.result !== 'succeeded' && this.#outcomes.settlementOf(atMs)?.code === 'dismissed',
+      startsMs: job === undefined ? atMs : firstAllowedMs(openingsOf(this.#sources.rules, job), atMs),
       isSkipped:
         skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs ||
         this.#outcomes.settlementOf(atMs)?.code === 'skipped_by_user',

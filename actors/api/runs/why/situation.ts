@@ -92,6 +92,8 @@ export interface Situation {
   readonly pausedAfterFailures: number | null;
   /** Whether a user has skipped the run for this time: the next due time, or the run after a pause. */
   readonly isSkipped: boolean;
+  /** When the current hours of the job would let a run start that is due at `atMs`. */
+  readonly startsMs: WallMs;
   /** Whether a user has removed the work of this time from the list of what is not done. */
   readonly isDismissed: boolean;
   /** The latest run of each parent job before the requested time. */

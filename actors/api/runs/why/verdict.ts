@@ -26,7 +26,7 @@ import { formatDuration, LocalTimes } from '../../../../src/state/schedules/loca
 import { durationMs, latenessMs, startOf } from '../execution-texts.ts';
 import { verdictOnAwaited } from './elsewhere.ts';
 import type { FactKind, Situation, Verdict } from './situation.ts';
-import { waitTexts } from './wait-texts.ts';
+import { describeWait, waitTexts } from './wait-texts.ts';
 
 /** Answers why a job ran or didn't run at a certain time. */
 export function reachVerdict(situation: Situation): Verdict {
@@ -72,14 +72,14 @@ function verdictOnRun(situation: Situation): Verdict | null {
       const answer = capital(describeNextAttempt(next, (atMs) => times.at(atMs)));
       return { outcome: 'waiting', answer, decidedBy: 'run' };
     }
-    const wait = waitTexts[work.waits?.for ?? 'nodes'];
+    const wait = describeWait(work, situation);
     const state = {
       start: runs.length === 0 ? 'Not started yet' : 'Not finished yet',
       child: 'Not started yet',
       retry: 'Failed and not retried yet',
       rerun: 'Lost and not repeated yet',
     };
-    return { outcome: 'waiting', answer: `${state[work.reason]}: ${wait.present(situation)}`, decidedBy: wait.kind };
+    return { outcome: 'waiting', answer: `${state[work.reason]}: ${wait.text}`, decidedBy: wait.kind };
   }
   if (running !== undefined) {
     const waits = running.progress?.waitingFor ? `. It is waiting: ${running.progress.waitingFor}` : '';
@@ -318,6 +318,11 @@ function verdictOnFuture(situation: Situation): Verdict {
     return upcoming(`Will run at ${when} if there is a leader by then: there has been none since ${since}`, 'leader');
   }
   if (situation.definition?.job.heartbeat) return upcoming(`A ping is expected at ${when}`, 'definition');
+  if (situation.startsMs > atMs)
+    return upcoming(
+      `Will be due at ${when}, and start at ${times.at(situation.startsMs)}, when its hours open`,
+      'period',
+    );
   return nodeProblem === null
     ? upcoming(`Will run at ${when}`, 'definition')
     : upcoming(`Will only run at ${when} if a node joins: ${nodeProblem}`, 'nodes');

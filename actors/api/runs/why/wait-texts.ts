@@ -1,6 +1,8 @@
 import type { NodeName } from '../../../../src/common/units.ts';
 import { hostOf } from '../../../../src/state/runs/calls/hosts.ts';
-import type { LateStartCause } from '../../../../src/state/runs/records.ts';
+import type { LateStartCause, UnplacedWork } from '../../../../src/state/runs/records.ts';
+import { findPlannedWait } from '../../../../src/state/runs/timing/held-work.ts';
+import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { describeHold } from '../wait-reasons.ts';
 import type { FactKind, Situation } from './situation.ts';
 
@@ -94,3 +96,23 @@ export const waitTexts: Readonly<Record<LateStartCause, WaitText>> = {
     past: () => 'the servers started it late, after an outage or under high load',
   },
 };
+
+/** Says what an attempt is waiting for. */
+export function describeWait(
+  work: UnplacedWork,
+  situation: Situation,
+): { readonly kind: FactKind; readonly text: string } {
+  const until = new LocalTimes(situation.times.zone, situation.nowMs).at(work.dueAtMs);
+  switch (findPlannedWait(work, situation.nowMs)) {
+    case 'hours':
+      return { kind: 'period', text: `waiting for the hours of the job, which open at ${until}` };
+    case 'spread':
+      return { kind: 'limit', text: `the nodes were held back together, and this one has its turn at ${until}` };
+    case 'turn':
+      return { kind: 'overlap', text: 'waiting for an earlier run, which was caught up with this one' };
+    case null: {
+      const { kind, present } = waitTexts[work.waits?.for ?? 'nodes'];
+      return { kind, text: present(situation) };
+    }
+  }
+}

@@ -131,7 +131,9 @@ function delayOf(reads: DelayReads, delayed: DelayedJob, period: DelayPeriod, ma
   const paused = notes.at(-1);
   if (paused !== undefined) return describeNote(paused);
   if (job.disabled) return `${subject} ${is} disabled`;
-  if (reads.waitingWork(name).length > 0) return `${subject} ${is} still waiting to start`;
+  const waiting = reads.waitingWork(name);
+  if (waiting.some(({ awaits }) => awaits === 'hours')) return `${subject} ${is} waiting for its hours`;
+  if (waiting.length > 0) return `${subject} ${is} still waiting to start`;
   return maxParents === 0 ? '' : delayOfParents(reads, job, period, maxParents - 1);
 }
 

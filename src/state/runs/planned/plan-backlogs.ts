@@ -2,8 +2,10 @@ import type { TimeSliced } from '../../../common/time-slices.ts';
 import type { JobName } from '../../../common/units.ts';
 import { type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { TableReader } from '../../machine/overlay.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { keyOfRun, type UnplacedWork } from '../records.ts';
+import { firstAllowedMs, openingsOf, type ZoneRules } from '../timing/may-start.ts';
 import { allUndoneTotals, undoneTotalsOf } from '../unrepeated/undone-plans.ts';
 import { firstKeys, hasJob } from './find-plan.ts';
 import { countPlansUntil, countSleepers, firstPlanDueMs } from './plan-counts.ts';
@@ -17,7 +19,7 @@ export interface PlanBacklog {
   /** Number of runs that are due or wait for a retry, and of those that are not done. */
   readonly waiting: number;
   readonly notDone: number;
-  /** Since when one of them could have started. Null if none could, for example because a pause holds them. */
+  /** Since when one of them could have started. Null if none could, for example because a pause or the hours hold them. */
   readonly dueSinceMs: WallMs | null;
 }
 
@@ -29,7 +31,8 @@ const JOBS_PER_SLICE = 20;
 
 /** Returns the backlog of each job that has one. `work`: the waiting attempts of all open runs. */
 export function* readPlanBacklogs(
-  reads: Reads,
+  reads: Reads & Pick<StateReads, 'job'>,
+  zones: ZoneRules,
   work: readonly UnplacedWork[],
   nowMs: WallMs,
 ): TimeSliced<ReadonlyMap<JobName, PlanBacklog>> {
@@ -45,7 +48,9 @@ export function* readPlanBacklogs(
     const times = [...(open.get(job)?.values() ?? [])];
     const waiting = times.length + countSleepers(reads, job) + (yield* countPlansUntil(reads, jobId, nowMs));
     const firstMs = times.reduce((first, atMs) => Math.min(first, atMs), firstPlanDueMs(reads, jobId));
-    const sinceMs = Math.max(firstMs, heldUntilMs(reads, { jobId }));
+    const freeMs = Math.max(firstMs, heldUntilMs(reads, { jobId }));
+    const stored = freeMs <= nowMs ? reads.job(job) : undefined;
+    const sinceMs = stored === undefined ? freeMs : firstAllowedMs(openingsOf(zones, stored), freeMs);
     backlogs.set(job, {
       waiting,
       notDone: undoneTotalsOf(reads, job).runs,
@@ -62,13 +67,13 @@ function* readOpenPlans(
   work: readonly UnplacedWork[],
 ): TimeSliced<ReadonlyMap<JobName, ReadonlyMap<Stamp, number>>> {
   const open = new Map<JobName, Map<Stamp, number>>();
-  for (const [at, { job, runStamp, reason, scheduledAtMs, dueAtMs }] of work
+  for (const [at, { job, runStamp, reason, scheduledAtMs, dueAtMs, heldUntilMs }] of work
     .filter(({ cause }) => cause === 'manual')
     .entries()) {
     if (at % RUNS_PER_SLICE === RUNS_PER_SLICE - 1) yield;
     if (!isPlanned(reads.get('runs', keyOfRun(job, runStamp)))) continue;
     const times = open.get(job) ?? new Map<Stamp, number>();
-    times.set(runStamp, isFirstAttempt(reason) ? scheduledAtMs : dueAtMs);
+    times.set(runStamp, isFirstAttempt(reason) ? (heldUntilMs ?? scheduledAtMs) : dueAtMs);
     open.set(job, times);
   }
   return open;

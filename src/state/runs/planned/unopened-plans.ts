@@ -1,8 +1,10 @@
 import { mapInSlices, type TimeSliced } from '../../../common/time-slices.ts';
 import type { JobName, WallMs } from '../../../common/units.ts';
 import type { TableReader } from '../../machine/overlay.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
+import { firstAllowedMs, openingsOf, type ZoneRules } from '../timing/may-start.ts';
 import { hasJob } from './find-plan.ts';
 import { countPlansUntil, countSleepers } from './plan-counts.ts';
 import { countUpcoming, jobsWithSleepers, sleepingAttempts } from './plan-lists.ts';
@@ -21,11 +23,14 @@ export interface Backlog {
   readonly firstDueMs: WallMs;
   /** An attempt that waits for this too. Undefined if none is opened until a node has room for it. */
   readonly like: UnplacedWork | undefined;
+  /** Set if they are due, but the hours of the job are closed. */
+  readonly awaitsHours?: true;
 }
 
 /** Counts these runs without reading them, apart from those that a pause holds. `open`: the waiting attempts of all jobs, by due time. */
 export function* readBacklog(
-  reads: Reads,
+  reads: Reads & Pick<StateReads, 'job'>,
+  zones: ZoneRules,
   open: readonly UnplacedWork[],
   nowMs: WallMs,
 ): TimeSliced<readonly Backlog[]> {
@@ -42,7 +47,9 @@ export function* readBacklog(
     if (!isHeld && hasJob(reads, first)) {
       const like = open.findLast((work) => work.job === job && work.waits !== null);
       const runs = yield* countPlansUntil(reads, plan.jobId, nowMs);
-      backlog.push({ job, like, firstDueMs: scheduledAtMs, runs });
+      const stored = reads.job(job);
+      const isClosed = stored !== undefined && firstAllowedMs(openingsOf(zones, stored), nowMs) > nowMs;
+      backlog.push({ job, like, firstDueMs: scheduledAtMs, runs, ...(isClosed && { awaitsHours: true }) });
     }
     yield;
   }

@@ -164,6 +164,9 @@ export const leavesOutNodes = (reason: Reason | undefined): boolean =>
   reason?.code === 'disabled_during_run' ||
   reason?.code === 'hours_ended_during_run';
 
+export const isCutShortByHours = (reason: Reason | undefined): reason is Reason =>
+  reason?.code === 'not_retried' || reason?.code === 'hours_ended_during_run';
+
 /** Whether the reason belongs to a run that has started, and adds something to its result. */
 export const explainsResult = (reason: Reason | undefined): boolean =>
   reason?.code === 'nodes_long_away' ||

@@ -17,6 +17,12 @@ export const releasedMsOf = (of: { readonly scheduledAtMs: WallMs; readonly held
 export const awaitsItsTime = ({ awaits, dueAtMs }: UnplacedWork, nowMs: WallMs): boolean =>
   (awaits === 'hours' || awaits === 'spread') && dueAtMs > nowMs;
 
+/** Returns what the work waits for by design, and not because something is full or away. Null if there is no such thing. */
+export function findPlannedWait(work: UnplacedWork, nowMs: WallMs): 'hours' | 'spread' | 'turn' | null {
+  if (work.waits?.isTurn === true) return 'turn';
+  return work.awaits !== 'node' && awaitsItsTime(work, nowMs) ? (work.awaits ?? null) : null;
+}
+
 export function withoutHold(work: UnplacedWork): UnplacedWork {
   if (work.awaits === undefined) return work;
   const { awaits: _, ...released } = work;

@@ -16,6 +16,7 @@ import { findPeriodReason } from './period.ts';
  */
 
 export type ZoneRules = Parameters<typeof zoneOfJob>[0];
+export const inUtc: ZoneRules = { defaultTimezone: () => 'UTC', offsetSeconds: () => 0 };
 type TimedJob = Pick<JobRecord, 'schedule' | 'timezone' | 'hours'>;
 
 /** Null if the job may start at any time. */
@@ -55,7 +56,9 @@ export type Prediction =
 export function predictStart(outlook: Outlook, origin: OriginType, atMs: WallMs, ignoresPauses = false): Prediction {
   const { job, openings } = outlook;
   const rules = timeRules[origin];
-  if (job.disabled || (rules.period !== 'ignored' && findPeriodReason(job, atMs) !== null)) return { type: 'never' };
+  // A delivery that has waited was accepted within the period.
+  const isDated = rules.period !== 'ignored' && origin !== 'held_delivery';
+  if (job.disabled || (isDated && findPeriodReason(job, atMs) !== null)) return { type: 'never' };
   if (rules.pause === 'applies' && !ignoresPauses && atMs < outlook.pausedUntilMs) return { type: 'paused' };
   const freeMs = rules.pause === 'if_held' ? Math.max(atMs, outlook.heldUntilMs) : atMs;
   return { type: 'starts', atMs: firstAllowedMs(rules.hours === 'ignored' ? null : openings, freeMs) };

@@ -1,3 +1,4 @@
+import { inUtc } from '../../../../../src/state/runs/timing/may-start.ts';
 import { describe, expect, it } from 'vitest';
 import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { readVersion } from '../../../../../src/state/jobs/job-changes.ts';
@@ -94,7 +95,7 @@ describe('a pause that holds planned runs', () => {
     expect([world.put('a', '1m')[0], world.put('b', '2m')[0]]).toEqual([200, 200]);
     world.pass(HOUR_MS);
     const { reader, nowMs } = world.state;
-    const backlogs = readPlanBacklogs(reader, reader.list('work'), nowMs).next().value;
+    const backlogs = readPlanBacklogs(reader, inUtc, reader.list('work'), nowMs).next().value;
     expect(backlogs).toEqual(new Map([['remind', { waiting: 3, notDone: 0, dueSinceMs: null }]]));
     expect([world.called, unstartedRuns([], reader.list('work'), nowMs)]).toEqual([[], []]);
     world.ask('DELETE', `/v1/schedule-pauses/${id}`);
