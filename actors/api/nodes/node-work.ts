@@ -19,7 +19,7 @@ import { unrepeatedParts } from '../../../src/state/runs/unrepeated/long-lists.t
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { firstUndonePlans, lastUndonePlans } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import { UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
-import { nodeStates } from '../jobs/nodes/node-groups.ts';
+import { nodeStates, nodeStateTitles } from '../jobs/nodes/node-groups.ts';
 import { workOnNode } from '../jobs/nodes/read-nodes.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
@@ -89,7 +89,7 @@ const workSchema = objectOf({
   ),
   results: optional({ ...listOf(lastResultSchema), description: 'How the listed jobs have last ended on this node.' }),
   states: optional({
-    ...listOf(objectOf({ job: text, state: oneOf(nodeStates) })),
+    ...listOf(objectOf({ job: text, state: oneOf(nodeStates), title: text })),
     description: "The state of their latest due work here, as in a job's table of nodes.",
   }),
 });
@@ -250,7 +250,7 @@ function* workJson(services: AgendaServices, found: Found): TimeSliced<Work> {
   for (const job of new Set(listed)) {
     results.push(...lastResultOn(services.state, jobName(job), member.name));
     const state = workOnNode(services, jobName(job), member.name, own.has(job));
-    if (state !== undefined) states.push({ job, state });
+    if (state !== undefined) states.push({ job, state, title: nodeStateTitles[state] });
     yield;
   }
   return { ...work, results, states };

@@ -49,7 +49,7 @@ export const nodeStates = [
 ] as const;
 export type NodeState = (typeof nodeStates)[number];
 
-const titles: Readonly<Record<NodeState, string>> = {
+export const nodeStateTitles: Readonly<Record<NodeState, string>> = {
   failed: 'Failed',
   away: 'Away',
   cordoned: 'Cordoned',
@@ -157,7 +157,7 @@ export function groupNodes(nodes: readonly JobNode[]): readonly NodeGroup[] {
     if (known !== undefined) known.nodes.push(node);
     else if (cause !== undefined)
       groups.set(key, { id: shortHash(key), state, title: titleOfCause(cause), nodes: [node] });
-    else groups.set(key, { id: state, state, title: titles[state], nodes: [node] });
+    else groups.set(key, { id: state, state, title: nodeStateTitles[state], nodes: [node] });
   }
   const sorted = [...groups.values()].sort(
     (a, b) => nodeStates.indexOf(a.state) - nodeStates.indexOf(b.state) || b.nodes.length - a.nodes.length,

@@ -1,5 +1,5 @@
 import { Link } from 'wouter';
-import type { Operations } from '../../../../dist/api-types.d.ts';
+import type { JobNode, Operations } from '../../../../dist/api-types.d.ts';
 import { Nothing } from '../../components/nothing.tsx';
 import { SearchField } from '../../components/search-field.tsx';
 import { State } from '../../components/state.tsx';
@@ -9,6 +9,7 @@ import { countText } from '../../format/formats.ts';
 import { definingJob, jobPath, runPath } from '../../format/job-state.ts';
 import { shownRun } from '../../format/shown-run.ts';
 import { minuteWords } from '../../format/time-of-day.ts';
+import { shownNodeStates } from '../jobs/job/nodes/use-nodes.ts';
 import { RerunButton, useAskedFor } from '../reruns/not-repeated.tsx';
 
 type Work = Operations['GET /v1/members/{node}/work']['answer'];
@@ -132,28 +133,25 @@ function Rerun({ job, work }: RowProps) {
   );
 }
 
+/** In these states, the last result says more, and leads to its run. The page already shows whether the node is available. */
+const statesOfResults: readonly JobNode['state'][] = ['failed', 'lost', 'slow', 'away', 'cordoned', 'new', 'fine'];
+
 function LastResult({ job, work }: RowProps) {
   const running = work.running.rows.find(isOf(job));
   const result = work.results?.find(isOf(job));
-  const state = work.states?.find(isOf(job))?.state;
-  const overdue = state === 'overdue' && <State state="late" label="Overdue" />;
+  const { state = 'new', title = '' } = work.states?.find(isOf(job)) ?? {};
+  const verdict = !statesOfResults.includes(state) && <State state={shownNodeStates[state]} label={title} />;
   if (running !== undefined)
     return (
       <Link href={runPath(running.job, running.execution)}>
-        {overdue || <State state="running" />}{' '}
+        {state === 'overdue' ? verdict : <State state="running" />}{' '}
         <span className="quiet">
           started <FromNow at={running.started_at} />
           {running.usual_ms !== undefined && `, usually ${roughly(running.usual_ms)}`}
         </span>
       </Link>
     );
-  if (overdue) return overdue;
-  if (state === 'missed' || state === 'blocked' || state === 'stopped' || state === 'paused')
-    return <State state={state} />;
-  if (state === 'unaccounted') return <State state="lost" label="Unaccounted" />;
-  if (state === 'partly_done') return <State state="unrepeated" label="Partly done" />;
-  if (state === 'dismissed') return <State state="skipped" label="Dismissed" />;
-  if (state === 'disabled' || state === 'skipped') return <State state={state} />;
+  if (verdict) return verdict;
   if (result === undefined) return null;
   const shown = shownRun(result);
   return (
