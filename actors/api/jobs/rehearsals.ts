@@ -17,7 +17,7 @@ import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { LocalTimes, startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
-import { warnOfInvalidPlans } from '../runs/plan-warnings.ts';
+import { countInvalidPlans } from '../runs/plan-warnings.ts';
 import { jsonOf } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -61,6 +61,7 @@ const rehearsalSchema = objectOf({
     description: 'Whether the job would run at least 10 times as often as now, and more than 100 times a day.',
   },
   effects: { ...listOf(text), description: 'The effects of the change, as sentences.' },
+  warnings: { ...listOf(text), description: 'Those of the effects that keep planned runs from starting.' },
 });
 
 /** Nothing is changed, so this also works without a leader. */
@@ -112,6 +113,7 @@ function* rehearseBoth(
   const anchorMs = stored?.schedule === job.schedule ? stored.anchorMs : nowMs();
   const before = stored === undefined ? null : yield* rehearseOne(services, stored, stored.anchorMs, durationsMs);
   const after = yield* rehearseOne(services, job, anchorMs, durationsMs);
+  const warnings = yield* countInvalidPlans(state, job);
   const poolSize = job.pool === null ? null : (state.get('pools', job.pool)?.size ?? null);
   return {
     job: job.name,
@@ -123,8 +125,9 @@ function* rehearseBoth(
     effects: [
       ...describeRehearsal({ before, after, job, poolSize }),
       ...transitionOf(services, stored, job, anchorMs),
-      ...warnOfInvalidPlans(state, job),
+      ...warnings,
     ],
+    warnings,
   };
 }
 

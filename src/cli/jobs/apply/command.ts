@@ -31,7 +31,7 @@ import {
   type SettingStep,
   withShortKeys,
 } from './plan.ts';
-import { rehearsePlan } from './rehearsals.ts';
+import { rehearsalWarnings, rehearsePlan } from './rehearsals.ts';
 import { refuseUnstorable } from './settings-checks.ts';
 import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-plan.ts';
 import { relevantJobs } from './stored-jobs.ts';
@@ -207,7 +207,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
       stored,
       withOffsets: relevant,
     });
-    report(aboutPruned + read.warnings + settings.notes + unsupported.notes + warnings, options, host);
+    const aboutWork = aboutPruned + rehearsalWarnings(rehearsals);
+    report(aboutWork + read.warnings + settings.notes + unsupported.notes + warnings, options, host);
     if (!dryRun && options.yes !== true) warnOfRunCounts(rehearsals, host);
     if (dryRun || !(yes || (await isConfirmed(plan, host)))) {
       if (json) host.output.out(`${planJson(plan, rehearsals, false, [])}\n`);

@@ -43,6 +43,8 @@ export interface Rehearsal {
   /** Sentences such as "1 → 3,600 runs a day". */
   readonly effects: readonly string[];
   readonly needsConfirmation: boolean;
+  /** Effects that keep planned runs from starting. */
+  readonly warnings?: readonly string[];
 }
 
 /** The effects of the planned changes, by job name. */

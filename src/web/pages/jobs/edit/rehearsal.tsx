@@ -28,7 +28,7 @@ export function Effects({ draft }: { readonly draft: Draft }) {
         <h2 id="effects">Effect on runs</h2>
       </div>
       {data.effects.map((effect, index) =>
-        index === 0 && data.needs_confirmation ? (
+        (index === 0 && data.needs_confirmation) || data.warnings.includes(effect) ? (
           <p key={effect} className="late state wraps">
             <Icon name="warning" />
             {capital(effect)}
