@@ -63,6 +63,7 @@ import { launchRoutes } from './runs/launches.ts';
 import { nightRoutes } from './runs/nights/routes.ts';
 import { plannedRunListRoutes } from './runs/planned-run-lists.ts';
 import { plannedRunRoutes } from './runs/planned-runs.ts';
+import { plannedWorkRoutes } from './runs/planned-work.ts';
 import { runReportRoutes } from './runs/report/routes.ts';
 import { runDetailRoutes } from './runs/run-details.ts';
 import { runRoutes } from './runs/runs.ts';
@@ -139,6 +140,7 @@ export const routes: readonly Route[] = [
   ...backfillRoutes,
   ...busyRoutes,
   ...plannedRunRoutes,
+  ...plannedWorkRoutes,
   ...plannedRunListRoutes,
   ...executionRoutes,
   ...stopRoutes,

@@ -27,6 +27,7 @@ import { findProblem, partKey } from '../../../src/state/problems/problem-reads.
 import { includesPlans, unrepeatedInProblem } from '../../../src/state/problems/unrepeated-work.ts';
 import { actionsOfListed, runActions } from '../../../src/state/runs/actions/actions.ts';
 import { explainSkip } from '../../../src/state/runs/explanations/reason-texts.ts';
+import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
@@ -252,6 +253,7 @@ export const unrepeatedSchema = named(
     expires_at: { ...time, description: 'When the run is no longer listed. In the year 9999 if it does not expire.' },
     run: optional({ ...text, description: 'Id of the latest run that has failed. It may no longer be stored.' }),
     key: optional({ ...text, description: 'The `Idempotency-Key` of the request, or the id of the planned run.' }),
+    planned: optional({ ...flag, description: 'Set if `key` is that of a planned run of this job.' }),
     params: optional(stringMap),
     nodes: optional({
       ...listOf(text),
@@ -287,6 +289,7 @@ export function unrepeatedJson(sources: DateSources, run: UnrepeatedRun): ValueO
     expires_at: timeOf(expiryOf(job, run)),
     run: run.runStamp === undefined || run.state === 'missed' ? undefined : runId(run.runStamp),
     key: run.follows === undefined ? run.purpose.key : undefined,
+    planned: planKeyOf(run) === undefined ? undefined : true,
     params:
       Object.keys(run.input?.params ?? {}).length > 0
         ? repeatedParams(sources, run.job, run.purpose, run.input?.params)

@@ -35,7 +35,7 @@ import type {
 import { failureJson, latenessMs, stateOf, usualDurations } from './execution-texts.ts';
 import { nextAttempts, shownAttempt } from './next-attempts.ts';
 import { inputJson } from './run-input.ts';
-import { runOf } from './run-members.ts';
+import { plannedKeyOf, runOf } from './run-members.ts';
 import type { HeldTimes } from './running.ts';
 import { waitCodeOf, waitReasonOf } from './wait-reasons.ts';
 
@@ -221,6 +221,7 @@ export function waitingJson(
     attempt: work.attempt,
     attempts: next?.attempts,
     run: runId(work.runStamp),
+    key: plannedKeyOf(services, work),
     node_name: work.node ?? undefined,
     reason: next?.text ?? waitReasonOf(services.state, work, services.nowMs()),
     waits_for: waitCodeOf(work, services.nowMs()),

@@ -20,7 +20,7 @@ import { recentProperties } from './execution-properties.ts';
 import { explained, noted } from './launch-schemas.ts';
 import { runListLimits } from './limits.ts';
 import { runInput } from './run-input.ts';
-import { runIdSchema, startedBy, trigger } from './run-schemas.ts';
+import { plannedKey, runIdSchema, startedBy, trigger } from './run-schemas.ts';
 import { waitCodes } from './wait-reasons.ts';
 
 const execution = {
@@ -39,6 +39,7 @@ const execution = {
   run: runIdSchema,
   trigger,
   started_by: startedBy,
+  key: plannedKey,
   late_end: optional({
     ...oneOf(['success', 'failed']),
     description: 'The result, if the node or the application reported it after another one had been recorded.',
@@ -105,6 +106,7 @@ export const waitingExecutionSchema = named(
       description: 'Number of attempts that the job allows. Only for a retry that is waiting.',
     }),
     run: optional({ ...runIdSchema, description: 'Id of the run. Omitted if the leader has not created the run yet.' }),
+    key: plannedKey,
     node_name: optional({
       ...text,
       description: 'Node that will run the job. Omitted if the node is only selected when the run starts.',

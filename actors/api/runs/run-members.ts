@@ -1,5 +1,7 @@
 import { wallMsOf, wallNs } from '../../../src/common/units.ts';
-import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
+import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
+import { findSleepingRun } from '../../../src/state/runs/planned/find-plan.ts';
+import { type ExecutionRecord, keyOfRun } from '../../../src/state/runs/records.ts';
 import { describeTrigger, runId, starterOf } from '../../../src/state/runs/runs.ts';
 import { LocalTimes, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import type { Services } from '../server/services.ts';
@@ -19,9 +21,21 @@ export function triggerOf({ state, rules }: TriggerSources, started: Started): s
   return describeTrigger({ cause, startedBy, scheduledAtMs, input }, timeOf);
 }
 
+/** Returns the key of the planned run whose work an attempt does. */
+export function plannedKeyOf(
+  { state }: Pick<Services, 'state'>,
+  { job, runStamp, cause }: Pick<Started, 'job' | 'runStamp' | 'cause'>,
+): string | undefined {
+  // Most attempts are scheduled, and their runs needn't be read.
+  if (cause === 'schedule' || cause === 'parent') return undefined;
+  const run = state.get('runs', keyOfRun(job, runStamp)) ?? findSleepingRun(state, runStamp);
+  return run && planKeyOf(run);
+}
+
 /** The ID of the run of an execution, and what started it. */
 export const runOf = (sources: TriggerSources, execution: ExecutionRecord) => ({
   run: runId(execution.runStamp),
   trigger: triggerOf(sources, execution),
   started_by: starterOf(execution),
+  key: plannedKeyOf(sources, execution),
 });

@@ -48,8 +48,10 @@ export function holdOf(state: Pick<StateReads, 'get'>, { waits }: UnplacedWork, 
 
 export const describeHold = ({ host }: HostHold): string => `${host}, which has asked for a pause (Retry-After)`;
 
+export const heldPlanReason = 'a pause holds the planned runs of the job';
+
 export function waitReasonOf(state: Pick<StateReads, 'get' | 'job'>, work: UnplacedWork, nowMs: WallMs): string {
-  if (work.isHeld) return 'a pause holds the planned runs of the job';
+  if (work.isHeld) return heldPlanReason;
   const hold = holdOf(state, work, nowMs);
   if (hold !== undefined) return `waiting for ${describeHold(hold)}`;
   const rate = work.waits?.for === 'pool' ? state.get('pools', state.job(work.job)?.pool ?? '')?.rate : undefined;

@@ -167,19 +167,12 @@ interface Upcoming {
 function itemJson(
   services: Pick<Services, 'state' | 'rules' | 'nowMs'>,
   job: JobRecord,
-  {
-    job: name,
-    atMs,
-    run,
-    repetition = null,
-    isPlanned = false,
-    isAfterPause,
-    ignoresPauses,
-  }: AgendaEntry['items'][number],
+  { job: name, atMs, run, repetition = null, planKey, isAfterPause, ignoresPauses }: AgendaEntry['items'][number],
   upcoming: Upcoming | null,
 ): ShownJob {
   const { rules } = services;
   const { schedule, timezone, parentJob, after, tags } = job;
+  const isPlanned = planKey !== undefined;
   const past = run && {
     execution: executionId(run.stamp, run.node),
     node: run.node,
@@ -201,6 +194,7 @@ function itemJson(
     parent_job: parentJob,
     after: after === null ? undefined : { jobs: after.jobs, when: after.when, on: after.on },
     tags: tags ?? {},
+    key: planKey,
     ...past,
     usual_ms: upcoming?.usualMs(name) ?? undefined,
     planned: isPlanned || undefined,

@@ -13,7 +13,7 @@ import { afterRules, awaitedEnds } from '../../../src/state/jobs/records.ts';
 import { repeatedBy } from '../reruns/repetitions.ts';
 import { perhapsExplained } from '../runs/launch-schemas.ts';
 import { nextAttempt } from '../runs/next-attempts.ts';
-import { startedBy, trigger } from '../runs/run-schemas.ts';
+import { plannedKey, startedBy, trigger } from '../runs/run-schemas.ts';
 import { agendaStates } from './agenda.ts';
 import { agendaLimits } from './limits.ts';
 
@@ -36,6 +36,7 @@ const job = objectOf({
   run: optional({ ...text, description: 'Id of a past run, if its attempts are stored.' }),
   trigger: optional(trigger),
   started_by: startedBy,
+  key: plannedKey,
   duration_ms: optional(count),
   next_attempt: optional(nextAttempt),
   repeated_by: optional(repeatedBy),

@@ -9,8 +9,8 @@ import { minutesOfRange } from '../../../src/state/runs/history/outcome-ranges.t
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { hasJob } from '../../../src/state/runs/planned/find-plan.ts';
-import { countUpcoming } from '../../../src/state/runs/planned/plan-lists.ts';
-import { firstPlannedTimes, readPlannedMinutes } from '../../../src/state/runs/planned/plan-minutes.ts';
+import { countUpcoming, type UpcomingRef, upcomingRefs } from '../../../src/state/runs/planned/plan-lists.ts';
+import { readPlannedMinutes } from '../../../src/state/runs/planned/plan-minutes.ts';
 import type { PlannedRecord } from '../../../src/state/runs/planned/planned-record.ts';
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
@@ -48,8 +48,8 @@ interface AgendaItem {
   readonly run: ExecutionRecord | null;
   /** The latest run that has repeated this one. */
   readonly repetition?: StoredRun | null;
-  /** Whether a user has planned this run, in addition to the schedule. */
-  readonly isPlanned?: boolean;
+  /** The key of an upcoming run that a user has planned, in addition to the schedule. */
+  readonly planKey?: string;
   /** Whether the run starts because a pause ends. */
   readonly isAfterPause?: true | undefined;
   /** See `ExpectedStart`. */
@@ -253,11 +253,17 @@ function* addPlansOf(
   for (const minute of minutes) {
     // A response only has the numbers of later entries.
     const limit = listed > agendaLimits.agendaJobs ? 0 : Math.min(query.jobsPerEntry, minute.runs);
-    const times = firstPlannedTimes(state, jobId, minute, limit);
-    for (const atMs of times) entries.add('upcoming', undefined, [job], { atMs, run: null, isPlanned: true });
-    entries.countUpcoming(minute.fromMs, minute.runs - times.length);
-    listed += times.length;
+    const plans = firstOf(upcomingRefs(state, job, minute.fromMs), minute.toMs, limit);
+    for (const { atMs, id } of plans) entries.add('upcoming', undefined, [job], { atMs, run: null, planKey: id });
+    entries.countUpcoming(minute.fromMs, minute.runs - plans.length);
+    listed += plans.length;
   }
+}
+
+function firstOf(refs: Iterable<UpcomingRef>, beforeMs: WallMs, limit: number): readonly UpcomingRef[] {
+  const first: UpcomingRef[] = [];
+  for (const ref of limit === 0 ? [] : refs) if (ref.atMs >= beforeMs || first.push(ref) === limit) break;
+  return first;
 }
 
 const isSelected = ({ name, owner }: ListedJob, query: AgendaQuery): boolean =>

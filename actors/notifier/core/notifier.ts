@@ -39,6 +39,7 @@ import type { NamedWebhook } from '../../../src/state/notifications/records.ts';
 import type { JobEvent, Recovery } from '../../../src/state/problems/job-events.ts';
 import { noEvidence } from '../../../src/state/problems/run-troubles.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
+import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { countSleepers } from '../../../src/state/runs/planned/plan-counts.ts';
 import type { ExecutionRecord, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
@@ -705,7 +706,9 @@ function describeInput(run: Run | undefined, reads: NotifierReads): readonly str
   const params = Object.entries(reads.paramsOf(run)).flatMap(([name, value]) =>
     value === '' ? [] : `${name}=${value}`,
   );
-  return [...params, ...(run.purpose.key === undefined ? [] : [`key ${run.purpose.key}`])];
+  const keys = run.purpose.key === undefined ? [] : [`key ${run.purpose.key}`];
+  // Messages shorten this list, and only the key identifies a planned run.
+  return planKeyOf(run) === undefined ? [...params, ...keys] : [...keys, ...params];
 }
 
 /**

@@ -157,6 +157,7 @@ export const changes: readonly Probe[] = [
   'PUT /v1/jobs/work/planned-runs/one?create {"at":"2h"}',
   'PUT /v1/jobs/work/planned-runs?create {"runs":[{"key":"two","at":"2h"},{"key":"three","at":"3h"}]}',
   'GET /v1/jobs/work/planned-runs/one',
+  'GET /v1/jobs/work/planned-runs/one/work',
   'DELETE /v1/jobs/work/planned-runs/one',
   'DELETE /v1/jobs/work/planned-runs?prefix=fails-too',
   'POST /v1/jobs/work/skip',

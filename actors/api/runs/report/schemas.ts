@@ -16,7 +16,7 @@ import { localTime } from '../../server/query.ts';
 import { cycleTimeProperties } from '../cycle-time.ts';
 import { endingSchema } from '../execution-texts.ts';
 import { perhapsExplained } from '../launch-schemas.ts';
-import { runResults, runStatuses, startedBy, trigger } from '../run-schemas.ts';
+import { plannedKey, runResults, runStatuses, startedBy, trigger } from '../run-schemas.ts';
 
 /** The parameters with which both routes select runs. */
 export const period = {
@@ -137,6 +137,7 @@ export const reportedRun = objectOf({
   run: optional({ ...text, description: 'Id of the run. Omitted if its attempts are no longer stored.' }),
   trigger: optional(trigger),
   started_by: startedBy,
+  key: plannedKey,
   node: optional({ ...text, description: 'The node of `execution`.' }),
   params: optional({ ...stringMap, description: 'The parameters of `execution`.' }),
   duration_ms: optional(count),

@@ -17,6 +17,7 @@ import { findProblemOfRun } from '../../../../src/notifications/reported-problem
 import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
 import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
+import { planKeyOf } from '../../../../src/state/runs/launch/purposes.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
 import { judgeJob } from '../../../../src/state/runs/verdict/judge.ts';
@@ -59,6 +60,7 @@ const runSchema = {
 const explanation = objectOf({
   job: text,
   at: time,
+  key: optional({ ...text, description: 'Set if the answer is about a planned run. Other keys may have its time.' }),
   timezone: { ...text, description: 'The texts show times in this time zone.' },
   answer: { ...text, description: 'The answer in one sentence.' },
   detail: { ...text, description: 'The reason in more detail. Empty if there is nothing to add.' },
@@ -159,6 +161,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
       job: name,
       at: timeOf(situation.atMs),
+      key: planKeyOf(situation.record ?? situation.unrepeated ?? {}),
       timezone: job.zone.name,
       answer: name === path.job ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
       detail: [

@@ -1,0 +1,73 @@
+import { executionId, type JobName, type Stamp } from '../../../src/common/units.ts';
+import { flag, named, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { isSameWork } from '../../../src/state/runs/launch/purposes.ts';
+import { isRunKey } from '../../../src/state/runs/launch/run-keys.ts';
+import { findPlan, waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
+import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
+import { hasBegun, type PlannedRecord, workOfPlan } from '../../../src/state/runs/planned/planned-record.ts';
+import { withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { runId } from '../../../src/state/runs/runs.ts';
+import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
+import { unrepeatedJson, unrepeatedSchema } from '../reruns/not-repeated.ts';
+import { refuse } from '../server/refusals.ts';
+import { route } from '../server/route.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
+import { heldPlanReason, waitReasonOf } from './wait-reasons.ts';
+
+const plannedWork = named(
+  'PlannedRunWork',
+  objectOf({
+    run: optional({ ...text, description: 'Id of its latest run, which may be a rerun. Omitted if it is not stored.' }),
+    execution: optional({ ...text, description: 'Id of the last stored attempt of `run`.' }),
+    repeating: { ...flag, description: 'Whether `run` is a rerun that has not ended.' },
+    waits: optional({ ...text, description: 'Why the run, or its next attempt, has not started, if that is known.' }),
+    not_repeated: optional({
+      ...unrepeatedSchema,
+      description: 'Set if its work is not done. It selects exactly this run for a rerun or a dismissal.',
+    }),
+  }),
+);
+
+/** Returns the rerun that is doing the work of a planned run. The record of the key only names it after its end. */
+function findOpenRerun(state: StateReads, job: JobName, planned: PlannedRecord): Stamp | undefined {
+  const work = workOfPlan(planned);
+  const open = new Set([...state.openExecutions(job), ...state.openWork(job)].map(({ runStamp }) => runStamp));
+  open.delete(planned.runStamp);
+  return [...open].find((runStamp) => {
+    const purpose = state.get('runs', keyOfRun(job, runStamp))?.purpose;
+    return purpose !== undefined && isSameWork(purpose, work);
+  });
+}
+
+const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
+  id: 'getPlannedRunWork',
+  summary: 'Find the latest run and attempt of a planned run, and its entry among the runs that are not done.',
+  access: 'viewer of the job',
+  answers: { 200: ['What is stored about the work of this key.', plannedWork] },
+  errors: ['job_not_found', 'planned_run_not_found'],
+  handle({ path }, services: Pick<Services, 'state' | 'rules' | 'nowMs'>) {
+    const { state, nowMs } = services;
+    const job = findJobOrInstance(services, path.job);
+    const planned =
+      (isRunKey(path.run) ? findPlan(state, job.name, path.run) : undefined) ?? refuse('planned_run_not_found');
+    const listed = findUnrepeated(state, job, workOfPlan(planned));
+    const rerun = listed && findOpenRerun(state, job.name, planned);
+    const ref = { job: job.name, runStamp: rerun ?? withLatestTry(services, planned).runStamp };
+    const stored = state.run(ref);
+    const last = stored?.executions.at(-1);
+    const [waiting] = stored?.result === null ? waitingAttemptsOfRun(state, ref) : [];
+    const isPlanned = planned.result === null && !hasBegun(planned);
+    const isHeld = isPlanned && state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
+    return {
+      run: stored && runId(ref.runStamp),
+      execution: last && executionId(last.stamp, last.node),
+      repeating: rerun !== undefined,
+      waits: isHeld ? heldPlanReason : waiting && waitReasonOf(state, waiting, nowMs()),
+      not_repeated: listed && unrepeatedJson(services, listed),
+    };
+  },
+});
+
+export const plannedWorkRoutes = [getPlannedWork];
