@@ -7,6 +7,7 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { executionPath, executionsOf, idOf, isRunning, reportHttpStatus } from '../runs/execution-requests.ts';
 import { readJobNodes } from '../runs/node-requests.ts';
+import { commandForKey, readAttemptOfKey } from '../runs/planned-key.ts';
 import { describeRest } from './missing-output.ts';
 import { followOutput } from './output-follower.ts';
 import { OutputPrinter } from './output-printer.ts';
@@ -15,6 +16,7 @@ import { printWholeOutput } from './whole-output.ts';
 interface LogsOptions extends ApiOptions {
   readonly follow?: true;
   readonly full?: true;
+  readonly key?: string;
 }
 
 export function addLogsCommand(parent: Command, host: CliHost): void {
@@ -23,6 +25,7 @@ export function addLogsCommand(parent: Command, host: CliHost): void {
       .command('logs <job> [attempt]')
       .description('Show the output of an attempt (default: the latest one or, on many nodes, a failed one)')
       .usage('<job> [attempt] [options]')
+      .option('--key <key>', 'Instead of an attempt: the latest attempt of the planned run with this key')
       .option('--full', 'If only the end of the output is stored, fetch all of it from its node')
       .option('-f, --follow', 'Show new output until the attempt ends. The exit code is 5 if it fails'),
   ).action((job: string, execution: string | undefined, options: LogsOptions) =>
@@ -32,14 +35,17 @@ export function addLogsCommand(parent: Command, host: CliHost): void {
 
 async function showOutput(
   job: string,
-  execution: string | undefined,
-  { api, json, follow, full }: LogsOptions,
+  given: string | undefined,
+  { api, json, follow, full, key }: LogsOptions,
   host: CliHost,
 ): Promise<void> {
   if (follow && json) throw new CliError('--follow and --json cannot be used together');
   if (full && (follow || json))
     throw new CliError(`--full and ${follow ? '--follow' : '--json'} cannot be used together`);
+  if (key !== undefined && given !== undefined)
+    throw new CliError("logs: --key selects the attempt, so it can't be combined with the ID of one");
   await withApi(api, host, async (client) => {
+    const execution = key === undefined ? given : await readAttemptOfKey(client, job, key);
     if (follow) {
       await followOutput(client, job, execution ?? null, host);
       return;
@@ -66,13 +72,16 @@ async function showOutput(
     printer.end();
     reportHttpStatus(found, host);
     if (isRunning(found)) {
-      host.output.error(`${visible(id)} is still running. To follow its output: carillon logs -f ${visible(job)}\n`);
+      host.output.error(`${visible(id)} is still running. To follow its output: ${followCommand(job, key)}\n`);
     } else if (output === '') host.output.error(`${visible(id)} has no output\n`);
     if (typeof found.dropped_bytes !== 'number') return;
     const missing = `The first ${found.dropped_bytes.toLocaleString('en')} bytes of the output are missing`;
     host.output.error(`${missing}, because it was too long. ${await describeRest(client, job, found)}\n`);
   });
 }
+
+const followCommand = (job: string, key: string | undefined): string =>
+  key === undefined ? `carillon logs -f ${visible(job)}` : commandForKey('logs -f', job, key);
 
 /** The replacement character of Unicode. In JSON, the output contains it in place of bytes that aren't valid UTF-8. */
 const replacementCharacter = '\ufffd';

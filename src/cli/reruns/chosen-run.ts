@@ -13,6 +13,8 @@ export const onlyOption = [
   'Only one run of --job that is not done: its ID, or its time as shown in the column DUE',
 ] as const;
 
+export const keyOption = ['--key <key>', 'Only the planned run of the job with this key'] as const;
+
 /** Returns the run that `--only` names. `filter`: query parameters of the list, including the job. */
 export async function readChosenRun(
   client: ApiClient,

@@ -6,14 +6,16 @@ import { wordOf } from '../crontabs/switch-steps.ts';
 import { type ApiOptions, addApiOptions, answersYes } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
+import { readUndoneKey } from '../runs/planned-key.ts';
 import { listedUnrepeated, type Unrepeated, unrepeatedTable } from '../runs/unrepeated.ts';
 import { shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
-import { onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
+import { keyOption, onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
 
 interface DismissOptions extends ApiOptions {
   readonly job?: string;
   readonly only?: string;
+  readonly key?: string;
   readonly owner?: string;
   readonly problem?: string;
   readonly earlier?: true;
@@ -30,6 +32,7 @@ export function addDismissCommand(jobs: Command, host: CliHost): void {
     .summary('Dismiss work that is not done')
     .option('--job <name>', 'Only the runs of this job')
     .option(...onlyOption)
+    .option(...keyOption)
     .option('--owner <owner>', 'Only the runs of jobs of this owner')
     .option('--problem <id>', 'Only the runs of this problem')
     .option('--earlier', 'Only runs from before a success of their job')
@@ -38,11 +41,26 @@ export function addDismissCommand(jobs: Command, host: CliHost): void {
   addApiOptions(dismiss).action((options: DismissOptions) => dismissRuns(options, host));
 }
 
-// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
-async function dismissRuns(
-  { job, only, owner, problem, earlier, withBlocked, yes, json, api }: DismissOptions,
+/** Returns the run that `--key` or `--only` names. Null without these options. */
+async function readChosen(
+  { job, only, key, owner, problem, earlier, api }: DismissOptions,
+  filter: Readonly<Record<string, string>>,
   host: CliHost,
-): Promise<void> {
+): Promise<Unrepeated | null> {
+  if (key === undefined) {
+    if (only === undefined) return null;
+    if (job === undefined) throw new CliError('jobs dismiss: --only requires --job');
+    return withApi(api, host, (client) => readChosenRun(client, filter, only));
+  }
+  if (job === undefined) throw new CliError('jobs dismiss: --key requires --job');
+  if ((only ?? owner ?? problem ?? earlier) !== undefined)
+    throw new CliError("jobs dismiss: --key can't be combined with --only, --owner, --problem or --earlier");
+  return withApi(api, host, (client) => readUndoneKey(client, job, key, 'dismiss'));
+}
+
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
+async function dismissRuns(options: DismissOptions, host: CliHost): Promise<void> {
+  const { job, only, owner, problem, earlier, withBlocked, yes, json, api } = options;
   const about = 'the runs';
   const filter = {
     ...(job && { job }),
@@ -53,8 +71,7 @@ async function dismissRuns(
   // An empty variable in a script must not select all jobs.
   if ([job, only, owner, problem].includes(''))
     throw new CliError('jobs dismiss: --job, --only, --owner and --problem must not be empty');
-  if (only !== undefined && job === undefined) throw new CliError('jobs dismiss: --only requires --job');
-  const chosen = only === undefined ? null : await withApi(api, host, (client) => readChosenRun(client, filter, only));
+  const chosen = await readChosen(options, filter, host);
   const query = new URLSearchParams({ limit: String(listedUnrepeated), ...filter });
   const list = { method: 'GET', path: `v1/not-repeated-runs?${query}`, about } as const;
   const { runs, total } =

@@ -40,13 +40,14 @@ export function addRepeatOptions(rerun: Command): void {
 export const repeatsOneRun = ({ again, failedNodes, param, follow }: RepeatOptions): boolean =>
   (again ?? failedNodes ?? param ?? follow) !== undefined;
 
-/** All other options of `rerun` are refused, because ignoring a selection would repeat more than the user wants. */
-const supportedOptions: ReadonlySet<string> = new Set(
-  [
-    ['--again', '--failed-nodes', '--param', '--job', '--run', '--wait', '--follow'],
-    ['--json', '--yes', '--api', '--cluster', '--ca-file'],
-  ].flat(),
-);
+const generalOptions = ['--job', '--json', '--yes', '--api', '--cluster', '--ca-file'];
+
+/** Refuses the options that one form of `rerun` doesn't support. Ignoring a selection would repeat more than the user wants. */
+export function refuseOtherOptions(command: Command, form: string, supported: readonly string[]): void {
+  const given = command.options.filter((option) => command.getOptionValue(option.attributeName()) !== undefined);
+  const other = given.find(({ long = '' }) => !supported.includes(long) && !generalOptions.includes(long));
+  if (other !== undefined) throw new CliError(`rerun: ${form} can't be combined with ${other.long}`);
+}
 
 function checkUsage(command: Command, jobs: readonly string[], options: RepeatOptions): void {
   if (options.again === undefined && options.param !== undefined) throw new CliError('rerun: --param requires --again');
@@ -55,9 +56,7 @@ function checkUsage(command: Command, jobs: readonly string[], options: RepeatOp
   if (options.again !== undefined && options.failedNodes)
     throw new CliError("rerun: --again can't be combined with --failed-nodes");
   const form = options.failedNodes ? '--failed-nodes' : '--again';
-  const given = command.options.filter((option) => command.getOptionValue(option.attributeName()) !== undefined);
-  const other = given.find(({ long = '' }) => !supportedOptions.has(long));
-  if (other !== undefined) throw new CliError(`rerun: ${form} can't be combined with ${other.long}`);
+  refuseOtherOptions(command, form, ['--again', '--failed-nodes', '--param', '--run', '--wait', '--follow']);
   if (typeof options.run === 'string')
     throw new CliError(`rerun: with ${form}, --run accepts no value, but got "${visible(options.run)}"`);
   if (new Set(jobs).size !== 1 || jobs.includes('')) throw new CliError(`rerun: ${form} requires the name of one job`);

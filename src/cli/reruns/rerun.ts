@@ -8,13 +8,15 @@ import { addApiOptions, addSelectorOptions, type SelectorOptions, selectorOf } f
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { dueTimeOf } from '../runs/due-time.ts';
 import { jobPath, shownReason } from '../runs/execution-requests.ts';
+import { readUndoneKey } from '../runs/planned-key.ts';
 import { singleRows } from '../show/groups.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { remainingText } from '../show/words.ts';
-import { onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
+import { keyOption, onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
 import { dateHelp } from './done.ts';
 import { awaitRerun, type Rerun, readRerun, rerunPath } from './progress.ts';
-import { addRepeatOptions, type RepeatOptions, repeatRun, repeatsOneRun } from './repeat-run.ts';
+import { addRepeatOptions, type RepeatOptions, refuseOtherOptions, repeatRun, repeatsOneRun } from './repeat-run.ts';
+import { readRetryHints, retryNow } from './retry-now.ts';
 import { showPlan } from './show-plan.ts';
 
 interface RerunOptions extends RepeatOptions, SelectorOptions {
@@ -27,6 +29,8 @@ interface RerunOptions extends RepeatOptions, SelectorOptions {
   readonly problem?: string;
   readonly latest?: true;
   readonly only?: string;
+  readonly key?: string;
+  readonly retrying?: true;
   readonly for?: string;
   readonly atOnce?: string;
   readonly stop?: true;
@@ -50,6 +54,8 @@ export function addRerunCommand(parent: Command, host: CliHost): void {
     .option('--latest', 'With --not-done or --problem: only the latest run of each job')
     .option('--job <name>', 'Only this job; can be repeated', (name, names: readonly string[] = []) => [...names, name])
     .option(...onlyOption)
+    .option(...keyOption)
+    .option('--retrying', "Start the retries of the job's planned runs now, instead of at their times")
     .option(
       '--for <date>',
       `With --job: repeat its step of this date, even a successful one, and all later steps. ${dateHelp}`,
@@ -74,7 +80,15 @@ export function addRerunCommand(parent: Command, host: CliHost): void {
     .option('--stop', 'Start no further runs of the rerun; running ones continue');
   addRepeatOptions(rerun);
   addApiOptions(addSelectorOptions(rerun)).action((argument: string | undefined, options: RerunOptions) => {
-    if (repeatsOneRun(options)) return repeatRun(rerun, [argument ?? [], options.job ?? []].flat(), options, host);
+    const jobs = [argument ?? [], options.job ?? []].flat();
+    if (options.retrying) return retryNow(rerun, jobs, options, host);
+    if (repeatsOneRun(options)) return repeatRun(rerun, jobs, options, host);
+    if (options.key !== undefined) {
+      refuseOtherOptions(rerun, '--key', ['--key', '--run', '--wait', '--not-done']);
+      if (new Set(jobs).size !== 1 || jobs.includes(''))
+        throw new CliError('rerun: --key requires the name of one job');
+      return withApi(options.api, host, (client) => planOrRun(client, { ...options, job: jobs.slice(0, 1) }, host));
+    }
     // `--stop` only takes the number of a rerun, because a rerun can contain other jobs too.
     const namesJob = argument !== undefined && !/^\d*$/.test(argument) && options.stop === undefined;
     return namesJob ? runRerun(undefined, withJob(options, argument), host) : runRerun(argument, options, host);
@@ -105,6 +119,8 @@ type Step = Answer<'GET /v1/reruns/{rerun}'>['steps'][number];
 
 async function readSelection(client: ApiClient, options: RerunOptions): Promise<object> {
   const { from, to, state, skipRecovered, only } = options;
+  if (options.key !== undefined)
+    return selectionOf(await readUndoneKey(client, options.job?.[0] ?? '', options.key, 'repeat'));
   if (options.for !== undefined) {
     const [job = '', ...others] = options.job ?? [];
     if (
@@ -161,7 +177,8 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   const id = textOf(plan, 'id');
   const unplanned = options.job?.filter((name) => steps.every(({ job }) => job !== name)) ?? [];
   await warnOfUnknownJobs(client, unplanned, host);
-  if (steps.length === 0) host.output.error('There is nothing to repeat\n');
+  if (steps.length === 0)
+    host.output.error(`There is nothing to repeat\n${await readRetryHints(client, unplanned)}`);
   else if (run === undefined) {
     const count = (plan.further_runs ?? []).reduce((sum, further) => sum + further.runs, steps.length);
     const runs = count === 1 ? 'this run' : `these ${count} runs`;

@@ -1,6 +1,8 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { describePhase } from '../../common/plan-words.ts';
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { planStates } from '../../state/runs/planned/plan-state.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
 import { eachAtOnce } from '../client/each-at-once.ts';
@@ -36,7 +38,7 @@ export async function planRun(
 /** Servers before release 0.12 don't count them. */
 export async function countPlannedRuns(client: ApiClient, name: string) {
   const answer = await client.send({ method: 'GET', path: jobPath(name, '/planned-counts'), about: 'planned runs' });
-  return answer.status === 200 ? objectIn(answer) : { waiting: 0, later: 0, held: false };
+  return answer.status === 200 ? objectIn(answer) : { waiting: 0, later: 0, retrying: 0, held: false };
 }
 
 /** Returns a sentence about the planned runs of a job, if it has any. */
@@ -53,7 +55,16 @@ interface PlannedOptions extends ApiOptions {
   readonly cancelAll?: true;
   readonly yes?: true;
   readonly prefix?: string;
+  readonly phase?: string;
 }
+
+/** With one of these, the list is sorted by key, and also has the runs that have started. */
+type Filter = Pick<PlannedOptions, 'prefix' | 'phase'>;
+
+const queryOf = ({ prefix, phase }: Filter) => ({
+  ...(prefix !== undefined && { prefix }),
+  ...(phase !== undefined && { phase }),
+});
 
 const columns: readonly Column[] = ['ID', 'JOB', 'AT', 'PARAMETERS', 'BY', 'NOT RUN BECAUSE'];
 
@@ -63,6 +74,7 @@ export function addPlannedCommand(jobs: Command, host: CliHost): void {
     .description('List runs that are planned for a later time, or cancel them')
     .usage('[name] [options]')
     .option('--prefix <text>', 'List the runs of the job whose ids begin with this text, whatever their state is')
+    .addOption(new Option('--phase <phase>', 'List the runs of the job in this phase').choices([...planStates, 'all']))
     .option('--cancel <id>', 'Cancel this run of the job')
     .option('--cancel-all', 'Cancel all runs of the job that have not started')
     .option('--yes', 'With --cancel-all: cancel the runs without asking for confirmation');
@@ -82,10 +94,11 @@ async function cancelAll(name: string | undefined, options: PlannedOptions, host
   const { api, json, cancel, prefix, yes } = options;
   if (name === undefined) throw new CliError('--cancel-all requires the name of the job');
   if ((cancel ?? prefix) !== undefined) throw new CliError("--cancel-all can't be combined with --cancel or --prefix");
+  if (options.phase !== undefined) throw new CliError("--cancel-all can't be combined with --phase");
   if (!yes && host.terminal.ask === null)
     throw new CliError("can't ask for confirmation without a terminal: use --yes to cancel the runs");
   await withApi(api, host, async (client) => {
-    const listed = await readAll(client, name, undefined);
+    const listed = await readAll(client, name, {});
     const runs = listed.filter(({ state }) => state === 'planned');
     const question = `Cancel ${quantity(runs.length, 'planned run')} of ${visible(name)}?`;
     if (runs.length > 0 && !yes && !(await answersYes(question, host))) return;
@@ -104,15 +117,16 @@ async function cancelAll(name: string | undefined, options: PlannedOptions, host
 }
 
 async function listOrCancel(name: string | undefined, options: PlannedOptions, host: CliHost): Promise<void> {
-  const { api, json, cancel, prefix } = options;
-  if (cancel !== undefined && prefix !== undefined)
-    throw new CliError("--cancel takes one id, so it can't be combined with --prefix");
-  if ((cancel ?? prefix) !== undefined && name === undefined)
-    throw new CliError(`${cancel === undefined ? '--prefix' : '--cancel'} requires the name of the job`);
+  const { api, json, cancel } = options;
+  const [filter] = Object.keys(queryOf(options));
+  if (cancel !== undefined && filter !== undefined)
+    throw new CliError(`--cancel takes one id, so it can't be combined with --${filter}`);
+  if ((cancel ?? filter) !== undefined && name === undefined)
+    throw new CliError(`--${filter ?? 'cancel'} requires the name of the job`);
   await withApi(api, host, async (client) => {
     if (cancel === undefined || name === undefined) {
-      if (json) host.output.out(`${JSON.stringify(await readAll(client, name, prefix))}\n`);
-      else await showFirstPage(client, name, prefix, host);
+      if (json) host.output.out(`${JSON.stringify(await readAll(client, name, options))}\n`);
+      else await showFirstPage(client, name, options, host);
       return;
     }
     const answer = await client.ask(cancellationOf(name, cancel));
@@ -130,12 +144,12 @@ async function readPage(client: ApiClient, name: string | undefined, query: Read
   return { runs: objectsIn(answer), total: answer.total };
 }
 
-async function readAll(client: ApiClient, name: string | undefined, prefix: string | undefined) {
+async function readAll(client: ApiClient, name: string | undefined, filter: Filter) {
   const all: Listed<'GET /v1/planned-runs'>[] = [];
   let after: string | undefined;
   do {
     const { runs } = await readPage(client, name, {
-      ...(prefix !== undefined && { prefix }),
+      ...queryOf(filter),
       ...(after !== undefined && { after }),
     });
     all.push(...runs);
@@ -149,23 +163,27 @@ const ROWS_PER_PAGE = 200;
 async function showFirstPage(
   client: ApiClient,
   name: string | undefined,
-  prefix: string | undefined,
+  filter: Filter,
   host: CliHost,
 ): Promise<void> {
   const { runs, total } = await readPage(client, name, {
     _end: String(ROWS_PER_PAGE + 1),
-    ...(prefix !== undefined && { prefix }),
+    ...queryOf(filter),
   });
+  const isFiltered = (filter.prefix ?? filter.phase) !== undefined;
   const time = await timeFormatFor(client, name);
-  const stateOf = ({ state, result }: (typeof runs)[number]) =>
-    prefix === undefined ? [] : [state === 'started' ? (result ?? state) : state];
+  const stateOf = (run: (typeof runs)[number]) =>
+    // Servers before release 0.13 report no phase.
+    isFiltered
+      ? [run.last_error ?? '', textOf(run, 'phase') === '' ? (run.result ?? run.state) : describePhase(run)]
+      : [];
   const rows = runs.slice(0, ROWS_PER_PAGE).map((run) => [...rowOf(run, time), ...stateOf(run)]);
-  host.output.out(renderTable(prefix === undefined ? columns : [...columns, 'STATE'], rows, painter(host)));
+  host.output.out(renderTable(isFiltered ? [...columns, 'LAST ERROR', 'STATE'] : columns, rows, painter(host)));
   const notes = [
     runs.length > ROWS_PER_PAGE &&
-      `These are the first ${ROWS_PER_PAGE}${prefix === undefined ? ` of ${total}` : ''}. To find some, use --prefix. To get all, use --json`,
+      `These are the first ${ROWS_PER_PAGE}${isFiltered ? '' : ` of ${total}`}. To find some, use --prefix. To get all, use --json`,
     ...(name === undefined ? [] : await readPlanLines(client, name)),
-    prefix === undefined &&
+    !isFiltered &&
       runs.some(({ state }) => state === 'not_run') &&
       'Only the latest runs that could not start are shown. For all of them: carillon rerun --not-done',
   ];

@@ -2,14 +2,15 @@ import type { Command } from 'commander';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { objectIn, objectsOf } from '../client/api-client.ts';
+import { objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import { readUndeliveredText } from '../notifications/recipient-texts.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
-import type { CliHost } from '../program/types.ts';
+import { CliError, type CliHost } from '../program/types.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { timesIn } from '../show/time-zone.ts';
 import { jobPath } from './execution-requests.ts';
+import { commandForKey, explainKey, readPlannedRun } from './planned-key.ts';
 import { readPlanLines } from './planned-runs.ts';
 import { readUnrepeatedText } from './unrepeated.ts';
 
@@ -20,12 +21,22 @@ export function addWhyCommand(program: Command, host: CliHost): void {
     .command('why <job> [time]')
     .description("Explain why a job ran or didn't run at a certain time, by default its latest due time")
     .usage('<job> [time] [options]')
+    .option('--key <key>', 'Instead of a time: explain the planned run with this key')
     .addHelpText(
       'after',
       "\nTimes: a full time such as 2026-12-24T03:00:00Z or, in the job's time zone, 03:00,\n'yesterday 03:00' or '2026-12-24 03:00'",
     );
-  addApiOptions(why).action((job: string, time: string | undefined, options: ApiOptions) =>
-    explain(job, time, options, host),
+  addApiOptions(why).action(
+    (job: string, time: string | undefined, options: ApiOptions & { readonly key?: string }) => {
+      const { key, api, json } = options;
+      if (key === undefined) return explain(job, time, options, host);
+      if (time !== undefined) throw new CliError("why: --key selects one run, so it can't be combined with a time");
+      return withApi(api, host, async (client) => {
+        const answer = await readPlannedRun(client, job, key);
+        if (json) host.output.out(`${answer.text}\n`);
+        else await explainKey(client, objectIn(answer), host);
+      });
+    },
   );
 }
 
@@ -38,6 +49,10 @@ async function explain(job: string, time: string | undefined, options: ApiOption
     const sentences = [textOf(explanation, 'answer'), textOf(explanation, 'detail')].filter((text) => text !== '');
     host.output.out(`${asked}\n${sentences.map((text) => `${visible(text)}.`).join('\n')}\n\n`);
     host.output.out(renderTable(columns, objectsOf(explanation, 'facts').map(factRow), painter(host)));
+    if (explanation.key !== undefined)
+      host.output.out(
+        `\nThis is about one planned run, and other keys may have the same time. For its details: ${commandForKey('why', job, explanation.key)}\n`,
+      );
     if (time === undefined || explanation.not_repeated !== undefined)
       host.output.out(await readUnrepeatedText(client, { job }, timesIn(textOf(explanation, 'timezone')), host));
     host.output.out(await readUndeliveredText(client, job));
