@@ -26,7 +26,7 @@ describe('planned runs that share their time, and have failed', needsBrowser, ()
   async function askWhy(page: Page, key: string): Promise<void> {
     await page.getByRole('button', { name: '2 runs not done' }).click();
     await page.getByRole('link', { name: new RegExp(`^Why.*${key}$`) }).click();
-    await page.getByRole('region', { name: 'Answer' }).waitFor();
+    await page.getByRole('region', { name: 'Planned run', exact: true }).waitFor();
   }
 
   async function rerun(page: Page, key: string): Promise<void> {
@@ -36,7 +36,7 @@ describe('planned runs that share their time, and have failed', needsBrowser, ()
     await dialog.getByRole('button', { name: 'Start' }).click();
   }
 
-  it.each(keys)('Dismiss on the page Why only acts on the run from whose row it was opened: %s', async (key) => {
+  it.each(keys)('Dismiss on the page of a key only acts on the run from whose row it was opened: %s', async (key) => {
     const job = `dismiss-${key}`;
     await failBoth(job);
     await visit(`/ui/jobs/${job}`, async (page) => {
@@ -51,7 +51,7 @@ describe('planned runs that share their time, and have failed', needsBrowser, ()
     expect(await listedKeys(job)).toEqual(keys.filter((other) => other !== key));
   });
 
-  it('Rerun on the page Why only repeats that run', async () => {
+  it('Rerun on the page of a key only repeats that run', async () => {
     await failBoth('from-why');
     await visit('/ui/jobs/from-why', async (page) => {
       await askWhy(page, 'bob');
@@ -64,7 +64,6 @@ describe('planned runs that share their time, and have failed', needsBrowser, ()
     await failBoth('from-log');
     await visit('/ui/jobs/from-log', async (page) => {
       await askWhy(page, 'bob');
-      await page.getByRole('link', { name: 'Show run' }).click();
       await page.getByRole('region', { name: 'Log' }).getByText('for bob').waitFor();
       await rerun(page, 'bob');
       await expect.poll(() => listedKeys('from-log')).toEqual(['ann']);

@@ -16,6 +16,8 @@ interface ActiveRun {
   /** ID of the run, if the caller knows it. */
   readonly run?: string;
   readonly job_name: string;
+  /** Only for a planned run. */
+  readonly key?: string | undefined;
   /** Undefined if the run waits. */
   readonly started_at?: string;
   /** Only if the run has failed, and will be retried. */
@@ -67,15 +69,15 @@ export const StopButton = ({ run, className }: StopProps) => (
 );
 
 interface WaitingProps {
-  readonly run: Pick<WaitingExecution, 'job_name' | 'run' | 'attempts'>;
+  readonly run: Pick<WaitingExecution, 'job_name' | 'run' | 'attempts' | 'key'>;
   readonly className: string;
 }
 
 /** Stops a run that waits, if the user confirms it. The button is left out if no server has launched the run yet. */
 export function StopWaiting({ run, className }: WaitingProps) {
-  const { job_name: job, run: id, attempts } = run;
+  const { job_name: job, run: id, attempts, key } = run;
   if (id === undefined) return null;
-  const stop = (): void => askToStop({ id, run: id, job_name: job, next_attempt: attempts });
+  const stop = (): void => askToStop({ id, run: id, job_name: job, key, next_attempt: attempts });
   return (
     <ActionButton needs="runner" job={job} className={className} onClick={stop}>
       Stop…
@@ -144,6 +146,11 @@ function RunQuestion(asked: AskedFor<'run'>) {
       onClose={close}
       onConfirm={confirm}
     >
+      {run.key !== undefined && (
+        <p>
+          The run with the key <b>{run.key}</b>.
+        </p>
+      )}
       <p>
         {stateWords(run)} {isShared && `The run ${isOnlyAttempt ? 'continues' : 'also ends'} on its other nodes.`}{' '}
         {followers}

@@ -1,4 +1,4 @@
-import type { ListedJob } from '../../../dist/api-types.d.ts';
+import type { ListedJob, NotRepeatedRun } from '../../../dist/api-types.d.ts';
 import { jobName } from '../../common/units.ts';
 import { jobOfInstance } from '../../state/jobs/instances/names.ts';
 import { runState } from './shown-run.ts';
@@ -113,6 +113,13 @@ export const activityPath = (job: string): string => `/activity?job=${encodeURIC
 export const runPath = (job: string, execution: string): string =>
   `${jobPath(job)}/runs/${encodeURIComponent(execution)}`;
 
+/** Returns the path of a planned run's page. It works before the run starts, and after its attempts were deleted. */
+export const plannedRunPath = (job: string, key: string): string =>
+  `${jobPath(job)}/planned-runs/${encodeURIComponent(key)}`;
+
+/** Returns the path of a job's page with its planned runs in a phase. */
+export const plannedRunsPath = (job: string, phase: 'all' | 'not_done'): string => `${jobPath(job)}?phase=${phase}`;
+
 /** Returns the path of the page that shows the chain of a job. `run` selects another run than the latest one. */
 export const jobChainPath = (job: string, run?: string): string =>
   `${jobPath(job)}/chain${run === undefined ? '' : `?run=${encodeURIComponent(run)}`}`;
@@ -133,3 +140,11 @@ export function whyPath(job: string, at?: string, id = ''): string {
   const ofTime = `${page}?at=${encodeURIComponent(at)}`;
   return id === '' ? ofTime : `${ofTime}&id=${encodeURIComponent(id)}`;
 }
+
+/** Returns the path of the page that explains a run. A planned run has a `key`, because its time doesn't identify it. */
+export const explanationPath = (job: string, at: string, key: string | undefined): string =>
+  key === undefined ? whyPath(job, at) : plannedRunPath(job, key);
+
+/** The same for a run that is not done. */
+export const undonePath = ({ job, scheduled_at: at, id, key, planned }: NotRepeatedRun): string =>
+  planned === true ? explanationPath(job, at, key) : whyPath(job, at, id);

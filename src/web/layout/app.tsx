@@ -75,6 +75,7 @@ export function App() {
               <Route path="/jobs/:name/edit" component={EditJob} />
               <Route path="/jobs/:name/runs/:execution/compare" component={ComparePage} />
               <Route path="/jobs/:name/runs/:execution" component={RunPage} />
+              <Route path="/jobs/:name/planned-runs/:key" component={RunPage} />
               <Route path="/jobs/:name/why" component={WhyPage} />
               <Route path="/jobs/:name" component={JobPage} />
               <Route path="/jobs/:name/chain" component={ChainPage} />

@@ -5,7 +5,7 @@ import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { useNow } from '../../components/use-now.ts';
 import { capital, locale } from '../../format/formats.ts';
-import { chainPath, whyPath } from '../../format/job-state.ts';
+import { chainPath, undonePath } from '../../format/job-state.ts';
 import { type StateName, stateWords } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 import { RerunButton, stateOf, useAskedFor } from '../reruns/not-repeated.tsx';
@@ -123,14 +123,16 @@ function CauseWords({ row, cause, owner }: Pick<Props, 'row' | 'owner'> & { read
 
 /** Describes a job that has no problem any more, but still has runs that are not done. */
 function WorkWords({ row, oldest }: { readonly row: AttentionRow; readonly oldest: NotRepeatedRun }) {
-  const { job, scheduled_at: at, id, reason, blocks = [] } = oldest;
+  const { scheduled_at: at, key, planned, reason, blocks = [] } = oldest;
   const isSingle = row.runs - row.blocked_runs === 1;
   const when = `${isSingle ? 'due' : 'since'} ${timeOfDay(at)}`;
-  const words = [when, row.group === 'earlier' && 'a later run has succeeded'].filter(Boolean).join(' · ');
+  const words = [isSingle && planned && `key ${key}`, when, row.group === 'earlier' && 'a later run has succeeded']
+    .filter(Boolean)
+    .join(' · ');
   return (
     <>
       <h3>
-        <Link href={whyPath(job, at, id)} title="Why?">
+        <Link href={undonePath(oldest)} title="Why?">
           {reason === undefined ? stateWords[stateOf(oldest)] : capital(reason)}
         </Link>
       </h3>

@@ -3,10 +3,11 @@ import { Link } from 'wouter';
 import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { locale } from '../../format/formats.ts';
-import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
+import { jobPath } from '../../format/job-state.ts';
 import type { Problem } from '../../format/problem.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 import { useProblemJobs } from './count.tsx';
+import { DetailsLink } from './details-link.tsx';
 import { InUseContext, useSteadyList } from './steady-list.ts';
 import { type Cause, detailOf, teamsOf } from './words.ts';
 
@@ -67,7 +68,7 @@ function JobsPart({ cause, owner, start }: PartProps) {
     <>
       <ul className="problem-jobs">
         {jobs.map(({ value: problem, isGone }) => (
-          <JobItem key={problem.job} problem={problem} isGone={isGone} />
+          <JobItem key={problem.job} problem={problem} isGone={isGone} isOfPlans={cause.code === 'planned_runs'} />
         ))}
       </ul>
       {start === 0 && emails.length > 0 && (
@@ -84,10 +85,15 @@ function JobsPart({ cause, owner, start }: PartProps) {
 /** Escapes characters that have a special meaning in a `mailto:` link. */
 const escaped = (email: string): string => encodeURIComponent(email).replaceAll('%40', '@');
 
-function JobItem({ problem, isGone }: { readonly problem: Problem; readonly isGone: boolean }) {
+interface ItemProps {
+  readonly problem: Problem;
+  readonly isGone: boolean;
+  readonly isOfPlans: boolean;
+}
+
+function JobItem({ problem, isGone, isOfPlans }: ItemProps) {
   const { job, state, at, next, execution, running = false } = problem;
   const time = state === 'never_runs' ? next : at;
-  const isWhy = execution === undefined || state === 'late';
   return (
     <li>
       <Link className="one-line" href={jobPath(job)}>
@@ -99,10 +105,7 @@ function JobItem({ problem, isGone }: { readonly problem: Problem; readonly isGo
         <span className="quiet one-line only-wide">{detailOf(problem)}</span>
       )}
       <span className="quiet">{time !== undefined && timeOfDay(time)}</span>
-      <Link className="link" href={isWhy ? whyPath(job, time) : runPath(job, execution)}>
-        {isWhy ? 'Why?' : 'Log'}
-        <span className="only-reader">: {job}</span>
-      </Link>
+      <DetailsLink job={job} at={time} execution={state === 'late' ? undefined : execution} isOfPlans={isOfPlans} />
     </li>
   );
 }

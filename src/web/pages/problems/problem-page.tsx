@@ -7,7 +7,7 @@ import { Notice } from '../../components/notice.tsx';
 import { State } from '../../components/state.tsx';
 import { useTitle } from '../../components/use-title.ts';
 import { countText, locale } from '../../format/formats.ts';
-import { chainPath, jobPath, runPath, whyPath } from '../../format/job-state.ts';
+import { chainPath, jobPath, runPath } from '../../format/job-state.ts';
 import type { StateName } from '../../format/states.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
@@ -18,6 +18,7 @@ import { recipientWords } from '../notifications/recipient-words.ts';
 import { NotRepeated, RerunButton, useAskedFor, useNotRepeated } from '../reruns/not-repeated.tsx';
 import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from './acknowledge.tsx';
 import { useProblem, useRenewProblems } from './count.tsx';
+import { DetailsLink } from './details-link.tsx';
 import { isSolvedByRerun, Solution } from './solution.tsx';
 import { detailOf, problemPath, relapseOf, runbookLabel, stateOfCause, statusOf, workOf } from './words.ts';
 
@@ -156,7 +157,12 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
             >
               <ul className="problem-jobs">
                 {byName(jobs).map((one) => (
-                  <AffectedJob key={one.problem.job} {...one} isDone={isDone(one.problem.job, unrepeated)} />
+                  <AffectedJob
+                    key={one.problem.job}
+                    {...one}
+                    isDone={isDone(one.problem.job, unrepeated)}
+                    isOfPlans={problem.code === 'planned_runs'}
+                  />
                 ))}
               </ul>
             </Section>
@@ -291,11 +297,10 @@ function Ended({ how, isDone }: Pick<NonNullable<Affected['end']>, 'how'> & { re
 
 const endLabels = { succeeded: 'Works again', cleared: 'Resolved', disabled: 'Disabled', deleted: 'Deleted' } as const;
 
-function AffectedJob(props: Affected & { readonly isDone: boolean | null }) {
-  const { problem, owner, end, failed_execution: failed, isDone } = props;
+function AffectedJob(props: Affected & { readonly isDone: boolean | null; readonly isOfPlans: boolean }) {
+  const { problem, owner, end, failed_execution: failed, isDone, isOfPlans } = props;
   const { job, state, at, running = false } = problem;
   const execution = failed ?? (state === 'late' ? undefined : problem.execution);
-  const isWhy = execution === undefined;
   const time = end?.at ?? at;
   return (
     <li>
@@ -312,10 +317,7 @@ function AffectedJob(props: Affected & { readonly isDone: boolean | null }) {
         </span>
       )}
       <span className="quiet">{time !== undefined && timeOfDay(time)}</span>
-      <Link className="link" href={isWhy ? whyPath(job, problem.scheduled_at ?? at) : runPath(job, execution)}>
-        {isWhy ? 'Why?' : 'Log'}
-        <span className="only-reader">: {job}</span>
-      </Link>
+      <DetailsLink job={job} at={problem.scheduled_at ?? at} execution={execution} isOfPlans={isOfPlans} />
     </li>
   );
 }

@@ -2,7 +2,7 @@ import { Link } from 'wouter';
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
 import { State } from '../../components/state.tsx';
 import { countText } from '../../format/formats.ts';
-import { jobPath, whyPath } from '../../format/job-state.ts';
+import { jobPath, undonePath } from '../../format/job-state.ts';
 import { shownRun } from '../../format/shown-run.ts';
 import { detailsOf, moreRuns, RerunButton, stateOf, useNotRepeated } from '../reruns/not-repeated.tsx';
 import { WorkMenu } from './work-menu.tsx';
@@ -28,14 +28,14 @@ export function RowRuns({ job, blockedRuns }: { readonly job: string; readonly b
 }
 
 function RunLine({ run, isInstance }: { readonly run: NotRepeatedRun; readonly isInstance: boolean }) {
-  const { job, scheduled_at: at, id, key } = run;
+  const { job, key } = run;
   const { due } = shownRun(run);
   const about = [job, due, key].filter(Boolean).join(', ');
   const details = [isInstance && job, detailsOf(run)].filter(Boolean).join(' · ');
   const asked = { runs: [run] };
   return (
     <li>
-      <Link className="name" href={whyPath(job, at, id)} title="Why?">
+      <Link className="name" href={undonePath(run)} title="Why?">
         {due}
       </Link>
       <State state={stateOf(run)} />

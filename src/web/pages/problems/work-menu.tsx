@@ -4,7 +4,7 @@ import { useLocation } from 'wouter';
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
 import { useRefusal } from '../../api/session.ts';
 import { Icon } from '../../components/icon.tsx';
-import { whyPath } from '../../format/job-state.ts';
+import { undonePath } from '../../format/job-state.ts';
 import { useDismissal } from '../reruns/dismiss.tsx';
 import type { Asked } from '../reruns/start.ts';
 import { MarkDone } from '../runs/nights/step-dialogs.tsx';
@@ -49,7 +49,7 @@ export function WorkMenu({ about, asked, count, job, run }: Props) {
         </MenuButton>
         <Menu className="menu" gutter={4} unmountOnHide>
           {run !== undefined && (
-            <MenuItem className="menu-item" onClick={() => navigate(whyPath(run.job, run.scheduled_at, run.id))}>
+            <MenuItem className="menu-item" onClick={() => navigate(undonePath(run))}>
               Why?
             </MenuItem>
           )}

@@ -12,7 +12,7 @@ import { FormLink } from '../../components/form-link.tsx';
 import { State } from '../../components/state.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { capital, countText, locale, pairTexts } from '../../format/formats.ts';
-import { jobPath, whyPath } from '../../format/job-state.ts';
+import { jobPath, undonePath } from '../../format/job-state.ts';
 import { shownRun } from '../../format/shown-run.ts';
 import { type StateName, shownRunStates } from '../../format/states.ts';
 import { DismissButton } from './dismiss.tsx';
@@ -209,7 +209,7 @@ interface RowProps {
 }
 
 function Row({ run, hasJob, isAlone }: RowProps) {
-  const { job, scheduled_at: at } = run;
+  const { job } = run;
   const when = [shownRun(run).due, run.key].filter(Boolean).join(', ');
   const details = detailsOf(run);
   return (
@@ -229,7 +229,7 @@ function Row({ run, hasJob, isAlone }: RowProps) {
             about={`${job}, ${when}`}
           />
         )}
-        <Link className="link" href={whyPath(job, at, run.id)}>
+        <Link className="link" href={undonePath(run)}>
           Why?<span className="only-reader">: {`${job}, ${when}`}</span>
         </Link>
       </span>

@@ -11,7 +11,8 @@ import { State } from '../../components/state.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { remainingWords } from '../../format/duration.ts';
 import { countText, locale } from '../../format/formats.ts';
-import { jobPath, whyPath } from '../../format/job-state.ts';
+import { explanationPath, jobPath } from '../../format/job-state.ts';
+import { withKey } from '../../format/planned-run.ts';
 import { shownRunStates } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
 
@@ -86,14 +87,14 @@ function Steps({ id }: { readonly id: number }) {
   return (
     <ul className="problem-jobs">
       {steps.map((step) => (
-        <StepItem key={`${step.job} ${step.scheduled_at}`} step={step} />
+        <StepItem key={`${step.job} ${step.scheduled_at} ${step.key}`} step={step} />
       ))}
       {more > 0 && <li className="quiet">and {more.toLocaleString(locale)} more</li>}
     </ul>
   );
 }
 
-const StepItem = ({ step: { job, scheduled_at: at, state, explanation } }: { readonly step: Step }) => (
+const StepItem = ({ step: { job, scheduled_at: at, state, explanation, key } }: { readonly step: Step }) => (
   <li>
     <Link className="one-line" href={jobPath(job)}>
       {job}
@@ -105,9 +106,9 @@ const StepItem = ({ step: { job, scheduled_at: at, state, explanation } }: { rea
     ) : (
       <State state={shownRunStates[state]} />
     )}
-    <span className="quiet">{timeOfDay(at)}</span>
-    <Link className="link" href={whyPath(job, at)}>
-      Why?<span className="only-reader">: {job}</span>
+    <span className="quiet one-line">{withKey({ key }, timeOfDay(at))}</span>
+    <Link className="link" href={explanationPath(job, at, key)}>
+      Why?<span className="only-reader">: {[job, key].filter(Boolean).join(', ')}</span>
     </Link>
   </li>
 );

@@ -9,7 +9,8 @@ import { State } from '../../components/state.tsx';
 import { roughly } from '../../format/duration.ts';
 import { nextAttemptWords, repetitionWords } from '../../format/follow-up.ts';
 import { capital, countText, locale } from '../../format/formats.ts';
-import { jobPath, runPath, whyPath } from '../../format/job-state.ts';
+import { jobPath, plannedRunPath, runPath, whyPath } from '../../format/job-state.ts';
+import { withKey } from '../../format/planned-run.ts';
 import { scheduleWords } from '../../format/schedule.ts';
 import { shownRun } from '../../format/shown-run.ts';
 import { shownRunStates } from '../../format/states.ts';
@@ -120,11 +121,15 @@ interface RunProps {
 }
 
 function Run({ state, reason, item, time, startMs }: RunProps) {
-  const { job, execution } = item;
+  const { job, execution, key } = item;
+  const withoutAttempt = key === undefined ? jobPath(job) : plannedRunPath(job, key);
   const clusterZone = useClusterZone();
   const isUnrun = state === 'skipped' || state === 'missed';
   const repeated = repetitionWords({ ...item, scheduled_at: item.at });
-  const note = [isUnrun ? reason : timingOf(item, clusterZone), repeated].filter((text) => text !== '').join('. ');
+  const note = withKey(
+    item,
+    [isUnrun ? reason : timingOf(item, clusterZone), repeated].filter((text) => text !== '').join('. '),
+  );
   return (
     <li>
       <time>{time}</time>
@@ -133,7 +138,7 @@ function Run({ state, reason, item, time, startMs }: RunProps) {
           state={item.skipped === true ? 'skipped' : state}
           isPaused={(item.paused_after_failures ?? item.paused_until) !== undefined}
         />
-        <Link className="name one-line" href={execution === undefined ? jobPath(job) : runPath(job, execution)}>
+        <Link className="name one-line" href={execution === undefined ? withoutAttempt : runPath(job, execution)}>
           {job}
         </Link>
       </span>
@@ -312,7 +317,7 @@ function GroupRuns({
     <ol>
       {items.map((item) => (
         <Run
-          key={`${item.job} ${item.at}`}
+          key={`${item.job} ${item.at} ${item.key}`}
           state={state}
           reason={reason}
           item={item}

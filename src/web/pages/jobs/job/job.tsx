@@ -136,7 +136,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
         {isWhole && (
           <div className="stack">
             <NextRuns job={job} renew={renew} />
-            <PlannedRuns name={name} hasPast={runs.some((run) => run.started_by?.how === 'plan')} />
+            <PlannedRuns name={name} />
             <Definition job={job} />
             <Neighbours job={job} />
           </div>

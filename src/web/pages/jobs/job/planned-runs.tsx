@@ -1,92 +1,184 @@
 import { useState } from 'react';
-import { Link } from 'wouter';
-import type { Operations } from '../../../../../dist/api-types.d.ts';
+import { Link, useSearchParams } from 'wouter';
+import type { PlannedRun } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { useRefusal } from '../../../api/session.ts';
-import { Problem } from '../../../components/dialog-parts.tsx';
+import { Problem, Select } from '../../../components/dialog-parts.tsx';
+import { RetryNow } from '../../../components/retry-now.tsx';
 import { SearchField } from '../../../components/search-field.tsx';
 import { State } from '../../../components/state.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
-import { locale, pairTexts } from '../../../format/formats.ts';
-import { runPath } from '../../../format/job-state.ts';
-import { type StateName, shownRunStates, stateWords } from '../../../format/states.ts';
+import { useDebounced } from '../../../components/use-debounced.ts';
+import { withParameters } from '../../../format/address.ts';
+import { countText, locale, pairTexts } from '../../../format/formats.ts';
+import { plannedRunPath } from '../../../format/job-state.ts';
+import { shownPhase } from '../../../format/planned-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { Pages, pageLength } from '../../runs/list/pages.tsx';
 
-type PlannedRun = Operations['GET /v1/jobs/{job}/planned-runs']['answer'][number];
+const route = 'GET /v1/jobs/{job}/planned-runs';
 
-interface Props {
-  readonly name: string;
-  /** Whether planned runs have already started. They can still be found when none waits. */
-  readonly hasPast: boolean;
-}
+const phases = [
+  ['all', 'All phases'],
+  ['planned', 'Planned'],
+  ['queued', 'Queued'],
+  ['running', 'Running'],
+  ['retrying', 'Retrying'],
+  ['not_done', 'Not done'],
+  ['settled', 'Settled'],
+] as const;
+type Phase = (typeof phases)[number][0];
 
-/** Lists runs that are planned for a later time, and finds any planned run by the beginning of its key. */
-export function PlannedRuns({ name, hasPast }: Props) {
+const optionsFor = (job: string) => ({
+  path: { job },
+  concerns: (event: { readonly job?: string }) => event.job === job,
+});
+
+/** Lists the next planned runs of a job, and finds any of them by its phase and the beginning of its key. */
+export function PlannedRuns({ name }: { readonly name: string }) {
+  const [parameters, setParameters] = useSearchParams();
+  const set = (values: Record<string, string>): void =>
+    setParameters((before) => withParameters(before, values), { replace: true });
+  const search = parameters.get('key') ?? '';
+  const prefix = useDebounced(search.trim());
+  const phase = phases.find(([one]) => one === parameters.get('phase'))?.[0] ?? (prefix === '' ? null : 'all');
   const [page, setPage] = useState(0);
-  const [search, setSearch] = useState('');
-  const prefix = search.trim();
-  const options = { path: { job: name }, concerns: ({ job }: { readonly job?: string }) => job === name };
-  const route = 'GET /v1/jobs/{job}/planned-runs';
-  const waiting = useLiveQuery(route, { _start: page * pageLength, _end: (page + 1) * pageLength }, options);
-  // One more than is shown, to find out whether there are others.
-  const found = useLiveQuery(route, { prefix, _end: pageLength + 1 }, { ...options, isOff: prefix === '' });
-  const { answer, error: refusal, isPrevious, renew } = prefix === '' ? waiting : found;
-  const { attempt, error } = useAttempt();
-  const mayCancel = useRefusal('runner', name) === null;
-  const runs = refusal === null ? (answer?.body ?? []) : [];
-  const cancel = ({ id }: PlannedRun): void =>
-    attempt(() => request('DELETE /v1/jobs/{job}/planned-runs/{run}', { path: { job: name, run: id } }).then(renew));
-  const total = waiting.answer?.total ?? 0;
-  if (total === 0 && !hasPast && search === '') return null;
+  const next = useLiveQuery(route, { _start: page * pageLength, _end: (page + 1) * pageLength }, optionsFor(name));
+  const total = next.answer?.total ?? 0;
+  // Keys that have started can still be found, even if retention has deleted their runs.
+  const isOff = next.answer === undefined || total > 0;
+  const any = useLiveQuery(route, { phase: 'all', _end: 1 }, { ...optionsFor(name), restMs: 5_000, isOff });
+  // The card must stay while the user works with it.
+  const [hadKeys, setHadKeys] = useState(false);
+  if (!hadKeys && (total > 0 || phase !== null || (any.answer?.body.length ?? 0) > 0)) setHadKeys(true);
+  if (!hadKeys) return null;
   return (
     <section className="card" aria-labelledby="planned-runs">
-      <div className="section-head flows">
+      <div className="section-head">
         <h2 id="planned-runs">Planned runs</h2>
-        <span className="quiet">{total.toLocaleString(locale)}</span>
-        <span className="push" />
-        <SearchField label="Find a run by its key" placeholder="Find by key" value={search} onChange={setSearch} />
+        {phase === null && <span className="quiet">{total.toLocaleString(locale)}</span>}
       </div>
+      <div className="planned-filters">
+        <SearchField
+          label="Find a run by its key"
+          placeholder="Find by key"
+          value={search}
+          onChange={(key) => set({ key })}
+        />
+        <Select aria-label="Phase" value={phase ?? ''} options={phases} onChange={(one) => set({ phase: one })}>
+          {prefix === '' && <option value="">Next runs</option>}
+        </Select>
+      </div>
+      <Retries job={name} />
+      {phase === null ? (
+        <>
+          <Rows runs={next.answer?.body ?? []} renew={next.renew} />
+          {total === 0 && <p className="quiet">No run is planned for later.</p>}
+          <Pages page={page} total={total} show={setPage} />
+          <Problem error={next.error?.message ?? null} />
+        </>
+      ) : (
+        <Found key={`${phase} ${prefix}`} job={name} phase={phase} prefix={prefix} />
+      )}
+    </section>
+  );
+}
+
+function Retries({ job }: { readonly job: string }) {
+  const { answer } = useLiveQuery('GET /v1/jobs/{job}/planned-counts', {}, optionsFor(job));
+  const retrying = answer?.body.retrying ?? 0;
+  if (retrying === 0) return null;
+  const waiting = `${countText(retrying, 'run waits', 'runs wait')} for a retry`;
+  return (
+    <div className="planned-filters">
+      <span className="quiet">{waiting}</span>
+      <RetryNow job={job} className="button">
+        {waiting}. This starts the next attempt of each planned run of {job} that waits, whatever its key is.
+      </RetryNow>
+    </div>
+  );
+}
+
+/** The server doesn't count these runs, so each page only leads to its neighbours. */
+function Found({ job, phase, prefix }: { readonly job: string; readonly phase: Phase; readonly prefix: string }) {
+  /** The last key of each earlier page. */
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const after = cursors.at(-1);
+  const { answer, error, isPrevious, renew } = useLiveQuery(
+    route,
+    // One more than is shown, to find out whether there are others.
+    { phase, _end: pageLength + 1, ...(prefix !== '' && { prefix }), ...(after !== undefined && { after }) },
+    // To find the runs in a rare phase, the server reads all keys of the job.
+    { ...optionsFor(job), restMs: 3_000 },
+  );
+  const runs = answer?.body.slice(0, pageLength) ?? [];
+  const next = (answer?.body.length ?? 0) > pageLength ? runs.at(-1)?.cursor : undefined;
+  return (
+    <>
+      <Rows runs={runs} renew={renew} />
+      {answer?.body.length === 0 && <p className="quiet">No stored run matches.</p>}
+      {(next ?? after) !== undefined && (
+        <nav className="pages" aria-label="Pages">
+          <button
+            className="button"
+            type="button"
+            disabled={after === undefined}
+            onClick={() => setCursors(cursors.slice(0, -1))}
+          >
+            Previous
+          </button>
+          <span className="quiet">Page {(cursors.length + 1).toLocaleString(locale)}</span>
+          <button
+            className="button"
+            type="button"
+            disabled={next === undefined}
+            onClick={() => next !== undefined && !isPrevious && setCursors([...cursors, next])}
+          >
+            Next
+          </button>
+        </nav>
+      )}
+      <Problem error={error?.message ?? null} />
+    </>
+  );
+}
+
+function Rows({ runs, renew }: { readonly runs: readonly PlannedRun[]; readonly renew: () => void }) {
+  const { attempt, error } = useAttempt();
+  const mayCancel = useRefusal('runner', runs[0]?.job) === null;
+  const cancel = ({ job, id }: PlannedRun): void =>
+    attempt(() => request('DELETE /v1/jobs/{job}/planned-runs/{run}', { path: { job, run: id } }).then(renew));
+  return (
+    <>
       <ul className="planned-runs">
-        {runs.slice(0, pageLength).map((run) => (
+        {runs.map((run) => (
           <li key={run.id}>
-            <State state={stateOf(run)} iconOnly {...(run.state === 'cancelled' && { label: 'Cancelled' })} />
-            <span>{whenWords(Date.parse(run.at))}</span>
+            <State {...shownPhase(run)} iconOnly />
             <span className="quiet">
-              <code>{run.id}</code> {detailsOf(run)}
+              <Link className="link" href={plannedRunPath(run.job, run.id)}>
+                {run.id}
+              </Link>{' '}
+              {detailsOf(run)}
             </span>
-            {run.run !== undefined && (
-              <Link className="link" href={runPath(name, run.run)}>
-                Log<span className="only-reader">: {run.id}</span>
-              </Link>
-            )}
+            <span>{whenWords(Date.parse(run.at))}</span>
             {mayCancel && run.state === 'planned' && (
               <button className="row-button link" type="button" onClick={() => cancel(run)}>
-                Cancel<span className="only-reader"> the run of {whenWords(Date.parse(run.at))}</span>
+                Cancel<span className="only-reader">: {run.id}</span>
               </button>
             )}
           </li>
         ))}
       </ul>
-      {prefix === '' && <Pages page={page} total={total} show={setPage} />}
-      {prefix !== '' && answer?.body.length === 0 && !isPrevious && (
-        <p className="quiet">No stored run has a key that begins with this text.</p>
-      )}
-      {runs.length > pageLength && <p className="quiet">More runs match. Type more of the key.</p>}
-      <Problem error={error ?? refusal?.message ?? null} />
-    </section>
+      <Problem error={error} />
+    </>
   );
 }
 
-function stateOf({ state, result }: PlannedRun): StateName {
-  if (state === 'started') return result === undefined ? 'running' : shownRunStates[result];
-  return ({ planned: 'waiting', not_run: 'missed', cancelled: 'skipped' } as const)[state];
-}
-
 function detailsOf(run: PlannedRun): string {
-  const { state, explanation = '', by, params } = run;
+  const { state, phase, explanation = '', last_error: lastError, by, params } = run;
   if (state === 'not_run') return `Not started: ${explanation}`;
-  const outcome = { planned: '', cancelled: 'Cancelled', started: stateWords[stateOf(run)] }[state];
+  const outcome = phase === 'planned' ? '' : shownPhase(run).label;
+  if (lastError !== undefined && phase !== 'settled') return `${outcome}: ${lastError}`;
   return [outcome, by === 'local' ? '' : by, ...pairTexts(params)].filter((part) => part !== '').join(', ');
 }

@@ -10,7 +10,8 @@ import { memory } from '../../../format/bytes.ts';
 import { duration, elapsedMs } from '../../../format/duration.ts';
 import { nextAttemptWords, repetitionWords } from '../../../format/follow-up.ts';
 import { capital, countText } from '../../../format/formats.ts';
-import { whyPath } from '../../../format/job-state.ts';
+import { explanationPath } from '../../../format/job-state.ts';
+import { withKey } from '../../../format/planned-run.ts';
 import { errorWords, lostWords } from '../../../format/problem.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
@@ -132,7 +133,7 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
                 </td>
               )}
               <td className="only-wide quiet" title={run.waiting_for ?? (lastLineOf(run) || startedBy(run))}>
-                {run.waiting_for === undefined ? startedBy(run) : `Waiting: ${run.waiting_for}`}
+                {withKey(run, run.waiting_for === undefined ? startedBy(run) : `Waiting: ${run.waiting_for}`)}
               </td>
               <td className="only-wide number">
                 {(run.state === 'running' || run.next_attempt !== undefined) && (
@@ -164,8 +165,8 @@ interface NotStartedProps {
 function NotStartedRow({ run, hasMemory, hasParams }: NotStartedProps) {
   const waits = run.state === 'waiting';
   const at = waits ? run.scheduled_at : run.from;
-  const reason = waits ? waitingSentence(run) : reasonWords(run);
-  const why = whyPath(run.job_name, at);
+  const reason = waits ? withKey(run, waitingSentence(run)) : reasonWords(run);
+  const why = explanationPath(run.job_name, at, waits ? run.key : undefined);
   return (
     <tr>
       <td>

@@ -9,7 +9,8 @@ import { askToStop, StopWaiting } from '../../../components/stop-run.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { roughly } from '../../../format/duration.ts';
 import { locale, percent } from '../../../format/formats.ts';
-import { runPath, whyPath } from '../../../format/job-state.ts';
+import { explanationPath, runPath } from '../../../format/job-state.ts';
+import { withKey } from '../../../format/planned-run.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
 import { waitingSentence } from '../../../format/waiting.ts';
 import { Pages, pageLength } from './pages.tsx';
@@ -63,7 +64,7 @@ export function ActiveRuns({ state, team, job: only, page, show }: Props) {
             if ('started_at' in row) return <RunningRow key={row.id} run={row} />;
             if (row.state !== 'waiting') return null;
             const { job_name: job, scheduled_at: at, attempt, node_name: node = '' } = row;
-            return <WaitingRow key={`${job} ${at} ${attempt} ${node}`} run={row} />;
+            return <WaitingRow key={`${job} ${at} ${row.run} ${attempt} ${node}`} run={row} />;
           })}
         </RunTable>
       )}
@@ -87,7 +88,7 @@ function RunningRow({ run }: { readonly run: RecentExecution }) {
       <td className="quiet only-broad">{run.node_name}</td>
       <td className="quiet number only-desk">{roughly(Math.floor(ranMs / 1_000) * 1_000)}</td>
       <td className="one-line why" title={run.waiting_for}>
-        {run.waiting_for ?? (usualMs === null ? '' : progressWords(ranMs / Math.max(usualMs, 1)))}
+        {withKey(run, run.waiting_for ?? (usualMs === null ? '' : progressWords(ranMs / Math.max(usualMs, 1))))}
       </td>
       <td className="quiet only-desk one-line">{owner}</td>
       <td className="only-wide number">
@@ -107,11 +108,11 @@ const progressWords = (share: number): string =>
 function WaitingRow({ run }: { readonly run: WaitingExecution }) {
   const { job_name: job, owner = '', scheduled_at: at, due_at: dueAt, attempts } = run;
   const later = attempts === undefined && Date.parse(dueAt) > Date.now() ? `, at ${timeOfDay(dueAt)}` : '';
-  const why = `${waitingSentence(run)}${later}`;
+  const why = withKey(run, `${waitingSentence(run)}${later}`);
   return (
     <tr data-row>
       <td className="cell-job name one-line">
-        <Link href={whyPath(job, at)}>{job}</Link>
+        <Link href={explanationPath(job, at, run.key)}>{job}</Link>
       </td>
       <td className="cell-result">
         <State state="waiting" />

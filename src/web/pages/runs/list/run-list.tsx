@@ -9,6 +9,7 @@ import { roughly } from '../../../format/duration.ts';
 import { repetitionWords } from '../../../format/follow-up.ts';
 import { locale } from '../../../format/formats.ts';
 import { runPath, whyPath } from '../../../format/job-state.ts';
+import { withKey } from '../../../format/planned-run.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
@@ -154,7 +155,7 @@ const Row = memo(function Row({ run, hasParams }: RowProps) {
   const { job, owner, scheduled_at: at, execution } = run;
   const reason = [run.started_by ? triggerWords(run) : '', reasonOf(run)].filter((part) => part !== '').join(': ');
   const repetition = repetitionWords(run);
-  const why = [reason, repetition].filter((text) => text !== '').join('. ');
+  const why = withKey(run, [reason, repetition].filter((text) => text !== '').join('. '));
   return (
     <tr data-row>
       <td className="cell-job name one-line">

@@ -4,7 +4,6 @@ import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { maxRetentionCount } from '../../../api/server-limits.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
-import { Crumbs } from '../../../components/crumbs.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { State } from '../../../components/state.tsx';
@@ -12,22 +11,87 @@ import { StopButton } from '../../../components/stop-run.tsx';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
-import { jobPath, runPath } from '../../../format/job-state.ts';
+import { jobPath, plannedRunsPath, runPath } from '../../../format/job-state.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { useJobActions } from '../../jobs/list/use-job-actions.ts';
 import { useProblems } from '../../problems/count.tsx';
 import { othersOf } from '../../problems/words.ts';
+import { RunHead } from './head.tsx';
 import { LogView } from './log-view.tsx';
 import { lastGood, RunEnd, type RunProps } from './outcome.tsx';
+import { PlannedActions } from './planned-actions.tsx';
+import { PlannedFacts } from './planned-facts.tsx';
 import { Side } from './side.tsx';
+import { type Planned, usePlannedRun } from './use-planned-run.ts';
+import { WithoutAttempt } from './without-attempt.tsx';
 
 /** Number of latest runs that are loaded first. They almost always contain the run that the page is about. */
 const recentRuns = 1_000;
 
 /** The page of a single run. It helps to find out what went wrong. */
 export default function RunPage() {
-  const { name = '', execution = '' } = usePathNames();
+  const { name = '', execution = '', key } = usePathNames();
+  if (key === undefined) return <OfAttempt name={name} execution={execution} />;
+  const exactKey = keyInAddress() ?? key;
+  return <OfKey key={`${name} ${exactKey}`} name={name} runKey={exactKey} />;
+}
+
+/** The router decodes `%25` before the other characters, so it would turn the key `a%40b` into `a@b`. */
+function keyInAddress(): string | undefined {
+  try {
+    return decodeURIComponent(location.pathname.replace(/\/$/, '').split('/').at(-1) ?? '');
+  } catch {
+    return undefined;
+  }
+}
+
+function OfAttempt({ name, execution }: { readonly name: string; readonly execution: string }) {
+  const { run, runs, isLoading, error } = useAttempts(name, execution);
+  const { planned } = usePlannedRun(name, run?.key);
+  useTitle(run === undefined ? `Run of ${name}` : `${name}, run of ${timeOfDay(run.scheduled_at)}`);
+  if (run !== undefined) {
+    // The application may have planned the key again since this attempt.
+    const isCurrent = planned !== undefined && Date.parse(planned.plan.at) === Date.parse(run.scheduled_at);
+    return <Run key={run.id} run={run} runs={runs} planned={isCurrent ? planned : undefined} />;
+  }
+  if (isLoading) return null;
+  return (
+    <Notice isBad isPage title={error === null ? 'This run is no longer stored.' : "Couldn't load the run."}>
+      {error?.message} <Link href={jobPath(name)}>Show {name}</Link>
+    </Notice>
+  );
+}
+
+function OfKey({ name, runKey }: { readonly name: string; readonly runKey: string }) {
+  const { planned, error } = usePlannedRun(name, runKey);
+  useTitle(`${name}, planned run ${runKey}`);
+  if (planned !== undefined) {
+    const { execution } = planned.work;
+    return execution === undefined ? (
+      <WithoutAttempt {...planned} />
+    ) : (
+      <LatestAttempt id={execution} planned={planned} />
+    );
+  }
+  if (error === null) return null;
+  const isUnknown = error.status === 404;
+  return (
+    <Notice isBad isPage title={isUnknown ? `No planned run has the key ${runKey}.` : "Couldn't load the run."}>
+      {isUnknown ? 'It was never planned, or has expired.' : error.message}{' '}
+      <Link href={plannedRunsPath(name, 'all')}>Show the planned runs of {name}</Link>
+    </Notice>
+  );
+}
+
+function LatestAttempt({ id, planned }: { readonly id: string; readonly planned: Planned }) {
+  const { run, runs, isLoading } = useAttempts(planned.plan.job, id);
+  if (run !== undefined) return <Run key={run.id} run={run} runs={runs} planned={planned} />;
+  return isLoading ? null : <WithoutAttempt {...planned} />;
+}
+
+/** Loads the attempts of a job, and finds the one with this ID. */
+function useAttempts(name: string, execution: string) {
   const concerns = ({ job }: { readonly job?: string }): boolean => job === name;
   // The ID of a run leads to its last attempt, because the lists begin with the latest one.
   const isShown = (entry: object): boolean =>
@@ -46,52 +110,36 @@ export default function RunPage() {
   );
   const { answer, isPrevious, error } = isOlder || (isCutOff && all.answer?.body.some(isShown)) ? all : recent;
   const runs = (answer?.body ?? []).filter((entry) => 'id' in entry);
-  const run = runs.find(isShown);
-  useTitle(run === undefined ? `Run of ${name}` : `${name}, run of ${timeOfDay(run.scheduled_at)}`);
-  if (run !== undefined) return <Run key={run.id} run={run} runs={runs} />;
-  if ((answer === undefined || isPrevious) && error === null) return null;
-  return (
-    <Notice isBad isPage title={error === null ? 'This run is no longer stored.' : "Couldn't load the run."}>
-      {error?.message} <Link href={jobPath(name)}>Show {name}</Link>
-    </Notice>
-  );
+  return { run: runs.find(isShown), runs, isLoading: (answer === undefined || isPrevious) && error === null, error };
 }
 
-function Run({ run, runs }: RunProps) {
+function Run({ run, runs, planned }: RunProps & { readonly planned: Planned | undefined }) {
   const { job_name: job, state, next_attempt: next } = run;
   const isRunning = state === 'running';
   const { runAgain, rerun, isBusy, refused, forget } = useJobActions();
   const mayRerun = useAllows(run.job_name, 'rerun');
   const at = runs.indexOf(run);
+  const hasStop = isRunning || next !== undefined || run.running_at !== undefined;
+  // Until a planned run is settled, an additional run would do its work twice.
+  const isOwed = planned !== undefined && planned.plan.phase !== 'settled';
   return (
     <div className="run-page">
-      <Crumbs
-        above={[
-          ['Runs', '/runs'],
-          [job, jobPath(job)],
-        ]}
-        here={shownRun(run).due}
-      />
-      <div className="job-head">
-        <div>
-          <h1>
-            <Link className="one-line" href={jobPath(job)}>
-              {job}
-            </Link>
-            <State state={shownRun(run).state} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />
-          </h1>
-          <RunEnd run={run} runs={runs} />
-        </div>
-        <span className="push only-wide" />
-        {(isRunning || next !== undefined || run.running_at !== undefined) && (
-          <StopButton run={run} className="button danger" />
+      <RunHead
+        job={job}
+        here={run.key ?? shownRun(run).due}
+        state={<State state={shownRun(run).state} {...(next === undefined ? {} : { label: nextAttemptWords(next) })} />}
+        summary={<RunEnd run={run} runs={runs} />}
+      >
+        {planned !== undefined && <PlannedActions {...planned} hasStop={hasStop} />}
+        {hasStop && <StopButton run={run} className="button danger" />}
+        {!isRunning && !isOwed && mayRerun && (
+          <Again run={run} runs={runs} runAgain={runAgain} rerun={rerun} isBusy={isBusy} />
         )}
-        {!isRunning && mayRerun && <Again run={run} runs={runs} runAgain={runAgain} rerun={rerun} isBusy={isBusy} />}
         <span className="pair">
           <Step to={runs[at + 1]} label="Previous run" none="This is the first stored run" icon="left" />
           <Step to={runs[at - 1]} label="Next run" none="This is the latest run" icon="right" />
         </span>
-      </div>
+      </RunHead>
       {refused !== null && (
         <Notice isBad title={refused.title} action={{ label: 'Close', run: forget }}>
           {refused.message}
@@ -101,7 +149,9 @@ function Run({ run, runs }: RunProps) {
       <SameProblem run={run} runs={runs} />
       <div className="run-body">
         <LogView run={run} />
-        <Side run={run} runs={runs} />
+        <Side run={run} runs={runs}>
+          {planned !== undefined && <PlannedFacts {...planned} />}
+        </Side>
       </div>
     </div>
   );

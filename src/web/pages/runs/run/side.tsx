@@ -1,3 +1,4 @@
+import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { Job, JobChange, RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
@@ -11,7 +12,7 @@ import { duration } from '../../../format/duration.ts';
 import { placeWords } from '../../../format/elsewhere.ts';
 import { capital, locale, percent } from '../../../format/formats.ts';
 import { statusWords } from '../../../format/http-status.ts';
-import { activityPath, jobChainPath, jobPath, runPath, whyPath } from '../../../format/job-state.ts';
+import { activityPath, jobChainPath, jobPath, plannedRunPath, runPath, whyPath } from '../../../format/job-state.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { minuteWords, timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { triggerWords } from '../../../format/trigger.ts';
@@ -22,7 +23,7 @@ import { StoredOutput } from './stored-output.tsx';
 /**
  * The column next to the log. It shows how the job was started and with which settings, and which jobs run after it.
  */
-export function Side({ run, runs }: RunProps) {
+export function Side({ run, runs, children }: RunProps & { readonly children: ReactNode }) {
   const { job_name: name } = run;
   const path = { job: name };
   const concerns = ({ job, topic }: { readonly job?: string; readonly topic: string }): boolean =>
@@ -32,6 +33,7 @@ export function Side({ run, runs }: RunProps) {
   return (
     <div className="stack side">
       {run.state === 'running' && <HowFar run={run} />}
+      {children}
       <Attempts run={run} runs={runs} />
       {run.values?.http_status !== undefined && <Response run={run} status={run.values.http_status} job={job} />}
       <Details run={run} job={job} changes={changes} />
@@ -143,6 +145,8 @@ function Details({ run, job, changes }: DetailsProps) {
   const concerns = (event: { readonly job?: string }): boolean => event.job === run.job_name;
   const { answer } = useLiveQuery('GET /v1/runs/{run}', {}, { path: { run: run.run }, concerns });
   const { waited, work_id: workId } = answer?.body ?? {};
+  const why =
+    run.key === undefined ? whyPath(run.job_name, run.scheduled_at, workId) : plannedRunPath(run.job_name, run.key);
   const facts: readonly Fact[] = [
     [
       'Node',
@@ -155,7 +159,7 @@ function Details({ run, job, changes }: DetailsProps) {
     ['Attempt', run.state === 'running' && job !== undefined && job.retries > 0 && `${attempt} of ${job.retries + 1}`],
     [
       'Trigger',
-      <Link key="why" className="link" href={whyPath(run.job_name, run.scheduled_at, workId)} title="Why did it run?">
+      <Link key="why" className="link" href={why} title="Why did it run?">
         {triggerWords(run)}
         {run.cause === 'schedule' && `, ${onTime}`}
       </Link>,

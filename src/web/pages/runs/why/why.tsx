@@ -12,7 +12,7 @@ import { StopWaiting } from '../../../components/stop-run.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
-import { healthOf, jobPath, runPath } from '../../../format/job-state.ts';
+import { healthOf, jobPath, plannedRunPath, runPath } from '../../../format/job-state.ts';
 import type { StateName } from '../../../format/states.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { Undelivered } from '../../notifications/undelivered.tsx';
@@ -66,6 +66,15 @@ export default function WhyPage() {
             <div>
               <h2>{body.answer}</h2>
               {body.detail !== '' && <p className="quiet">{body.detail}.</p>}
+              {body.key !== undefined && (
+                <p>
+                  This is about the planned run{' '}
+                  <Link className="link" href={plannedRunPath(body.job, body.key)}>
+                    {body.key}
+                  </Link>
+                  . Other keys may have the same time.
+                </p>
+              )}
               <Today explanation={body} />
               <Actions explanation={body} />
             </div>
@@ -149,7 +158,7 @@ function Actions({ explanation }: { readonly explanation: Explanation }) {
           View problem
         </Link>
       )}
-      {outcome === 'waiting' && <StopWaitingAt job={job} at={at} />}
+      {outcome === 'waiting' && <StopWaitingAt explanation={explanation} />}
       {isUnrun && mayRun && unrepeated === undefined && (
         <button className="button" type="button" disabled={isBusy} onClick={() => attempt(backfill)}>
           <Icon name="run" />
@@ -167,7 +176,7 @@ function Actions({ explanation }: { readonly explanation: Explanation }) {
 }
 
 /** A button to stop the run that was due at this time, and still waits. */
-function StopWaitingAt({ job, at }: { readonly job: string; readonly at: string }) {
+function StopWaitingAt({ explanation: { job, at, key } }: { readonly explanation: Explanation }) {
   const { answer } = useLiveQuery(
     'GET /v1/executions',
     { job, state: 'waiting' },
@@ -175,6 +184,6 @@ function StopWaitingAt({ job, at }: { readonly job: string; readonly at: string 
   );
   const run = answer?.body
     .filter((one) => one.state === 'waiting')
-    .find((one) => Date.parse(one.scheduled_at) === Date.parse(at));
+    .find((one) => Date.parse(one.scheduled_at) === Date.parse(at) && one.key === key);
   return run === undefined ? null : <StopWaiting run={run} className="button danger" />;
 }

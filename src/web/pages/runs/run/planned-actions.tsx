@@ -1,0 +1,81 @@
+import { useState } from 'react';
+import { request } from '../../../api/client.ts';
+import { ActionButton } from '../../../components/action-button.tsx';
+import { Confirm } from '../../../components/confirm.tsx';
+import { Problem } from '../../../components/dialog-parts.tsx';
+import { Icon } from '../../../components/icon.tsx';
+import { RetryNow } from '../../../components/retry-now.tsx';
+import { askToStop } from '../../../components/stop-run.tsx';
+import { useAttempt } from '../../../components/use-attempt.ts';
+import { DismissButton } from '../../reruns/dismiss.tsx';
+import { RerunButton } from '../../reruns/not-repeated.tsx';
+import type { Planned } from './use-planned-run.ts';
+
+interface Props extends Planned {
+  /** Whether the page already has a button that stops the run. */
+  readonly hasStop: boolean;
+}
+
+/** The actions that apply to the phase of a planned run. Each of them only affects this key. */
+export function PlannedActions({ plan, work, renew, hasStop }: Props) {
+  const { job, id: key, phase } = plan;
+  const { run, repeating } = work;
+  const listed = repeating ? undefined : work.not_repeated;
+  const waits = phase === 'queued' || phase === 'retrying';
+  const nextAttempt = phase === 'retrying' || undefined;
+  return (
+    <>
+      {phase === 'retrying' && (
+        <RetryNow job={job} runKey={key} className="button main">
+          The next attempt of the run with the key <b>{key}</b> starts now.
+        </RetryNow>
+      )}
+      {listed?.actions.includes('rerun') === true && (
+        <RerunButton asked={{ runs: [listed] }} job={job} className="button main">
+          <Icon name="run" />
+          Rerun
+        </RerunButton>
+      )}
+      {listed !== undefined && <DismissButton asked={{ runs: [listed] }} count={1} job={job} className="button" />}
+      {(phase === 'planned' || waits) && <Cancel plan={plan} renew={renew} />}
+      {!hasStop && run !== undefined && (waits || repeating) && (
+        <ActionButton
+          needs="runner"
+          job={job}
+          className="button danger"
+          onClick={() => askToStop({ id: run, run, job_name: job, key, next_attempt: nextAttempt })}
+        >
+          <Icon name="stopped" />
+          Stop…
+        </ActionButton>
+      )}
+    </>
+  );
+}
+
+function Cancel({ plan: { job, id: key }, renew }: Pick<Planned, 'plan' | 'renew'>) {
+  const [isAsking, setAsking] = useState(false);
+  const { attempt, error, isBusy } = useAttempt();
+  const cancel = () => request('DELETE /v1/jobs/{job}/planned-runs/{run}', { path: { job, run: key } }).finally(renew);
+  return (
+    <>
+      <ActionButton needs="runner" job={job} className="button" disabled={isBusy} onClick={() => setAsking(true)}>
+        Cancel…
+      </ActionButton>
+      <Problem error={error} />
+      {isAsking && (
+        <Confirm
+          title="Cancel this planned run?"
+          label="Cancel run"
+          closeLabel="Keep it"
+          onConfirm={() => attempt(cancel)}
+          onClose={() => setAsking(false)}
+        >
+          <p>
+            The run of {job} with the key <b>{key}</b> gets no further attempt, and won't be listed as not done.
+          </p>
+        </Confirm>
+      )}
+    </>
+  );
+}
