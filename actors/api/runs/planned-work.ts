@@ -1,13 +1,10 @@
-import { executionId, type JobName, type Stamp } from '../../../src/common/units.ts';
+import { executionId } from '../../../src/common/units.ts';
 import { flag, named, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
-import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { isSameWork } from '../../../src/state/runs/launch/purposes.ts';
 import { isRunKey } from '../../../src/state/runs/launch/run-keys.ts';
 import { findPlan, waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
 import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
-import { hasBegun, type PlannedRecord, workOfPlan } from '../../../src/state/runs/planned/planned-record.ts';
-import { withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
-import { keyOfRun } from '../../../src/state/runs/records.ts';
+import { hasBegun, workOfPlan } from '../../../src/state/runs/planned/planned-record.ts';
+import { openRepetitionOf, withLatestTry } from '../../../src/state/runs/planned/shown-plans.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { unrepeatedJson, unrepeatedSchema } from '../reruns/not-repeated.ts';
@@ -30,17 +27,6 @@ const plannedWork = named(
   }),
 );
 
-/** Returns the rerun that is doing the work of a planned run. The record of the key only names it after its end. */
-function findOpenRerun(state: StateReads, job: JobName, planned: PlannedRecord): Stamp | undefined {
-  const work = workOfPlan(planned);
-  const open = new Set([...state.openExecutions(job), ...state.openWork(job)].map(({ runStamp }) => runStamp));
-  open.delete(planned.runStamp);
-  return [...open].find((runStamp) => {
-    const purpose = state.get('runs', keyOfRun(job, runStamp))?.purpose;
-    return purpose !== undefined && isSameWork(purpose, work);
-  });
-}
-
 const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
   id: 'getPlannedRunWork',
   summary: 'Find the latest run and attempt of a planned run, and its entry among the runs that are not done.',
@@ -53,17 +39,18 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
     const planned =
       (isRunKey(path.run) ? findPlan(state, job.name, path.run) : undefined) ?? refuse('planned_run_not_found');
     const listed = findUnrepeated(state, job, workOfPlan(planned));
-    const rerun = listed && findOpenRerun(state, job.name, planned);
-    const ref = { job: job.name, runStamp: rerun ?? withLatestTry(services, planned).runStamp };
+    const ref = { job: job.name, runStamp: withLatestTry(services, planned).runStamp };
     const stored = state.run(ref);
     const last = stored?.executions.at(-1);
-    const [waiting] = stored?.result === null ? waitingAttemptsOfRun(state, ref) : [];
+    const attempts = stored?.result === null ? waitingAttemptsOfRun(state, ref) : [];
+    // `next_attempt_at` already explains a retry that only waits for its time.
+    const waiting = attempts.find(({ isHeld, dueAtMs }) => isHeld || dueAtMs <= nowMs());
     const isPlanned = planned.result === null && !hasBegun(planned);
     const isHeld = isPlanned && state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
     return {
       run: stored && runId(ref.runStamp),
       execution: last && executionId(last.stamp, last.node),
-      repeating: rerun !== undefined,
+      repeating: openRepetitionOf(state, planned) !== undefined,
       waits: isHeld ? heldPlanReason : waiting && waitReasonOf(state, waiting, nowMs()),
       not_repeated: listed && unrepeatedJson(services, listed),
     };

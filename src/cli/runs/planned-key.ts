@@ -50,8 +50,8 @@ export async function readUndoneKey(
   verb: 'repeat' | 'dismiss',
 ): Promise<Unrepeated> {
   const run = objectIn(await readPlannedRun(client, job, key));
-  const listed = (await readWork(client, job, key)).not_repeated;
-  if (listed !== undefined) return listed;
+  const { not_repeated: listed, repeating } = await readWork(client, job, key);
+  if (listed !== undefined && !repeating) return listed;
   throw new CliError(
     `can't ${verb} ${nameOfKey(job, key)}, because it ${phaseClause(run)}${adviceInstead(run, verb)}`,
     exitCodes.refused,
@@ -87,6 +87,9 @@ export async function readAttemptOfKey(client: ApiClient, job: string, key: stri
   throw new CliError(problem + error, exitCodes.notFound);
 }
 
+/** Without tokens, the server doesn't know who has sent a request. */
+const nameOf = (who = ''): string => (who === 'local' ? '' : who);
+
 /** Prints what has happened to a key, and the commands that apply to it. */
 export async function explainKey(client: ApiClient, run: PlannedRun, host: CliHost): Promise<void> {
   const { job, id, next_attempt_at: nextAt, ended_at: endedAt } = run;
@@ -98,14 +101,14 @@ export async function explainKey(client: ApiClient, run: PlannedRun, host: CliHo
   const time = await timeFormatFor(client, isDeleted ? undefined : job);
   const facts = [
     ['Planned for', time(run.at)],
-    ['Planned by', run.by === 'local' ? '' : run.by],
+    ['Planned by', nameOf(run.by)],
     ['Parameters', shownParams(run.params)],
     ['Attempts', run.attempts],
     ['Last error', run.last_error],
     ['Next attempt', nextAt && time(nextAt)],
     ['Reason', work.waits ?? run.explanation],
     ['Ended', endedAt && time(endedAt)],
-    ['Ended by', run.ended_by],
+    ['Ended by', nameOf(run.ended_by)],
   ] as const;
   const lines = [
     `The planned run ${id} of ${job} ${phaseClause(run)}.${work.repeating ? ' A rerun is repeating it.' : ''}`,

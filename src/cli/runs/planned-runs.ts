@@ -58,7 +58,7 @@ interface PlannedOptions extends ApiOptions {
   readonly phase?: string;
 }
 
-/** With one of these, the list is sorted by key, and also has the runs that have started. */
+/** With one of these, the list also has the runs that have started. */
 type Filter = Pick<PlannedOptions, 'prefix' | 'phase'>;
 
 const queryOf = ({ prefix, phase }: Filter) => ({

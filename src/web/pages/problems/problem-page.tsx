@@ -161,7 +161,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
                     key={one.problem.job}
                     {...one}
                     isDone={isDone(one.problem.job, unrepeated)}
-                    isOfPlans={problem.code === 'planned_runs'}
+                    isOfPlans={problem.cause?.code === 'planned_runs'}
                   />
                 ))}
               </ul>

@@ -102,14 +102,14 @@ function Retries({ job }: { readonly job: string }) {
 
 /** The server doesn't count these runs, so each page only leads to its neighbours. */
 function Found({ job, phase, prefix }: { readonly job: string; readonly phase: Phase; readonly prefix: string }) {
-  /** The last key of each earlier page. */
+  /** The last cursor of each earlier page. */
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const after = cursors.at(-1);
   const { answer, error, isPrevious, renew } = useLiveQuery(
     route,
     // One more than is shown, to find out whether there are others.
     { phase, _end: pageLength + 1, ...(prefix !== '' && { prefix }), ...(after !== undefined && { after }) },
-    // To find the runs in a rare phase, the server reads all keys of the job.
+    // To find a few runs in one phase, the server may have to read many keys.
     { ...optionsFor(job), restMs: 3_000 },
   );
   const runs = answer?.body.slice(0, pageLength) ?? [];

@@ -38,7 +38,7 @@ export function PlannedActions({ plan, work, renew, hasStop }: Props) {
       )}
       {listed !== undefined && <DismissButton asked={{ runs: [listed] }} count={1} job={job} className="button" />}
       {(phase === 'planned' || waits) && <Cancel plan={plan} renew={renew} />}
-      {!hasStop && run !== undefined && (waits || repeating) && (
+      {!hasStop && run !== undefined && waits && (
         <ActionButton
           needs="runner"
           job={job}

@@ -14,12 +14,7 @@ const nameOf = (who: string | undefined): string | undefined => (who === 'local'
 /** What the key of a planned run remembers, even after retention has deleted its attempts. */
 export function PlannedFacts({ plan, work }: Planned) {
   const facts: readonly Fact[] = [
-    [
-      'Key',
-      <code key="key" className="command">
-        {plan.id}
-      </code>,
-    ],
+    ['Key', plan.id],
     ['Phase', <State key="phase" {...shownPhase(plan)} />],
     ['Rerun', work.repeating && 'In progress'],
     ['Planned for', when(plan.at)],

@@ -6,6 +6,7 @@ import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/remin
 /** `ann`, `bob` and `eve` are planned for one time, and only the call for `eve` succeeds. `later` isn't due. */
 async function start(fields: Partial<SubmittedJob> = {}) {
   const world = new ReminderWorld(fields);
+  world.api.signature = { by: { who: 'local', from: '', atMs: world.state.nowMs }, keepsFormer: true };
   const api = await HttpApi.serve(world.api);
   onTestFinished(() => api.close());
   for (const key of ['ann', 'bob', 'eve']) world.put(key);
@@ -34,6 +35,7 @@ describe('why --key', () => {
     world.start(1);
     const { out } = await cli('why remind --key bob');
     expect([out.includes('A rerun is repeating it'), out.includes('To repeat it')]).toEqual([true, false]);
+    expect((await cli('rerun remind --key bob --run')).error).toContain('because it is running');
     expect((await cli('why remind --key ann')).out).not.toContain('A rerun is repeating it');
   });
 
