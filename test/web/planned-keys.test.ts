@@ -104,6 +104,8 @@ describe('the keys of planned runs', needsBrowser, () => {
       await page.getByRole('dialog').getByRole('button', { name: 'Start' }).click();
       await page.getByRole('region', { name: 'Log' }).getByText('sent to ann').waitFor();
       await expect.poll(() => factOf(page, 'Phase')).toBe('Succeeded');
+      await page.getByRole('button', { name: 'Run with options…' }).waitFor();
+      expect(await page.getByRole('button', { name: 'Rerun', exact: true }).count()).toBe(0);
     });
     expect(await phaseOf('purged', 'bob')).toBe('not_done');
   });

@@ -177,8 +177,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   const id = textOf(plan, 'id');
   const unplanned = options.job?.filter((name) => steps.every(({ job }) => job !== name)) ?? [];
   await warnOfUnknownJobs(client, unplanned, host);
-  if (steps.length === 0)
-    host.output.error(`There is nothing to repeat\n${await readRetryHints(client, unplanned)}`);
+  if (steps.length === 0) host.output.error(`There is nothing to repeat\n${await readRetryHints(client, unplanned)}`);
   else if (run === undefined) {
     const count = (plan.further_runs ?? []).reduce((sum, further) => sum + further.runs, steps.length);
     const runs = count === 1 ? 'this run' : `these ${count} runs`;

@@ -172,19 +172,22 @@ function Again({ run, runs, runAgain, rerun, isBusy }: AgainProps) {
     {},
     { path: { run: run.run }, concerns: (event) => event.job === job },
   );
-
+  // Rerun would start a successful run again without a question, so a customer would get their reminder twice.
+  const isDelivered = run.key !== undefined && run.state === 'succeeded';
   return (
     <>
-      <ActionButton
-        needs="runner"
-        job={job}
-        className="button main"
-        disabled={isBusy}
-        onClick={() => void follow(rerun(run))}
-      >
-        <Icon name="run" />
-        Rerun
-      </ActionButton>
+      {!isDelivered && (
+        <ActionButton
+          needs="runner"
+          job={job}
+          className="button main"
+          disabled={isBusy}
+          onClick={() => void follow(rerun(run))}
+        >
+          <Icon name="run" />
+          Rerun
+        </ActionButton>
+      )}
       {answer?.body.failed_nodes !== undefined && (
         <ActionButton
           needs="runner"
