@@ -31,6 +31,7 @@ import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { keyOfRun, workKey } from '../../../src/state/runs/records.ts';
+import { requestedMsOf } from '../../../src/state/runs/timing/held-work.ts';
 import type { ZoneRules } from '../../../src/state/runs/timing/may-start.ts';
 import { hasDefaultWindow } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
@@ -254,7 +255,7 @@ export class Placement {
 
   #watchExpiry(now: Now, { work }: WaitingWorkInput): void {
     if (this.#queuedUntilMs.has(work.job) || !this.#isQueued(work)) return;
-    const restMs = msUntil(work.scheduledAtMs, now.wallNs) + runLimits.queuedRunMs;
+    const restMs = msUntil(requestedMsOf(work), now.wallNs) + runLimits.queuedRunMs;
     this.#queuedUntilMs.set(work.job, monoMs(now.monoMs + Math.max(restMs, scheduleLimits.punctualMs)));
   }
 

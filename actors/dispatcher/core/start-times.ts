@@ -7,7 +7,7 @@ import type { AssignItem } from '../../../src/state/runs/command-fields.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { type Closing, keyOfRun, type Run, type UnplacedWork } from '../../../src/state/runs/records.ts';
-import { hasAnyAttempt } from '../../../src/state/runs/timing/held-work.ts';
+import { hasAnyAttempt, requestedMsOf } from '../../../src/state/runs/timing/held-work.ts';
 import {
   describeNextOpening,
   firstAllowedMs,
@@ -59,7 +59,7 @@ export class StartTimes {
 
   /** `isEdited`: the job may have got hours since the work began to wait. */
   ofWork({ work, late, hasHours }: WaitingWorkInput, isEdited: boolean, nowMs: WallMs): Timing {
-    const mayBeQueued = work.cause === 'manual' && nowMs - work.scheduledAtMs >= runLimits.queuedRunMs;
+    const mayBeQueued = work.cause === 'manual' && nowMs - requestedMsOf(work) >= runLimits.queuedRunMs;
     const mayBeSpread = work.cause === 'manual' && isInstanceName(work.job);
     if (!hasHours && !isEdited && !mayBeQueued && !mayBeSpread && work.awaits === undefined) return {};
     const job = this.#stored.job(work.job);

@@ -116,7 +116,7 @@ export function troubleOfFailure(runs: RunLedger, run: Run, filed?: ProblemCause
     way: { code, value },
     cause,
     ...(others.length > 0 && { others: { count: others.length, named } }),
-    ...(failure != null && isCutShortByHours(reason) && { remark: reason }),
+    ...(isCutShortByHours(reason) && { remark: reason }),
   };
   return { cause, evidence, sinceMs };
 }

@@ -20,7 +20,8 @@ export function continueLatestRun(
   input: RunInput | undefined,
 ): Partial<NewRun> {
   const { series, targets, nowNs } = request;
-  const nodes = targets.map(({ node }) => node);
+  // A queued run has no target while its node is away.
+  const nodes = input?.node === undefined ? targets.map(({ node }) => node) : [input.node];
   const maxNodes = maxNodesOf(neededTags(job), ledger.untagged ?? 'all');
   if (isTrialRun({ input }) || (series === undefined && (input?.node === undefined || maxNodes === 1))) return {};
   const latest = ledger.runs.get({ job: job.name, runStamp: job.latestRun });

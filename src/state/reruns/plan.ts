@@ -29,6 +29,7 @@ import { findLaterWork, latestForEachNode } from '../runs/unrepeated/later-work.
 import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
 import { findManualSuccess } from '../runs/unrepeated/manual-success.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
+import { findUndonePlan } from '../runs/unrepeated/undone-plans.ts';
 import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
@@ -155,7 +156,14 @@ function* addChosenRuns(draft: PlanDraft, job: JobRecord, chosen: readonly Chose
   const { sources, leftOut } = draft;
   const times = chosen.map(({ atMs }) => atMs);
   const period = { fromMs: wallMs(Math.min(...times)), toMs: wallMs(Math.max(...times)) };
-  const listed = yield* readListed(sources.state, job, period);
+  // Thousands of planned runs can have the same time, so they are looked up if all chosen runs are listed as such.
+  const plans = chosen.flatMap(
+    ({ atMs, id }) => (id !== undefined && findUndonePlan(sources.state, job.name, { forMs: atMs, id })) || [],
+  );
+  const listed =
+    plans.length === chosen.length
+      ? [...new Map(plans.map((run) => [`${run.atMs} ${run.purpose.id}`, run])).values()]
+      : yield* readListed(sources.state, job, period);
   const isRunning = [...sources.openWorkOf(job.name).values()].some((run) => planKeyOf(run) === undefined);
   for (const [at, one] of chosen.entries()) {
     const found = yield* findChosenRun(sources, job, one, listed);

@@ -112,7 +112,10 @@ describe('the end of an opening', () => {
     await jumpTo(at('04:57'));
     await cluster.runTo(at('05:04'));
     expect(cluster.starts.map(({ end }) => end)).toEqual(['success', 'success', 'success']);
-    expect([await notDone(), alerts()]).toEqual([['work failed'], [expect.stringContaining('its hours have ended')]]);
+    expect([await notDone(), alerts()]).toEqual([
+      ['work partially_failed'],
+      [expect.stringContaining('its hours have ended')],
+    ]);
     await jumpTo(at('12:00'));
     await cluster.must('rerun work --failed-nodes --detach');
     await cluster.runFor(5_000);
@@ -198,7 +201,11 @@ describe('other work', () => {
     await jumpTo(at('22:00'));
     await cluster.runTo(at('22:03'));
     expect(new Set(cluster.starts.map(({ startMs }) => minuteOf(startMs)))).toEqual(new Set(['22:00']));
-    expect([cluster.starts.length, new Set(cluster.starts.map(({ key }) => key)).size, alerts()]).toEqual([299, 299, []]);
+    expect([cluster.starts.length, new Set(cluster.starts.map(({ key }) => key)).size, alerts()]).toEqual([
+      299,
+      299,
+      [],
+    ]);
   });
 
   it('the retry of a planned run waits for the next opening', full, async () => {

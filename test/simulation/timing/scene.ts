@@ -24,8 +24,7 @@ interface Agenda {
 /** A cluster with one server and `hosts` outbound agents, in which whole days can be skipped. */
 export async function scene(hosts = 0) {
   const cluster = await Cluster.start({ agents: 0, outbound: hosts });
-  cluster.admitOutbound();
-  await cluster.runFor(hosts === 0 ? 0 : 10_000);
+  if (hosts > 0) cluster.admitOutbound();
   return {
     cluster,
     /** Nothing may be due in between. */

@@ -1,5 +1,5 @@
-import type { WallMs } from '../../../common/units.ts';
-import type { Run, UnplacedWork } from '../records.ts';
+import { type WallMs, wallMsOf, wallNs } from '../../../common/units.ts';
+import type { Run, RunRef, UnplacedWork } from '../records.ts';
 
 /*
  * Work that waits for its hours, for its turn in a spread, or as a queued run for its node, is *held*. Its run is open, but
@@ -12,6 +12,9 @@ export const hasAnyAttempt = ({ attempts, more, succeeded, failed }: Run): boole
 /** Returns since when a run could have started. Its wait for its first opening is no delay. */
 export const releasedMsOf = (of: { readonly scheduledAtMs: WallMs; readonly heldUntilMs?: WallMs }): WallMs =>
   of.heldUntilMs ?? of.scheduledAtMs;
+
+/** A run for one node can have the due time of the run that it continues, but its stamp is always that of the request. */
+export const requestedMsOf = ({ runStamp }: RunRef): WallMs => wallMsOf(wallNs(runStamp));
 
 /** Whether the work waits for a time, until which nothing is wrong with it. */
 export const awaitsItsTime = ({ awaits, dueAtMs }: UnplacedWork, nowMs: WallMs): boolean =>

@@ -6,7 +6,7 @@ import { LocalTimes, zoneOfJob } from '../../schedules/local-time.ts';
 import type { OriginType } from '../entrance/requests.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import type { Run, UnplacedWork } from '../records.ts';
-import { hasAnyAttempt, releasedMsOf } from './held-work.ts';
+import { hasAnyAttempt, releasedMsOf, requestedMsOf } from './held-work.ts';
 import { originOfRun, timeRules } from './origins.ts';
 import { findPeriodReason } from './period.ts';
 
@@ -98,7 +98,8 @@ export function mayAssign(openings: Openings | null, { run, work, windowMs }: At
   }
   if (run.permission === 'queue' || timeRules[origin].hours !== 'first_opening') return permission;
   // If the hours were edited before the promised opening, the work still waits for its first one.
-  const dueMs = firstAllowedMs(openings, releasedMsOf(work));
-  const isLaterOpening = nowMs >= releasedMsOf(work) && opening.fromMs > dueMs;
+  const releasedMs = Math.max(releasedMsOf(work), origin === 'manual' ? requestedMsOf(run) : 0);
+  const dueMs = firstAllowedMs(openings, releasedMs);
+  const isLaterOpening = nowMs >= releasedMs && opening.fromMs > dueMs;
   return isLaterOpening && opening.fromMs > dueMs + windowMs ? { type: 'ended' } : permission;
 }

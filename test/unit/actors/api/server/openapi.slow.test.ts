@@ -887,6 +887,10 @@ const plannedCases: Case[] = [
   { ask: 'DELETE /v1/jobs/ended/planned-runs/3630439294d5d3a1', given: withStartedPlan, code: 'planned_run_started' },
   { ask: 'DELETE /v1/jobs/ended/planned-runs?prefix=3', given: withPlannedRun },
   { ask: 'DELETE /v1/jobs/ended/planned-runs', code: 'query_invalid' },
+  { ask: 'POST /v1/jobs/ended/planned-retries', body: '{}' },
+  { ask: 'POST /v1/jobs/ended/planned-retries', body: '{"key":1}', code: 'run_invalid' },
+  { ask: 'POST /v1/jobs/ended/planned-retries', body: '{"key":"none"}', code: 'planned_run_not_found' },
+  { ask: 'POST /v1/jobs/off/planned-retries', body: '{}', code: 'job_disabled' },
   { ask: 'DELETE /v1/jobs/none/planned-runs?prefix=3', code: 'job_not_found' },
   ...failing('DELETE /v1/jobs/ended/planned-runs?prefix=3', ['servers_too_old', ...writes]).map(
     withGiven(withPlannedRun),
