@@ -5,7 +5,8 @@ import { hashKey, lineKey, onceKey, staysDisabled } from '../../../src/state/cro
 import type { JobChangeRecord } from '../../../src/state/jobs/history-records.ts';
 import { readVersion } from '../../../src/state/jobs/job-changes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { matchesTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
+import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
+import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { JobIndex } from '../jobs/job-index/job-index.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 
@@ -68,10 +69,7 @@ export class CrontabJobs {
     const own = this.ofLine(node, line);
     if (isSwitched || own?.isDisabled === false) return own;
     const coversNode = ({ name }: CrontabJob): boolean =>
-      matchesTags(
-        parseTags(this.#state.job(name)?.tags ?? null),
-        tagsWithName(node, this.#members.get(node)?.tags ?? {}),
-      );
+      selectorOf(this.#state.job(name)?.tags ?? null).matches(tagsWithName(node, this.#members.get(node)?.tags ?? {}));
     return this.#shared.get(line.hash)?.find(coversNode) ?? own;
   }
 

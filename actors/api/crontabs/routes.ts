@@ -5,7 +5,8 @@ import type { MovedLines, Scheduler } from '../../../src/importers/crontab/repor
 import { crontabKey } from '../../../src/state/crontabs/crontab-key.ts';
 import { crontabLimits } from '../../../src/state/crontabs/limits.ts';
 import { managesCrontabs, openSwitches } from '../../../src/state/crontabs/managed-hosts.ts';
-import { matchesTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
+import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
+import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { CrontabsReply } from '../../crontabs/protocol.ts';
 import { local } from '../access/authentication.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
@@ -152,10 +153,10 @@ function selectNodes(
   const members = cluster.members().filter(({ hasLeft }) => !hasLeft);
   const unknown = [...wanted].find((name) => !members.some((member) => member.name === name));
   if (unknown !== undefined) refuse(hostNotFound, `the cluster has no node ${unknown}`);
-  const query = parseTags(tags);
+  const query = selectorOf(tags);
   return members
     .filter(({ name }) => wanted.size === 0 || wanted.has(name))
-    .filter(({ name, tags: own }) => Object.keys(tags).length === 0 || matchesTags(query, tagsWithName(name, own)))
+    .filter(({ name, tags: own }) => Object.keys(tags).length === 0 || query.matches(tagsWithName(name, own)))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 

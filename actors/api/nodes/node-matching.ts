@@ -7,7 +7,8 @@ import type { NodeChanges } from '../../../src/state/jobs/instances/instances.ts
 import { instanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
-import { matchesTags, neededTags, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
+import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
+import { neededTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { findPeriodReason } from '../../../src/state/runs/launch/launch-rules.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
@@ -158,9 +159,9 @@ export class NodeMatching {
 
   #compare(job: JobRecord, chain: readonly JobRecord[], { listed, all }: Members): NodeChanges {
     const { state } = this.#sources;
-    const query = parseTags(this.#tagsOf(job) ?? {});
+    const query = selectorOf(this.#tagsOf(job) ?? {});
     const isUnknown = this.#tagsOf(job) === null;
-    const matching = [...listed].filter(([node, tags]) => isUnknown || matchesTags(query, tagsWithName(node, tags)));
+    const matching = [...listed].filter(([node, tags]) => isUnknown || query.matches(tagsWithName(node, tags)));
     const wanted = new Set(matching.map(([node]) => node));
     const rows = chain.map(({ name }) => new Set(rowsOf(state, name).map(({ node }) => node)));
     // An older backup lacks the tags that an agent sets itself, so these are unknown until it has connected.

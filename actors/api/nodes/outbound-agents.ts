@@ -4,8 +4,9 @@ import { listOf, objectOf, stringMap, text } from '../../../src/encoding/json-sc
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { tagsOf } from '../../../src/state/jobs/listed-job.ts';
+import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import type { OutboundAgent } from '../../../src/state/nodes/records.ts';
-import { isOwnTag, matchesTags, nodeTag, parseTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
+import { isOwnTag, nodeTag, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -66,8 +67,8 @@ const setTags = route('PUT /v1/members/:node/tags', {
     const kept = Object.fromEntries(Object.entries(before).filter(([key]) => !Object.hasOwn(removed, key)));
     const after = { ...services.state.get('agentSessions', name)?.report.tags, ...kept, ...tags };
     const losesNode = (tagPairs: string): boolean => {
-      const query = parseTags(tagsOf(tagPairs));
-      return matchesTags(query, tagsWithName(name, before)) && !matchesTags(query, tagsWithName(name, after));
+      const query = selectorOf(tagsOf(tagPairs));
+      return query.matches(tagsWithName(name, before)) && !query.matches(tagsWithName(name, after));
     };
     return ({ reply }) =>
       services.jobIndex((index) => {

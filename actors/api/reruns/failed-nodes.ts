@@ -2,14 +2,9 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import type { JobName, NodeName, Stamp } from '../../../src/common/units.ts';
 import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import {
-  matchesTags,
-  maxNodesOf,
-  neededTags,
-  parseTags,
-  tagsWithName,
-  UNLIMITED,
-} from '../../../src/state/nodes/targets.ts';
+import { maxNodesOf, selectorOf } from '../../../src/state/nodes/node-selector.ts';
+import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
+import { neededTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isPart, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { leavesOutNodes } from '../../../src/state/runs/reasons/reasons.ts';
@@ -155,8 +150,8 @@ const nodesOf = (executions: readonly ExecutionRecord[]): ReadonlySet<NodeName> 
 
 /** The names of the live nodes with these tags. */
 export function matchingNodes(members: readonly ClusterMember[], tags: StringMap | null): readonly NodeName[] {
-  const wanted = parseTags(tags);
+  const wanted = selectorOf(tags);
   return members
-    .filter(({ name, tags: own, status }) => status === 'alive' && matchesTags(wanted, tagsWithName(name, own)))
+    .filter(({ name, tags: own, status }) => status === 'alive' && wanted.matches(tagsWithName(name, own)))
     .map(({ name }) => name);
 }

@@ -10,7 +10,9 @@ import {
 } from '../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { maxNodesOf, neededTags, UNLIMITED } from '../../../src/state/nodes/targets.ts';
+import { maxNodesOf } from '../../../src/state/nodes/node-selector.ts';
+import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
+import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { findLatestFailures, readUnstartedRequests } from '../../../src/state/reruns/latest-work.ts';
 import { openWorkIn, type PastRun } from '../../../src/state/reruns/past-runs.ts';
 import { type Planner, planLatestFailures, type RerunPlan } from '../../../src/state/reruns/plan.ts';

@@ -13,7 +13,8 @@ import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import { isOnlyDueFrom, timingText } from '../../../src/state/jobs/listed-job.ts';
 import { isPausedByFailures, type JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { maxNodesOf, neededTags, parseTags } from '../../../src/state/nodes/targets.ts';
+import { maxNodesOf, selectorOf } from '../../../src/state/nodes/node-selector.ts';
+import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import {
@@ -165,7 +166,7 @@ export class JobLoads {
       timezone,
       durationMs: usual,
       trend: findSlowdown(durations),
-      place: JSON.stringify(parseTags(tags).tags),
+      place: JSON.stringify(selectorOf(tags).tags),
       maxNodes: maxNodesOf(tags, untagged),
       pool: pool ?? '',
       parents: isIdle || job.after?.on === 'failure' ? [] : parentsOf(job),

@@ -2,7 +2,7 @@ import { oncePerKey } from '../../../src/common/caches.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, type WallMs, wallMs } from '../../../src/common/units.ts';
 import { liveTags } from '../../../src/state/nodes/live-tags.ts';
-import { matchesTags } from '../../../src/state/nodes/targets.ts';
+import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { type PlannedChain, PlannedLoad } from '../../../src/state/schedules/planned-load.ts';
 import type { Services } from '../server/services.ts';
 import { chainsOf, type JobLoad, StartTimes } from './job-loads.ts';
@@ -37,8 +37,8 @@ export function forecastLoad(
 ): void {
   const live = liveTags(sources.cluster.regionMembers()).all;
   const nodesOf = oncePerKey((place: string): readonly number[] => {
-    const tags = JSON.parse(place);
-    return live.flatMap((own, at) => (matchesTags({ tags }, own) ? [at] : []));
+    const selector = selectorOf(JSON.parse(place));
+    return live.flatMap((own, at) => (selector.matches(own) ? [at] : []));
   });
   const sizeOf = (place: string): number => nodesOf(place).length;
   const untilMs = fromMs + PERIOD_MINUTES * MINUTE_MS;

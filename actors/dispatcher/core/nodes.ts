@@ -1,19 +1,13 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
 import { type Epoch, type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
-import {
-  type Chooser,
-  chooseTargets,
-  matchesTags,
-  maxNodesOf,
-  namesNode,
-  parseTags,
-  type TagQuery,
-  UNLIMITED,
-  type Worker,
-} from '../../../src/state/nodes/targets.ts';
+import { type NodeSelector, selectorOf } from '../../../src/state/nodes/node-selector.ts';
+import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
+import { TagIndex } from '../../../src/state/nodes/tag-index.ts';
+import type { Chooser, Worker } from '../../../src/state/nodes/targets.ts';
 import type { LeaseRenewal } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
+import { chooseTargets } from './choose-targets.ts';
 import { NodeLoad } from './node-load.ts';
 import type { CheckedRefusal, InitialState } from './types.ts';
 
@@ -121,20 +115,6 @@ const newRecord = (name: NodeName): NodeRecord => ({
   turnCount: 0,
 });
 
-function indexByTag(nodes: Iterable<NodeRecord>, key: string): ReadonlyMap<string, readonly NodeRecord[]> {
-  const index = new Map<string, NodeRecord[]>();
-  for (const node of nodes) {
-    // A node that is restarting may be listed with other tags than those of its process.
-    for (const value of [node.tags?.[key], node.worker?.tags[key]]) {
-      if (value === undefined) continue;
-      const list = index.get(value);
-      if (list === undefined) index.set(value, [node]);
-      else if (list.at(-1) !== node) list.push(node);
-    }
-  }
-  return index;
-}
-
 /** All nodes of the cluster, and which of them can be given work right now. */
 export class Nodes {
   untagged: UntaggedRule = 'all';
@@ -145,8 +125,11 @@ export class Nodes {
   readonly #nodes = new Map<NodeName, NodeRecord>();
   /** With thousands of nodes, each message would otherwise search all of them. Null if it must be computed again. */
   #unreported: readonly NodeRecord[] | null = null;
-  /** The same for each launch: for each tag that jobs use, the nodes by their values. */
-  readonly #byTag = new Map<string, ReadonlyMap<string, readonly NodeRecord[]>>();
+  /** A node that is restarting may be listed with other tags than those of its process. */
+  readonly #byTag = new TagIndex(
+    () => this.all(),
+    ({ tags, worker }: NodeRecord) => [tags, worker?.tags],
+  );
   /** Contains all nodes that have a refusal. */
   readonly #refusing = new Set<NodeRecord>();
   #nowMs = monoMs(0);
@@ -180,19 +163,8 @@ export class Nodes {
     return this.#unreported;
   }
 
-  /** Returns all nodes that have these tags, and possibly others. */
-  #candidates({ tags }: Pick<TagQuery, 'tags'>): readonly NodeRecord[] {
-    if (tags.length === 0) return [...this.#nodes.values()];
-    const lists = tags.map(([key, value]) => {
-      const index = this.#byTag.get(key) ?? indexByTag(this.#nodes.values(), key);
-      this.#byTag.set(key, index);
-      return index.get(value) ?? [];
-    });
-    return lists.reduce((shortest, list) => (list.length < shortest.length ? list : shortest));
-  }
-
   reportedWith(key: string, value: string): readonly NodeRecord[] {
-    const candidates = this.#candidates({ tags: [[key, value]] });
+    const candidates = this.#byTag.with(key, value);
     return candidates.filter(({ status, worker }) => status === 'reported' && worker?.tags[key] === value);
   }
 
@@ -365,13 +337,14 @@ export class Nodes {
   /** Whether any listed node of this cluster, online or offline, has these tags. If `name` is given, only this node. */
   isListed(tags: StringMap | null, name: NodeName | null): boolean {
     if (name !== null) return this.of(name).tags !== null;
-    return parseTags(tags).cardinality !== 0 && this.#listedWith(tags).length > 0;
+    const selector = selectorOf(tags);
+    return selector.count !== 0 && this.#listedWith(selector).length > 0;
   }
 
   /** Whether the node is listed, and doesn't match these tags. */
   lacksTags(name: NodeName, tags: StringMap): boolean {
     const own = this.#nodes.get(name)?.tags ?? null;
-    return own !== null && !matchesTags(parseTags(tags), own);
+    return own !== null && !selectorOf(tags).matches(own);
   }
 
   /** Whether the node can be given work, and its link isn't known to be broken. */
@@ -386,8 +359,9 @@ export class Nodes {
 
   /** Listed nodes with these tags that are away or cordoned. Empty if the job doesn't run on every matching node. */
   absent(tags: StringMap | null): readonly NodeRecord[] {
-    if (maxNodesOf(tags, this.untagged) !== UNLIMITED) return [];
-    return this.#listedWith(tags).filter((node) => !this.#isPresent(node));
+    const selector = selectorOf(tags);
+    if (selector.maxNodes(this.untagged) !== UNLIMITED) return [];
+    return this.#listedWith(selector).filter((node) => !this.#isPresent(node));
   }
 
   /**
@@ -410,7 +384,7 @@ export class Nodes {
    * executions, as after any restart.
    */
   withHandingOver(chosen: readonly Target[], tags: StringMap | null, name: NodeName | null): readonly Target[] {
-    const missing = (name === null ? maxNodesOf(tags, this.untagged) : 1) - chosen.length;
+    const missing = (name === null ? selectorOf(tags).maxNodes(this.untagged) : 1) - chosen.length;
     if (missing <= 0) return chosen;
     const away = this.#suitable(tags, name)
       .filter((node) => this.isHandingOver(node) && !chosen.some((target) => target.node === node.name))
@@ -425,26 +399,26 @@ export class Nodes {
   }
 
   #suitable(tags: StringMap | null, name: NodeName | null): readonly NodeRecord[] {
-    const matching = name === null ? this.#listedWith(tags) : [this.of(name)];
+    const matching = name === null ? this.#listedWith(selectorOf(tags)) : [this.of(name)];
     return matching.filter((node) => node.tags !== null && !node.isCordoned);
   }
 
   /** A node that could run a job with these tags, or the given node, if it weren't cordoned. */
   cordonedWith(tags: StringMap | null, name: NodeName | null): NodeName | undefined {
-    const suitable = name === null ? this.#listedWith(tags) : [this.of(name)];
+    const suitable = name === null ? this.#listedWith(selectorOf(tags)) : [this.of(name)];
     return suitable.find((node) => node.worker !== null && node.isCordoned)?.name;
   }
 
-  #listedWith(tags: StringMap | null): NodeRecord[] {
-    const wanted = parseTags(tags);
-    return this.#candidates(wanted).filter(
-      (node) => node.tags !== null && node.status !== 'foreign' && matchesTags(wanted, node.tags),
-    );
+  #listedWith(selector: NodeSelector): NodeRecord[] {
+    return this.#byTag
+      .candidates(selector.indexKeys)
+      .filter((node) => node.tags !== null && node.status !== 'foreign' && selector.matches(node.tags));
   }
 
   /** Whether jobs with these tags run on a single node, because they need only one, or name it. */
   isForOneNode(tags: StringMap | null): boolean {
-    return namesNode(tags) || maxNodesOf(tags, this.untagged) === 1;
+    const selector = selectorOf(tags);
+    return selector.pinnedNode !== undefined || selector.maxNodes(this.untagged) === 1;
   }
 
   /**
@@ -460,15 +434,16 @@ export class Nodes {
     mayWait = false,
     most = UNLIMITED,
   ): Target[] {
-    const available = this.#candidates(parseTags(tags)).flatMap((node) => this.#availableOf(node) ?? []);
+    const selector = selectorOf(tags);
+    const available = this.#byTag.candidates(selector.indexKeys).flatMap((node) => this.#availableOf(node) ?? []);
     // Nodes that don't respond are chosen only if the job needs more nodes than respond. Nodes without a link come last.
     const rankOfAny = (worker: Worker): number => {
       const { status, silentSinceMs, link } = this.of(worker.node);
       if (status === 'reported' && silentSinceMs === null) return rankOf(worker);
       return link === 'lost' ? Number.MAX_SAFE_INTEGER : Number.MAX_SAFE_INTEGER - 1;
     };
-    const limit = Math.min(most, maxNodesOf(tags, this.untagged));
-    const chosen = chooseTargets(available, tags, this.#chooser, rankOfAny, order, limit);
+    const limit = Math.min(most, selector.maxNodes(this.untagged));
+    const chosen = chooseTargets(available, selector, this.#chooser, rankOfAny, order, limit);
     for (const node of chosen.map((target) => this.of(target.node))) node.isNeeded = node.status !== 'reported';
     const isReachable = (node: NodeRecord): boolean =>
       mayWait

@@ -2,6 +2,7 @@ import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-objec
 import { visible } from '../../encoding/visible-text.ts';
 import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { hashKey, onceKey } from '../../state/crontabs/crontab-switches.ts';
+import { withCount } from '../../state/nodes/tag-conditions.ts';
 import { type ApiClient, listOf } from '../client/api-client.ts';
 import type { FiledJob } from '../jobs/apply/job-files.ts';
 import { jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts';
@@ -112,5 +113,10 @@ function requestedLine(
       `nothing was changed, because other jobs already run the line ${hash}. First use 'carillon fleet undo' for: ${hostsText(separate, separate.length)}`,
       exitCodes.refused,
     );
-  return { hash, node, hosts, tags: joined?.tags ?? Object.fromEntries([[first[0], `${first[1]}:1`], ...others]) };
+  return {
+    hash,
+    node,
+    hosts,
+    tags: joined?.tags ?? Object.fromEntries([[first[0], withCount(first[1], 1)], ...others]),
+  };
 }

@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { selectorOf } from '../../state/nodes/node-selector.ts';
 import { copyTag, isReservedTag, outboundTag } from '../../state/nodes/targets.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
@@ -18,7 +19,7 @@ import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
 import { addCordonCommands } from './cordon.ts';
 import { addDrainCommand, addLeaveCommand, addUndrainCommand } from './drain.ts';
-import { hasTags, type NodeTagOptions, nodeTagOption } from './node-tags.ts';
+import { isSelected, type NodeTagOptions, nodeTagOption } from './node-tags.ts';
 import { readInterruptedText, readOwedText, readStrandedText, showNode } from './node-work.ts';
 import { addOutboundCommands, revoke } from './outbound-agents.ts';
 import { addRaftCommand } from './raft.ts';
@@ -152,9 +153,9 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     await changeSettings(client, changes);
     const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the nodes' });
     // An outbound agent is listed until its connection has closed.
+    const selector = options.nodeTag && selectorOf(Object.fromEntries(options.nodeTag));
     const members = objectsIn(answer).filter(
-      (one) =>
-        one.Name !== remove && (options.nodeTag === undefined || hasTags(one, Object.fromEntries(options.nodeTag))),
+      (one) => one.Name !== remove && (selector === undefined || isSelected(one, selector)),
     );
     if (json) {
       host.output.out(`${options.nodeTag === undefined ? answer.text : JSON.stringify(members)}\n`);

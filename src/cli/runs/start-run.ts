@@ -3,12 +3,13 @@ import { stamp } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { describeNames } from '../../encoding/name-ranges.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { selectorOf } from '../../state/nodes/node-selector.ts';
 import { endWords } from '../../state/runs/explanations/repetition.ts';
 import type { RunResult } from '../../state/runs/records.ts';
 import { runId } from '../../state/runs/runs.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { type ApiAnswer, type ApiClient, objectIn, objectsOf, refusalOf, withApi } from '../client/api-client.ts';
-import { hasTags, type NodeTagOptions, type NodeTags, nodesWithTags, nodeTagOption } from '../nodes/node-tags.ts';
+import { isSelected, type NodeTagOptions, type NodeTags, nodesWithTags, nodeTagOption } from '../nodes/node-tags.ts';
 import { followRun } from '../outputs/output-follower.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
@@ -156,8 +157,8 @@ async function chosenNodes(
   tags: NodeTags,
 ): Promise<readonly string[]> {
   const tagged = await nodesWithTags(client, tags);
-  const ownTags = job?.placement === 'parent' ? null : (job?.tags ?? null);
-  const nodes = tagged.filter((node) => node.statusText === 'alive' && hasTags(node, ownTags)).map(({ Name }) => Name);
+  const ofJob = selectorOf(job?.placement === 'parent' ? null : (job?.tags ?? null));
+  const nodes = tagged.filter((node) => node.statusText === 'alive' && isSelected(node, ofJob)).map(({ Name }) => Name);
   if (nodes.length > 0) return nodes;
   throw new CliError('none of the nodes with this tag is online and matches the tags of the job', exitCodes.notFound);
 }

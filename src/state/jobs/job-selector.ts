@@ -11,6 +11,7 @@ import {
   stringMap,
 } from '../../encoding/json-schema.ts';
 import { listOf, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { asksForAll } from '../nodes/tag-conditions.ts';
 import { jobOfInstance } from './instances/names.ts';
 import type { JobRecord } from './records.ts';
 
@@ -47,8 +48,8 @@ export const selectsEveryJob = ({ jobs, owner, tags, metadata, names }: JobSelec
 export const selectsJob = (selector: JobSelector, job: SelectableJob): boolean =>
   job.name.startsWith(selector.jobs) &&
   (selector.owner === '' || job.owner === selector.owner) &&
-  hasAll(job.metadata, selector.metadata, (value) => value) &&
-  hasAll(job.tags, selector.tags, withoutCount) &&
+  Object.entries(selector.metadata).every(([key, value]) => job.metadata?.[key] === value) &&
+  asksForAll(job.tags, selector.tags) &&
   (selector.names.length === 0 || isIn(selector.names, job.name) || isIn(selector.names, jobOfInstance(job.name)));
 
 /** Whether the sorted list contains the name. Uses a binary search, because each run is compared with all pauses. */
@@ -61,15 +62,6 @@ function isIn(sorted: readonly JobName[], name: JobName): boolean {
   }
   return sorted[low] === name;
 }
-
-/** Removes the number of nodes from a tag value such as `web:2`. */
-const withoutCount = (value: string): string => value.replace(/:\d+$/, '');
-
-const hasAll = (values: StringMap | null, wanted: StringMap, plain: (value: string) => string): boolean =>
-  Object.entries(wanted).every(([key, value]) => {
-    const has = values !== null && Object.hasOwn(values, key) ? values[key] : undefined;
-    return has !== undefined && (has === value || plain(has) === value);
-  });
 
 /** A selector as JSON, without empty conditions. */
 export const selectorSchema = {

@@ -2,6 +2,7 @@ import { oncePerKey } from '../../common/caches.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import { type ListedJob, tagsOf } from '../jobs/listed-job.ts';
 import { hasNode, liveTags, type TaggedNode } from './live-tags.ts';
+import { asksForAll } from './tag-conditions.ts';
 import { nodeTag, tagsWithName } from './targets.ts';
 
 /* Where a job may run. All views that relate jobs to nodes get their answer here. */
@@ -41,7 +42,7 @@ export function selectedNodes(members: readonly TaggedNode[], selector: string):
 /** Whether a job may run on one of the `selectedNodes`, even if they are down or cordoned, or names a node that is unknown. */
 export function mayRunOn(members: readonly TaggedNode[], selector: string): TagTest {
   const nodes = selectedNodes(members, selector);
-  if (nodes.length === 0) return (tags) => tags[nodeTag]?.split(':')[0] === selector;
+  if (nodes.length === 0) return (tags) => asksForAll(tags, { [nodeTag]: selector });
   const asIfLive = liveTags(nodes.map(({ name, tags }) => ({ name, tags, status: 'alive' })));
   return (tags) => hasNode(tags, asIfLive);
 }

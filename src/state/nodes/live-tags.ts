@@ -1,27 +1,18 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { NodeName } from '../../common/units.ts';
 import { secondOf } from '../../encoding/json-time.ts';
+import { selectorOf } from './node-selector.ts';
 import type { Cordon } from './records.ts';
-import {
-  bindingTag,
-  describeCaseMismatch,
-  kubernetesProblem,
-  matchesTags,
-  neededTags,
-  nodeTag,
-  parseTags,
-  tagsWithName,
-} from './targets.ts';
+import { TagIndex } from './tag-index.ts';
+import { bindingTag, neededTags, tagsWithName } from './targets.ts';
+import { describeCaseMismatch, kubernetesProblem } from './unmatched-nodes.ts';
 
-/**
- * The tags of each node that can start executions. `byNode` groups them by the value of the tag `node`, which is
- * usually unique.
- */
+/** The tags of each node that can start executions. */
 export interface LiveTags {
   readonly all: readonly StringMap[];
   /** Nodes that are running, but may not start new executions. */
   readonly cordoned: readonly (Cordon & { readonly tags: StringMap })[];
-  readonly byNode: ReadonlyMap<string, readonly StringMap[]>;
+  readonly index: TagIndex<StringMap>;
 }
 
 /** A member of the cluster, as far as that matters for placing runs. */
@@ -39,9 +30,14 @@ export function liveTags(members: readonly TaggedNode[]): LiveTags {
   const cordoned = live.flatMap(({ name, tags, cordon }) =>
     cordon === undefined ? [] : [{ ...cordon, tags: tagsWithName(name, tags) }],
   );
-  const byNode = new Map<string, readonly StringMap[]>();
-  for (const own of all) byNode.set(own[nodeTag] ?? '', [...(byNode.get(own[nodeTag] ?? '') ?? []), own]);
-  return { all, cordoned, byNode };
+  return {
+    all,
+    cordoned,
+    index: new TagIndex(
+      () => all,
+      (own) => [own],
+    ),
+  };
 }
 
 /**
@@ -49,12 +45,8 @@ export function liveTags(members: readonly TaggedNode[]): LiveTags {
  * only once, because there can be thousands of nodes.
  */
 export function hasNode(tags: StringMap | null, live: LiveTags): boolean {
-  const wanted = parseTags(tags);
-  if (wanted.cardinality <= 0) return false;
-  // There can be thousands of jobs that each need a different node, so only this node is examined.
-  const [, node] = wanted.tags.find(([key]) => key === nodeTag) ?? [];
-  const nodes = node === undefined ? live.all : (live.byNode.get(node) ?? []);
-  return nodes.some((own) => matchesTags(wanted, own));
+  const wanted = selectorOf(tags);
+  return wanted.count > 0 && live.index.candidates(wanted.indexKeys).some((own) => wanted.matches(own));
 }
 
 export const cordonEffect = (node: string): string => `the node ${node} starts no new jobs`;
@@ -74,11 +66,10 @@ export const noNodeReason = (job: PlacedJob, live: LiveTags): string | null =>
 export function explainMissingNode(job: PlacedJob, live: LiveTags): { text: string; title: string } | null {
   const needed = neededTags(job);
   if (hasNode(needed, live)) return null;
-  const wanted = parseTags(needed);
-  const { cardinality, tags } = wanted;
+  const wanted = selectorOf(needed);
   const plain = (text: string) => ({ text, title: text });
-  if (cardinality <= 0) return plain('the tags of the job request 0 nodes');
-  const cordoned = live.cordoned.find((node) => matchesTags(wanted, node.tags));
+  if (wanted.count <= 0) return plain('the tags of the job request 0 nodes');
+  const cordoned = live.cordoned.find((node) => wanted.matches(node.tags));
   if (cordoned !== undefined) return { text: cordonText(cordoned), title: cordonEffect(cordoned.node) };
   const problem = kubernetesProblem(wanted, live.all);
   if (problem !== null) return plain(problem);
@@ -87,8 +78,8 @@ export function explainMissingNode(job: PlacedJob, live: LiveTags): { text: stri
     const isRunning = live.all.some((own) => own[bindingTag] === bound);
     return plain(`the node ${bound} ${isRunning ? 'no longer has the tags of the job' : 'is not running'}`);
   }
-  const mismatch = describeCaseMismatch(job.tags, live.all);
+  const mismatch = describeCaseMismatch(selectorOf(job.tags), live.all);
   const hint = mismatch === null ? '' : `; ${mismatch} (tags are case-sensitive)`;
-  const missing = `${tags.map(([key, value]) => `${key}=${value}`).join(' and ')}${hint}`;
+  const missing = `${wanted.describe(' and ')}${hint}`;
   return { text: `no running node has the tags ${missing}`, title: `no node matches ${missing}` };
 }

@@ -1,7 +1,8 @@
 import type { JobName } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { PlacedJob } from '../nodes/live-tags.ts';
-import { bindingTag, neededTags, nodeTag, parseTags } from '../nodes/targets.ts';
+import { selectorOf } from '../nodes/node-selector.ts';
+import { bindingTag, neededTags, nodeTag } from '../nodes/targets.ts';
 import { endingRows } from '../runs/attempts/ending-rows.ts';
 import type { Ending } from '../runs/attempts/endings.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
@@ -80,7 +81,9 @@ export function causeOfFailure(job: JobName, node: string, ending: Ending): Prob
 
 /** `explanation`: why no node can run the job, if that is known. */
 export function causeOfMissingNode(job: PlacedJob, explanation?: string): ProblemCause {
-  const tags = parseTags(neededTags(job)).tags.map(([key, value]) => `${key === bindingTag ? nodeTag : key}=${value}`);
+  const tags = selectorOf(neededTags(job)).conditions.map(
+    ({ key, text }) => `${key === bindingTag ? nodeTag : key}=${text}`,
+  );
   return causeOf('no_node', { tags: tags.join(' and '), explanation });
 }
 

@@ -2,7 +2,8 @@ import type { JobName, WallMs } from '../../common/units.ts';
 import { wallMs } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
-import { bindingTag, matchesTags, neededTags, parseTags } from '../nodes/targets.ts';
+import { selectorOf } from '../nodes/node-selector.ts';
+import { bindingTag, neededTags } from '../nodes/targets.ts';
 import type { ProblemKind } from './cause-rows.ts';
 import { causeOf, groupOf, kindOf, namedValuesOf } from './causes.ts';
 import type { ProblemLedger } from './problem-ledger.ts';
@@ -22,10 +23,10 @@ const TOGETHER_MS = 10 * 60_000;
 
 /** Returns the problem of a node that is down and has the tags of the job. */
 export function findDownNode(problems: ProblemLedger, job: JobRecord): Problem | undefined {
-  const wanted = parseTags(neededTags(job));
-  if (wanted.cardinality === 0) return undefined;
+  const wanted = selectorOf(neededTags(job));
+  if (wanted.count === 0) return undefined;
   const matches = (problem: Problem | undefined): boolean =>
-    problem?.downTags != null && matchesTags(wanted, problem.downTags);
+    problem?.downTags != null && wanted.matches(problem.downTags);
   // Each of a thousand instances can lack its own node.
   const bound = job.tags?.[bindingTag];
   if (bound !== undefined)

@@ -1,7 +1,9 @@
 import { stamp, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { maxNodesOf, neededTags, UNLIMITED } from '../nodes/targets.ts';
+import { maxNodesOf } from '../nodes/node-selector.ts';
+import { UNLIMITED } from '../nodes/tag-conditions.ts';
+import { neededTags } from '../nodes/targets.ts';
 import type { RunRequest } from '../runs/command-fields.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
 import { forRequest, partOf, purposeOf, repairing, repeating, wholeOf } from '../runs/launch/purposes.ts';

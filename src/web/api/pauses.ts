@@ -1,5 +1,6 @@
 import type { ListedJob, Operations } from '../../../dist/api-types.d.ts';
 import { hasDueTimes } from '../../schedule/kinds.ts';
+import { asksForAll } from '../../state/nodes/tag-conditions.ts';
 import { definingJob } from '../format/job-state.ts';
 import { useLiveQuery } from './live.ts';
 import { useWho } from './session.ts';
@@ -37,20 +38,9 @@ export function pauseOf(pauses: readonly Pause[], job: SelectableJob): Pause | u
   return longest;
 }
 
-const selects = ({ jobs = '', owner = '', tags, metadata, names }: Selector, job: SelectableJob): boolean =>
+const selects = ({ jobs = '', owner = '', tags = {}, metadata = {}, names }: Selector, job: SelectableJob): boolean =>
   job.name.startsWith(jobs) &&
   (names === undefined || names.includes(job.name) || names.includes(definingJob(job.name))) &&
   (owner === '' || job.owner === owner) &&
-  hasAll(job.metadata, metadata) &&
-  hasAll(job.tags, tags);
-
-/**
- * Whether a job has all wanted tags or metadata. If a tag of the job ends with a number of nodes, as in `web:2`, the
- * number is ignored.
- */
-const hasAll = (values: StringMap | null, wanted: StringMap = {}): boolean =>
-  Object.entries(wanted).every(
-    ([key, value]) => values?.[key] === value || values?.[key]?.replace(/:\d+$/, '') === value,
-  );
-
-type StringMap = Readonly<Record<string, string>>;
+  Object.entries(metadata).every(([key, value]) => job.metadata?.[key] === value) &&
+  asksForAll(job.tags, tags);

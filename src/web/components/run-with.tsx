@@ -8,7 +8,7 @@ import { useRefusal } from '../api/session.ts';
 import { usePlacement, useTargets } from '../api/targets.ts';
 import { parentsOf } from '../format/after.ts';
 import { capital } from '../format/formats.ts';
-import { readRunOn, runOnWords } from '../format/run-on.ts';
+import { readRunOn, runOnWords, tagsFor } from '../format/run-on.ts';
 import { choicesOf, type Param } from '../format/run-params.ts';
 import { fieldTime } from '../format/time-of-day.ts';
 import { Problem, Select } from './dialog-parts.tsx';
@@ -205,8 +205,9 @@ interface OthersProps {
  * Collapsed fields to choose a different node, command or environment for this run. Only shown to users who may change
  * the job.
  */
-function Others({ job: { executor, tags, executor_config: config }, values, set }: OthersProps) {
-  const nodes = useTargets({}) ?? [];
+function Others({ job, values, set }: OthersProps) {
+  const { executor, tags, executor_config: config } = job;
+  const nodes = useTargets(tagsFor(job, null)) ?? [];
   const placement = usePlacement();
   const anyNode = placement === null ? 'As in the job definition' : runOnWords(readRunOn(tags, placement));
   const hasCommand = executor === 'shell' || config?.command !== undefined;

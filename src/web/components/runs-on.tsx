@@ -1,13 +1,13 @@
 import { useMembers, usePlacement } from '../api/targets.ts';
-import { countWords, readRunOn, type Tags } from '../format/run-on.ts';
+import { countWords, type Executed, readRunOn, type Tags, tagsFor } from '../format/run-on.ts';
 import { Matches } from './matches.tsx';
 
 /** Shows on which nodes a job runs, in the same words as its form. */
-export function RunsOn({ tags }: { readonly tags: Tags | null }) {
+export function RunsOn({ job }: { readonly job: Executed & { readonly tags: Tags | null } }) {
   const placement = usePlacement();
   const members = useMembers();
   if (placement === null || members === null) return null;
-  const runOn = readRunOn(tags, placement);
+  const runOn = readRunOn(job.tags, placement);
   return (
     <>
       {countWords(runOn.count)}{' '}
@@ -17,7 +17,7 @@ export function RunsOn({ tags }: { readonly tags: Tags | null }) {
         </span>
       ))}
       <br />
-      <Matches tags={runOn.tags} members={members} placement={placement} />
+      <Matches tags={tagsFor(job, runOn.tags)} members={members} placement={placement} />
     </>
   );
 }

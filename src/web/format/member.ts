@@ -1,42 +1,10 @@
 import type { Member } from '../../../dist/api-types.d.ts';
-
-/**
- * Tags that nodes set automatically (`ownTags` in src/state/nodes/targets.ts). They are hidden, because they aren't used to
- * select nodes for jobs.
- */
-export const ownTags: ReadonlySet<string> = new Set([
-  'carillon_copy',
-  'carillon_crontabs',
-  'carillon_http_connections',
-  'carillon_inbound',
-  'carillon_kubernetes',
-  'carillon_node',
-  'carillon_only',
-  'carillon_outbound',
-  'carillon_settings',
-  'carillon_silent_keeper',
-  'carillon_started',
-  'carillon_stopping',
-  'carillon_upload_error',
-  'carillon_ca_end',
-  'carillon_https_end',
-  'carillon_token_end',
-  'cert_until',
-  'dc',
-  'expect',
-  'max_executions',
-  'port',
-  'region',
-  'rpc_addr',
-  'secrets_keys',
-  'server',
-  'version',
-]);
+import { isOwnTag } from '../../state/nodes/targets.ts';
 
 /** Returns the tags with which jobs can select the node, as `key=value`. */
 export const tagsOf = ({ Tags }: Member): readonly string[] =>
   Object.entries(Tags)
-    .filter(([key, value]) => !ownTags.has(key) && !(key === 'role' && value === 'dkron'))
+    .filter(([key, value]) => !isOwnTag(key) && !(key === 'role' && value === 'dkron'))
     .map(([key, value]) => `${key}=${value}`)
     .sort();
 

@@ -1,5 +1,5 @@
 import type { ListedJob, Member } from '../../../dist/api-types.d.ts';
-import { bindingTag } from '../../state/nodes/targets.ts';
+import { selectorOf } from '../../state/nodes/node-selector.ts';
 import { pairTexts } from './formats.ts';
 import { type Placement, readRunOn } from './run-on.ts';
 
@@ -10,7 +10,7 @@ export function placeOf(job: Placed, targets: readonly Pick<Member, 'Name'>[], p
   if (job.heartbeat !== undefined) return 'Elsewhere';
   if (job.placement === 'parent') return 'With its parent';
   const { count, tags } = readRunOn(job.tags, placement);
-  const named = tags[bindingTag] ?? tags.node;
+  const named = selectorOf(tags).pinnedNode;
   if (named !== undefined) return named;
   const [only] = targets;
   if (only !== undefined && targets.length === 1) return only.Name;

@@ -1,7 +1,8 @@
 import type { Member } from '../../../dist/api-types.d.ts';
-import { bindingTag } from '../../state/nodes/targets.ts';
+import { type NodeSelector, selectorOf } from '../../state/nodes/node-selector.ts';
+import { UNLIMITED, withCount } from '../../state/nodes/tag-conditions.ts';
+import { neededTags, tagsWithName } from '../../state/nodes/targets.ts';
 import { pairTexts } from './formats.ts';
-import { isOutbound, ownTags } from './member.ts';
 
 export type Tags = Readonly<Record<string, string>>;
 
@@ -21,27 +22,14 @@ export interface RunOn {
   readonly tags: Tags;
 }
 
-/** Parses the tags of a job in the same way as the server (`parseTags` in src/state/nodes/targets.ts). */
 export function readRunOn(given: Tags | null | undefined, { untagged, region }: Placement): RunOn {
-  const entries = Object.entries(given ?? {});
-  if (entries.length === 0) return { count: untagged === 'one' ? 1 : null, tags: {} };
-  let count: number | null = null;
-  const tags = entries.map(([key, text]) => {
-    const [value = '', number, ...others] = text.split(':');
-    if (number !== undefined && others.length === 0)
-      count = Math.min(count ?? Number.MAX_SAFE_INTEGER, countIn(number));
-    return [key, value] as const;
-  });
+  const selector = selectorOf(given ?? null);
+  const count = selector.maxNodes(untagged);
   // The number of nodes can only be stored as part of a tag. If a job has no other tags, `writeRunOn` stores the number
   // in the `region` tag. This tag is therefore left out here.
-  const isEveryNode = tags.length === 1 && tags[0]?.[0] === 'region' && tags[0][1] === region;
-  return { count, tags: isEveryNode ? {} : Object.fromEntries(tags) };
+  const isEveryNode = selector.conditions.length === 1 && selector.tags.region === region;
+  return { count: count === UNLIMITED ? null : Math.max(0, count), tags: isEveryNode ? {} : selector.tags };
 }
-
-const countIn = (text: string): number => {
-  const count = /^[+-]?\d+$/.test(text) ? Number(text) : 0;
-  return count < 2 ** 63 ? Math.max(0, count) : 0;
-};
 
 /** Converts the selected nodes to the tags with which the server runs the job on exactly these nodes. */
 export function writeRunOn({ count, tags }: RunOn, { untagged, region }: Placement): Tags {
@@ -49,9 +37,9 @@ export function writeRunOn({ count, tags }: RunOn, { untagged, region }: Placeme
   if (entries.length === 0 && count === null && untagged === 'all') return {};
   // If the job runs on one node, this is stored even if the cluster runs all jobs without tags on one node, because the
   // cluster's setting can be changed later.
-  if (entries.length === 0) return { region: count === null ? region : `${region}:${count}` };
+  if (entries.length === 0) return { region: count === null ? region : withCount(region, count) };
   return Object.fromEntries(
-    entries.map(([key, value], at) => [key, at === 0 && count !== null ? `${value}:${count}` : value]),
+    entries.map(([key, value], at) => [key, at === 0 && count !== null ? withCount(value, count) : value]),
   );
 }
 
@@ -81,33 +69,45 @@ export interface Matches {
 
 const [alive, leaving] = [1, 2];
 
-/**
- * Whether a node has all these tags. Every node also has the tag `node` with its name, which `GET /v1/members` doesn't
- * return. An outbound agent must be selected by its name or by a tag that an admin gave it.
- */
-function hasTags({ Name, Tags: own }: Node, tags: Tags): boolean {
-  const all: Tags = { node: Name, ...own, [bindingTag]: Name };
-  if (isOutbound({ Tags: own }) && Object.keys(tags).every((key) => ownTags.has(key))) return false;
-  return Object.entries(tags).every(([key, value]) => all[key] === value);
+/** The keys of a job, other than its tags, that limit its nodes. */
+export interface Executed {
+  readonly executor: string;
+  readonly executor_config: Tags | null;
 }
+
+/** Adds the tags that the executor of a job needs. */
+export const tagsFor = ({ executor, executor_config: executorConfig }: Executed, tags: Tags | null): Tags =>
+  neededTags({ tags, executor, executorConfig }) ?? {};
+
+const isSelected = ({ Name, Tags: own }: Node, selector: NodeSelector): boolean =>
+  selector.matches(tagsWithName(Name, own));
 
 /** Finds the nodes that are online and have all tags of a job. A number of nodes, as in `web:2`, is ignored. */
 export function targetsOf<Found extends Node>(tags: Tags, members: readonly Found[]): readonly Found[] {
-  const wanted = Object.fromEntries(Object.entries(tags).map(([key, value]) => [key, value.replace(/:\d+$/, '')]));
-  return members.filter((member) => member.Status === alive && hasTags(member, wanted));
+  const selector = selectorOf(tags);
+  return members.filter((member) => member.Status === alive && isSelected(member, selector));
+}
+
+/** Finds the nodes that have the tags, including those that are draining. */
+export function matchingMembers(tags: Tags, members: readonly Node[], { region }: Placement): readonly Node[] {
+  const selector = selectorOf(tags);
+  return members.filter((member) => {
+    const isListed = member.Status === alive || member.Status === leaving;
+    return isListed && member.Tags.region === region && isSelected(member, selector);
+  });
+}
+
+/** The name of a node, for example "agent-1 (draining)". */
+export function labelOf(member: Node): string {
+  const obstacle = obstacleOf(member);
+  return obstacle === null ? member.Name : `${member.Name} (${obstacle})`;
 }
 
 /** Finds the nodes that have the tags, and describes how many there are, as in "1 node matches, draining". */
-export function matchesOf(tags: Tags, members: readonly Node[], { region }: Placement): Matches {
-  const matching = members.filter((member) => {
-    const isListed = member.Status === alive || member.Status === leaving;
-    return isListed && member.Tags.region === region && hasTags(member, tags);
-  });
+export function matchesOf(tags: Tags, members: readonly Node[], placement: Placement): Matches {
+  const matching = matchingMembers(tags, members, placement);
   const unavailable = matching.flatMap((member) => obstacleOf(member) ?? []);
-  const nodes = matching.map((member) => {
-    const obstacle = obstacleOf(member);
-    return obstacle === null ? member.Name : `${member.Name} (${obstacle})`;
-  });
+  const nodes = matching.map(labelOf);
   const count = matching.length;
   const words = count === 0 ? 'No node matches' : count === 1 ? '1 node matches' : `${count} nodes match`;
   const reasons = [...new Set(unavailable)].map((obstacle) => {
@@ -118,7 +118,7 @@ export function matchesOf(tags: Tags, members: readonly Node[], { region }: Plac
 }
 
 /** Why a node that is online starts no new runs. Null if it does. */
-function obstacleOf({ Status, cordon }: Node): string | null {
+export function obstacleOf({ Status, cordon }: Node): string | null {
   if (Status === leaving) return 'draining';
   return cordon === undefined ? null : 'cordoned';
 }

@@ -1,4 +1,4 @@
-import { keepRecent } from '../../../../src/common/caches.ts';
+import { keepRecent, oncePerKey } from '../../../../src/common/caches.ts';
 import { compareInstants, EPOCH_INSTANT, type Instant, type JobName, jobName } from '../../../../src/common/units.ts';
 import { hasFixedDueTimes } from '../../../../src/schedule/kinds.ts';
 import { crontabKey } from '../../../../src/state/crontabs/crontab-key.ts';
@@ -6,9 +6,16 @@ import { lineKey } from '../../../../src/state/crontabs/crontab-switches.ts';
 import type { TimedJobs } from '../../../../src/state/jobs/definition/job-rules.ts';
 import { jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { jobLimits } from '../../../../src/state/jobs/limits.ts';
-import { hasExpiry, type ListedJob, metadataPair, readTimingText } from '../../../../src/state/jobs/listed-job.ts';
+import {
+  hasExpiry,
+  type ListedJob,
+  metadataPair,
+  readTimingText,
+  tagsOf,
+} from '../../../../src/state/jobs/listed-job.ts';
 import type { JobQuery, JobSortField } from '../../../../src/state/machine/reads.ts';
 import { placeTest, type TagTest } from '../../../../src/state/nodes/job-places.ts';
+import { asksForAll } from '../../../../src/state/nodes/tag-conditions.ts';
 import { type AgendaFilter, type AgendaJobs, selectAgendaJobs } from '../../schedules/agenda-jobs.ts';
 import { bytesOf, JobColumns, type SharedTextColumn, type Slot } from './columns.ts';
 import { compareCounts, compareTexts, compareTimes } from './stored-order.ts';
@@ -665,14 +672,10 @@ const equal = <Value>(column: Column<Value>, value: Value): Condition => ({
   mark: (marks) => column.find(value, marks),
 });
 
-/**
- * Jobs that require nodes with this tag. In the definition of a job, a number of nodes may follow the value, as in
- * `web:2`.
- */
+/** Jobs that require nodes with this tag. */
 function tagged(column: SharedTextColumn, key: string, value: string): Condition {
-  const pair = metadataPair(key, value);
-  const counted = `${pair.slice(0, -'"]'.length)}:`;
-  const isTagged = (text: string): boolean => text.includes(pair) || text.includes(counted);
+  // Many jobs have the same tags.
+  const isTagged = oncePerKey((pairs: string) => asksForAll(tagsOf(pairs), { [key]: value }));
   return {
     holds: (slot) => isTagged(column.get(slot)),
     mark: (marks) => column.findWhere(isTagged, marks),

@@ -7,7 +7,8 @@ import { changedJob } from '../../../../src/state/jobs/job-fields.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
-import { matchesTags, neededTags, parseTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
+import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
+import { neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
 import { pausesInForce } from '../../../../src/state/pauses/pauses-in-force.ts';
 import { followsParentNodes } from '../../../../src/state/runs/chains/parent-nodes.ts';
 import { emptyRow, type NodeRow, rowKey } from '../../../../src/state/runs/node-rows/records.ts';
@@ -93,10 +94,10 @@ function missingRows(job: JobRecord, rows: readonly NodeRow[], members: readonly
 
 /** Returns the nodes with the tags of a job, including those that are expected to return. */
 export function matchingMembers(job: JobRecord, members: readonly ClusterMember[]): readonly NodeName[] {
-  const wanted = parseTags(neededTags(job));
+  const wanted = selectorOf(neededTags(job));
   return members
     .filter(({ hasLeft, isLongAway }) => hasLeft !== true || isLongAway === true)
-    .filter(({ name, tags }) => matchesTags(wanted, tagsWithName(name, tags)))
+    .filter(({ name, tags }) => wanted.matches(tagsWithName(name, tags)))
     .map(({ name }) => name);
 }
 

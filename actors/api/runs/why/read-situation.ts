@@ -17,14 +17,9 @@ import { isInstanceName } from '../../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
 import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
-import {
-  describeCaseMismatch,
-  isReservedTag,
-  matchesTags,
-  neededTags,
-  parseTags,
-  tagsWithName,
-} from '../../../../src/state/nodes/targets.ts';
+import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
+import { isReservedTag, neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
+import { describeCaseMismatch } from '../../../../src/state/nodes/unmatched-nodes.ts';
 import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import { runsAfterPause } from '../../../../src/state/pauses/run-after-pause.ts';
 import { pausedJobKey } from '../../../../src/state/pauses/schedule-pauses.ts';
@@ -291,7 +286,7 @@ export class JobTimes {
       awaitedParents: job === undefined ? [] : (awaitedParents(job)?.jobs ?? []),
       nodeProblem: placed === null ? null : noNodeReason(placed, live),
       offline: new Set(expectedMembers(cluster).flatMap(({ name, status }) => (status === 'alive' ? [] : [name]))),
-      caseMismatch: describeCaseMismatch(tags, live.all),
+      caseMismatch: describeCaseMismatch(selectorOf(tags), live.all),
       nodes: inForce?.heartbeat ? null : this.#nodesAt(atMs, tags),
       pings: job && shownPings(state, job),
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
@@ -518,14 +513,14 @@ export class JobTimes {
    */
   #nodesAt(atMs: WallMs, tags: JobDefinition['tags']): Situation['nodes'] {
     const { cluster } = this.#sources;
-    const wanted = parseTags(tags);
-    const nodes = expectedMembers(cluster).filter((member) =>
-      matchesTags(wanted, tagsWithName(member.name, member.tags)),
-    );
+    const wanted = selectorOf(tags);
+    const nodes = expectedMembers(cluster).filter((member) => wanted.matches(tagsWithName(member.name, member.tags)));
     const isKnown = atMs > this.#nowMs || nodes.every(({ name }) => (cluster.statusSince(name) ?? Infinity) <= atMs);
     if (!isKnown || nodes.length === 0) return null;
     const offline = nodes.filter(({ status }) => status !== 'alive').map(({ name }) => name);
-    const shownTags = wanted.tags.filter(([key]) => !isReservedTag(key)).map(([key, value]) => `${key}=${value}`);
+    const shownTags = wanted.conditions
+      .filter(({ key }) => !isReservedTag(key))
+      .map(({ key, text }) => `${key}=${text}`);
     return { live: nodes.length - offline.length, all: nodes.length, tags: shownTags, offline };
   }
 

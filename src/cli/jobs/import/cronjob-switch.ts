@@ -10,13 +10,9 @@ import { cronExtensions } from '../../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../../state/jobs/definition/schedule-rules.ts';
 import { foreignKeys } from '../../../state/jobs/import-keys.ts';
-import {
-  kubernetesProblem,
-  kubernetesTag,
-  matchesTags,
-  parseTags,
-  tagsWithName,
-} from '../../../state/nodes/targets.ts';
+import { selectorOf } from '../../../state/nodes/node-selector.ts';
+import { kubernetesTag, tagsWithName } from '../../../state/nodes/targets.ts';
+import { kubernetesProblem } from '../../../state/nodes/unmatched-nodes.ts';
 import { type ApiClient, objectsIn, withApi } from '../../client/api-client.ts';
 import {
   allDone,
@@ -386,10 +382,10 @@ async function findNodeProblem(taken: readonly Pair[], client: ApiClient): Promi
     .filter((member) => textOf(member, 'statusText') === 'alive')
     .map((member) => tagsWithName(textOf(member, 'Name'), stringsIn(objectAt(member, 'Tags'))));
   for (const { job } of taken) {
-    const wanted = parseTags({ ...stringsIn(objectAt(job, 'tags')), [kubernetesTag]: 'on:1' });
+    const wanted = selectorOf({ ...stringsIn(objectAt(job, 'tags')), [kubernetesTag]: 'on' });
     const problem = kubernetesProblem(wanted, nodes);
     if (problem !== null) return problem;
-    if (!nodes.some((own) => matchesTags(wanted, own)))
+    if (!nodes.some((own) => wanted.matches(own)))
       return `no running node that runs kubernetes jobs has the tags of the job ${visible(textOf(job, 'name'))}`;
   }
   return null;

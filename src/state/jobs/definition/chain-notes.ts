@@ -1,5 +1,6 @@
 import type { StringMap } from '../../../common/string-map.ts';
-import { matchesTags, nodeTag, parseTags } from '../../nodes/targets.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
+import { nodeTag } from '../../nodes/targets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import type { JobDefinition } from '../records.ts';
 
@@ -13,10 +14,9 @@ interface Cluster {
 
 /** The nodes that may run a job, and whether each of them does. */
 function targetsOf({ tags }: PlacedJob, { nodes, untagged }: Cluster) {
-  const query = parseTags(tags);
-  const matching = nodes.filter((own) => matchesTags(query, own));
-  const count = query.tags.length === 0 && untagged === 'one' ? 1 : query.cardinality;
-  return { matching, isEach: count >= matching.length };
+  const query = selectorOf(tags);
+  const matching = nodes.filter((own) => query.matches(own));
+  return { matching, isEach: query.maxNodes(untagged) >= matching.length };
 }
 
 const hasLocalFiles = ({ executor }: PlacedJob): boolean => executor === 'shell' || executor === 'container';
@@ -27,12 +27,12 @@ const hasLocalFiles = ({ executor }: PlacedJob): boolean => executor === 'shell'
  */
 export function mayMissParentsNode(child: PlacedJob, parent: PlacedJob, cluster: Cluster): boolean {
   if (!hasLocalFiles(child) || !hasLocalFiles(parent) || child.placement === 'parent') return false;
-  if (child.tags?.[nodeTag] !== undefined && parent.tags?.[nodeTag] !== undefined) return false;
+  if ([child, parent].every(({ tags }) => selectorOf(tags).requires(nodeTag))) return false;
   const own = targetsOf(child, cluster);
   const parents = targetsOf(parent, cluster);
   const ofParent = new Set(parents.matching);
   const shared = own.matching.filter((node) => ofParent.has(node));
-  const isUntagged = Object.keys(child.tags ?? {}).length === 0;
+  const { isUntagged } = selectorOf(child.tags);
   if (shared.length === 0) return isUntagged && ofParent.size > 0 && own.matching.length > 0;
   // A parent that follows its own parent runs on only some of its nodes.
   const isParentOnEach = ofParent.size === 1 || (parents.isEach && parent.placement !== 'parent');

@@ -10,15 +10,9 @@ import { durationMsOf } from '../../../schedule/spelled-durations.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import { crontabKey } from '../../crontabs/crontab-key.ts';
 import { inboundWarnings } from '../../inbound/job-warnings.ts';
-import {
-  describeCaseMismatch,
-  findLeftOutAgents,
-  kubernetesProblem,
-  matchesTags,
-  neededTags,
-  outboundTag,
-  parseTags,
-} from '../../nodes/targets.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
+import { neededTags, outboundTag } from '../../nodes/targets.ts';
+import { describeCaseMismatch, findLeftOutAgents, kubernetesProblem } from '../../nodes/unmatched-nodes.ts';
 import { describeLostDefaults } from '../../notifications/failure-recipients.ts';
 import { namesDefault, recipientSourceOf } from '../../notifications/job-recipients.ts';
 import { alarmEvents, eventsForAll, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
@@ -239,7 +233,7 @@ const NAMED_AGENTS = 3;
 /** No problem shows these hosts, because the job succeeds on all others. */
 function leftOutNotes(job: CheckedJob, nodes: WarningContext['nodes']): readonly JobWarning[] {
   const isPlacedByTags = job.heartbeat === null && job.placement !== 'parent';
-  const names = isPlacedByTags ? findLeftOutAgents(neededTags(job), nodes ?? []) : [];
+  const names = isPlacedByTags ? findLeftOutAgents(selectorOf(neededTags(job)), nodes ?? []) : [];
   if (names.length === 0) return [];
   const more = names.length > NAMED_AGENTS ? ` and ${names.length - NAMED_AGENTS} more` : '';
   const text = `the job doesn't run on ${names.slice(0, NAMED_AGENTS).join(', ')}${more}, because built-in tags such as dc don't select outbound agents. To include them, use a tag of your own, such as kind=db`;
@@ -612,16 +606,16 @@ function untaggedWarnings(
 }
 
 function tagWarnings(tags: StringMap | null, nodes: readonly StringMap[]): readonly string[] {
-  const wanted = parseTags(tags);
-  if (wanted.cardinality <= 0)
+  const wanted = selectorOf(tags);
+  if (wanted.count <= 0)
     return ['the number of nodes in a tag must be greater than 0; otherwise the job runs on no node'];
   const problem = kubernetesProblem(wanted, nodes);
   if (problem !== null) return [problem];
-  const mismatch = describeCaseMismatch(tags, nodes);
+  const mismatch = describeCaseMismatch(wanted, nodes);
   const warnings = mismatch === null ? [] : [`${mismatch}, so the job does not run there: tags are case-sensitive`];
-  if (wanted.tags.length === 0 || nodes.some((own) => matchesTags(wanted, own))) return warnings;
+  if (wanted.isUntagged || nodes.some((own) => wanted.matches(own))) return warnings;
   return [
     ...warnings,
-    `no running node has the tags ${wanted.tags.map((pair) => pair.join('=')).join(', ')}, so the job will not run until there is such a node`,
+    `no running node has the tags ${wanted.describe(', ')}, so the job will not run until there is such a node`,
   ];
 }

@@ -1,6 +1,7 @@
 import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
 import { shortGoDuration } from '../../../encoding/go-text.ts';
-import { maxNodesOf, UNLIMITED } from '../../nodes/targets.ts';
+import { type NodeSelector, selectorOf } from '../../nodes/node-selector.ts';
+import { UNLIMITED } from '../../nodes/tag-conditions.ts';
 import { awaitsAll, parentsOf } from '../../runs/chains/after.ts';
 import { leaderAmong, offsetsFromLeader, rhythmsIn } from '../../runs/chains/leaders.ts';
 import { localTimeOfRun, previousDueMs } from '../../runs/placeholders/fill-run-dates.ts';
@@ -152,14 +153,13 @@ function overtakingNotes(job: SubmittedJob, context: ChainContext): readonly Cha
   ];
 }
 
+const selectsSeveral = ({ isUntagged, pinnedNode, count }: NodeSelector): boolean =>
+  !isUntagged && pinnedNode === undefined && count === UNLIMITED;
+
 /** Names `per_node` if one node would hold up all others. */
 function sharedRunNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
   const isOnEach = (one: SubmittedJob | undefined): boolean =>
-    one?.perNode !== true &&
-    one?.rollout === null &&
-    Object.keys(one.tags ?? {}).length > 0 &&
-    one.tags?.node === undefined &&
-    maxNodesOf(one.tags, context.untagged) === UNLIMITED;
+    one?.perNode !== true && one?.rollout === null && selectsSeveral(selectorOf(one.tags));
   const [parent, ...others] = parentsOf(job);
   const effects = [
     job.placement === 'parent' &&

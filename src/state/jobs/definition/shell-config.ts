@@ -1,6 +1,7 @@
 import { languageFlagOf } from '../../../common/language-flags.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
+import { readCondition } from '../../nodes/tag-conditions.ts';
 
 type CommandWords =
   /**
@@ -202,7 +203,9 @@ export const isWindowsShell = (shell: string): boolean =>
 export const isForWindows = (job: {
   readonly tags: StringMap | null;
   readonly executorConfig: StringMap | null;
-}): boolean => /^windows(?::|$)/i.test(job.tags?.os ?? '') || isWindowsShell(job.executorConfig?.shell ?? '');
+}): boolean =>
+  readCondition('os', job.tags?.os ?? '').text.toLowerCase() === 'windows' ||
+  isWindowsShell(job.executorConfig?.shell ?? '');
 
 /** Whether a job's `shell` setting is invalid. Such a job runs without a shell, as in Dkron. */
 export const isUnknownShell = (shell: string): boolean =>

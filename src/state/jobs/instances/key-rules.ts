@@ -1,4 +1,5 @@
-import { parseTags, UNLIMITED } from '../../nodes/targets.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
+import { UNLIMITED } from '../../nodes/tag-conditions.ts';
 import { runsOutsideNodes } from '../executors.ts';
 import type { JobDefinition } from '../records.ts';
 
@@ -27,8 +28,7 @@ function findConflict(job: Keys): string | null {
   const parents = job.after?.jobs ?? (job.parentJob === '' ? [] : [job.parentJob]);
   if (job.rollout !== null) return 'rollout: the nodes of a rollout depend on each other';
   if (job.maxExecutions !== null) return 'max_executions: use a pool to limit how many nodes run the job at a time';
-  if (parseTags(job.tags).cardinality !== UNLIMITED)
-    return 'a number of nodes in tags: remove the colon and the number';
+  if (selectorOf(job.tags).count !== UNLIMITED) return 'a number of nodes in tags: remove the colon and the number';
   if (job.retry?.elsewhere === true) return 'retry.elsewhere: each node retries its own run';
   if (job.trigger !== null) return 'trigger: a webhook starts a single run';
   if (job.heartbeat !== null) return 'heartbeat: create one heartbeat for each host';

@@ -15,7 +15,9 @@ import { resolveParams } from '../../jobs/params.ts';
 import type { JobDefinition, JobRecord, Priority, RetryPolicy } from '../../jobs/records.ts';
 import type { PlacementWish, RetryPauses } from '../../machine/changes.ts';
 import { release013Level } from '../../machine/command-levels.ts';
-import { namesNode, neededTags, parseTags, UNLIMITED } from '../../nodes/targets.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
+import { UNLIMITED } from '../../nodes/tag-conditions.ts';
+import { neededTags } from '../../nodes/targets.ts';
 import type { PoolRecord } from '../../pools/records.ts';
 import { scheduleLimits } from '../../schedules/limits.ts';
 import { hostOf } from '../calls/hosts.ts';
@@ -60,7 +62,7 @@ export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<Pool
 export function keepsSlot(job: JobRecord, pool: Pick<PoolRecord, 'size'> | null): boolean {
   const hasSlot = isExclusive(job) || job.maxExecutions !== null;
   const isInLimitedPool = pool !== null && pool.size !== null;
-  return hasSlot && !isInLimitedPool && namesNode(job.tags) && !runsOutsideNodes(job);
+  return hasSlot && !isInLimitedPool && selectorOf(job.tags).pinnedNode !== undefined && !runsOutsideNodes(job);
 }
 
 export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLimits.openRunsPerJob;
@@ -128,7 +130,7 @@ export function boundToNode(
     isPart === true ||
     keepsItsNodes(job) ||
     run?.input?.node === node ||
-    (!mayMove && isForEachNode && parseTags(neededTags(job)).cardinality === UNLIMITED);
+    (!mayMove && isForEachNode && selectorOf(neededTags(job)).count === UNLIMITED);
   return isBound ? { needsItsNode: true } : {};
 }
 

@@ -1,7 +1,9 @@
 import { type JobName, jobName, type NodeName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { maxNodesOf, neededTags, UNLIMITED } from '../../nodes/targets.ts';
+import { maxNodesOf } from '../../nodes/node-selector.ts';
+import { UNLIMITED } from '../../nodes/tag-conditions.ts';
+import { neededTags } from '../../nodes/targets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import { parentsOf } from '../chains/after.ts';
 import type { Run } from '../records.ts';

@@ -7,7 +7,8 @@ import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import { hasCurrentRules } from '../../machine/command-levels.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
-import { matchesTags, neededTags, outboundTag, parseTags, tagsWithName } from '../../nodes/targets.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
+import { neededTags, outboundTag, tagsWithName } from '../../nodes/targets.ts';
 import { lateLaunches, withDefaultWindow } from '../../schedules/catchup.ts';
 import { awaitsAll, parentsOf, startsChild } from '../chains/after.ts';
 import { readCycles } from '../chains/cycle-reads.ts';
@@ -134,8 +135,7 @@ export function isNodeExpected(state: StateReads, job: JobRecord, node: NodeName
   const ownTags = session?.report.tags ?? (agent.restored?.hasLeft === false ? agent.restored.tags : undefined);
   return (
     ownTags !== undefined &&
-    matchesTags(
-      parseTags(neededTags(job)),
+    selectorOf(neededTags(job)).matches(
       tagsWithName(node, { ...ownTags, ...agent.tags, [outboundTag]: session?.server ?? '' }),
     )
   );

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
+import { selectorOf } from '../../../state/nodes/node-selector.ts';
 import { request } from '../../api/client.ts';
 import { useClusterZone } from '../../api/cluster-zone.ts';
 import type { Pause } from '../../api/pauses.ts';
@@ -190,9 +191,9 @@ function timingOf(item: Item, clusterZone: string): string {
 
 /** The node of a run or, before it starts, the tags that select it. Every node has the tag `region`. */
 function Place({ item: { node, tags } }: { readonly item: Item }) {
-  const plain = Object.entries(tags).map(([key, value]) => [key, value.replace(/:\d+$/, '')] as const);
-  const name = node ?? plain.find(([key]) => key === 'node')?.[1];
-  const text = plain.flatMap(([key, value]) => (key === 'region' ? [] : `${key}=${value}`)).join(', ');
+  const { pinnedNode, conditions } = selectorOf(tags);
+  const name = node ?? pinnedNode;
+  const text = conditions.flatMap(({ key, text: value }) => (key === 'region' ? [] : `${key}=${value}`)).join(', ');
   return (
     <span className="one-line quiet place" title={name ?? text}>
       {name ?? (text !== '' && <span className="tag">{text}</span>)}

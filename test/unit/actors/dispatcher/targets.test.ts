@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { chooseTargets } from '../../../../actors/dispatcher/core/choose-targets.ts';
 import { epoch, nodeName, wallMs, wallNs } from '../../../../src/common/units.ts';
-import { chooseTargets, parseTags, type Worker } from '../../../../src/state/nodes/targets.ts';
+import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
+import type { Worker } from '../../../../src/state/nodes/targets.ts';
 import { retryAt } from '../../../../src/state/runs/retries/retry-pauses.ts';
 
 const first = { below: () => 0 };
@@ -16,7 +18,8 @@ const fleet = [
   worker('test3', { tag: 'test_client', extra: 'tag', additional: 'value', additional2: 'value2' }),
 ];
 
-const nodes = (tags: Record<string, string> | null) => chooseTargets(fleet, tags, first).map((target) => target.node);
+const nodes = (tags: Record<string, string> | null) =>
+  chooseTargets(fleet, selectorOf(tags), first).map((target) => target.node);
 
 describe('choosing targets', () => {
   it.each([
@@ -37,12 +40,9 @@ describe('choosing targets', () => {
   });
 
   it('uses the smallest node count if several tags of a job contain a node count', () => {
-    expect(parseTags({ key1: 'value1:2', key2: 'value2:5' })).toEqual({
-      tags: [
-        ['key1', 'value1'],
-        ['key2', 'value2'],
-      ],
-      cardinality: 2,
+    expect(selectorOf({ key1: 'value1:2', key2: 'value2:5' })).toMatchObject({
+      tags: { key1: 'value1', key2: 'value2' },
+      count: 2,
     });
   });
 
@@ -50,7 +50,7 @@ describe('choosing targets', () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 9; seed += 1) {
       const chooser = { below: (bound: number) => seed % bound };
-      const chosen = chooseTargets(fleet, { additional: 'value:2' }, chooser).map((target) => target.node);
+      const chosen = chooseTargets(fleet, selectorOf({ additional: 'value:2' }), chooser).map((target) => target.node);
       expect(new Set(chosen).size).toBe(2);
       for (const node of chosen) seen.add(node);
     }

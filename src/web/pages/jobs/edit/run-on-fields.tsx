@@ -1,7 +1,7 @@
 import { useId, useState } from 'react';
 import { useMembers, usePlacement } from '../../../api/targets.ts';
 import { Segments } from '../../../components/segments.tsx';
-import { type RunOn, readRunOn, type Tags, writeRunOn } from '../../../format/run-on.ts';
+import { type RunOn, readRunOn, type Tags, tagsFor, writeRunOn } from '../../../format/run-on.ts';
 import { type Draft, isMap, valueAt } from './draft.ts';
 import { FieldView } from './field.tsx';
 import { type Field, whereParentRan } from './fields.ts';
@@ -29,9 +29,9 @@ const perNodeField: Field = {
   hint: "A node that fails or hangs doesn't hold up the others",
 };
 
-function tagsIn(draft: Draft): Tags {
-  const tags = valueAt(draft, 'tags');
-  return isMap(tags) ? Object.fromEntries(Object.entries(tags).map(([key, value]) => [key, String(value)])) : {};
+function textsAt(draft: Draft, path: string): Tags {
+  const map = valueAt(draft, path);
+  return isMap(map) ? Object.fromEntries(Object.entries(map).map(([key, value]) => [key, String(value)])) : {};
 }
 
 function modeOf(draft: Draft, { count }: RunOn): Mode {
@@ -49,7 +49,7 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
   const placement = usePlacement();
   const members = useMembers() ?? [];
   if (placement === null) return null;
-  const runOn = readRunOn(tagsIn(form.draft), placement);
+  const runOn = readRunOn(textsAt(form.draft, 'tags'), placement);
   const mode = modeOf(form.draft, runOn);
   const set = (next: RunOn): void => form.set('tags', writeRunOn(next, placement));
   const select = (next: Mode): void => {
@@ -63,6 +63,7 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
     set({ ...runOn, count: counts[next] });
   };
   const options = modes.filter(([one]) => one !== 'parent' || form.kind === 'parent' || mode === 'parent');
+  const executed = { executor: String(form.draft.executor), executor_config: textsAt(form.draft, 'executor_config') };
   const nodes = { tags: runOn.tags, members, placement };
   return (
     <Line label="Where?">
@@ -73,7 +74,7 @@ export function RunOnFields({ form }: { readonly form: JobForm }) {
       ) : (
         <div className="field">
           <TagConditions {...nodes} onChange={(tags) => set({ ...runOn, tags })} onBlur={() => form.leave('tags')} />
-          <MatchingNodes {...nodes} />
+          <MatchingNodes {...nodes} tags={tagsFor(executed, runOn.tags)} />
         </div>
       )}
       <FieldError>

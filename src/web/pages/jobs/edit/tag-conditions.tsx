@@ -3,7 +3,7 @@ import type { Row } from '../../../../state/jobs/spelling/rows.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { countText } from '../../../format/formats.ts';
 import { tagsOf } from '../../../format/member.ts';
-import { matchesOf, type Placement, type Tags } from '../../../format/run-on.ts';
+import { labelOf, matchesOf, matchingMembers, obstacleOf, type Placement, type Tags } from '../../../format/run-on.ts';
 import { AddRow, isFilled, PairRows, useTypedRows } from './pair-rows.tsx';
 import { FieldError } from './parts.tsx';
 
@@ -61,10 +61,9 @@ const maxNames = 50;
 
 export function MatchingNodes({ tags, members, placement }: Props) {
   const { words, isBad } = matchesOf(tags, members, placement);
-  const matching = members
+  const matching = matchingMembers(tags, members, placement)
     .toSorted((a, b) => a.Name.localeCompare(b.Name))
-    .map((member) => matchesOf(tags, [member], placement))
-    .flatMap(({ nodes, isBad: isUnavailable }) => nodes.map((name) => ({ name, isUnavailable })));
+    .map((member) => ({ name: labelOf(member), isUnavailable: obstacleOf(member) !== null }));
   return (
     <p className="matching-nodes">
       <b className={isBad ? 'state late' : undefined}>

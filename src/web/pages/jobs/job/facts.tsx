@@ -63,7 +63,7 @@ export function Definition({ job }: { readonly job: Job }) {
     ([path]) => !shownElsewhere.test(path) && !known.some((one) => path === one || path.startsWith(`${one}.`)),
   );
   const mayRun = useAllows(job.name, 'run');
-  const placement = job.placement === 'parent' ? whereParentRan : <RunsOn tags={job.tags} />;
+  const placement = job.placement === 'parent' ? whereParentRan : <RunsOn job={job} />;
   const factOf = (field: Field): Fact => [field.label.replace(/, one per line$/, ''), wordsAt(field, draft)];
   const { description: _shownAbove, ...metadata } = job.metadata ?? {};
   const facts: readonly Fact[] = [

@@ -7,6 +7,7 @@ import { roughly } from '../../../format/duration.ts';
 import { countText } from '../../../format/formats.ts';
 import { nextRun } from '../../../format/job-state.ts';
 import { placeOf } from '../../../format/place.ts';
+import { tagsFor } from '../../../format/run-on.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 
@@ -85,7 +86,7 @@ function UsualDuration({ runs }: Pick<Props, 'runs'>) {
 
 function Place({ job }: Pick<Props, 'job'>) {
   const placement = usePlacement();
-  const targets = useTargets(job.tags ?? {});
+  const targets = useTargets(tagsFor(job, job.tags));
   if (placement === null || targets === null) return <Figure label="Runs on" value="–" />;
   const hasChoice = targets.length > 1 && job.heartbeat === undefined && job.placement !== 'parent';
   return (

@@ -22,6 +22,7 @@ import { useTitle } from '../../../components/use-title.ts';
 import { withParameters } from '../../../format/address.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
 import { definingJob, historyOf, jobPath, jobState, stateCounts } from '../../../format/job-state.ts';
+import { tagsFor } from '../../../format/run-on.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { runOrAsk } from '../../reruns/run-now.tsx';
 import { ConfirmDeletion } from '../list/confirm-deletion.tsx';
@@ -379,9 +380,10 @@ function Paused({ job, renew }: { readonly job: ListedJob; readonly renew: () =>
 }
 
 /** Warns if no node can run the job. */
-function NoNode({ job: { tags, disabled } }: { readonly job: ListedJob }) {
+function NoNode({ job }: { readonly job: ListedJob }) {
+  const { tags, disabled } = job;
   const [, navigate] = useLocation();
-  const nodes = useTargets(tags ?? {});
+  const nodes = useTargets(tagsFor(job, tags));
   if (nodes === null || nodes.length > 0 || disabled || tags === null) return null;
   const { [bindingTag]: node, ...wanted } = tags;
   return (

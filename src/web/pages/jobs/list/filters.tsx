@@ -1,6 +1,7 @@
 import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
 import { memo, type RefObject, useEffect, useState } from 'react';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
+import { selectorOf } from '../../../../state/nodes/node-selector.ts';
 import { type ServerEvent, useLiveQuery } from '../../../api/live.ts';
 import { useMembers } from '../../../api/targets.ts';
 import { Icon } from '../../../components/icon.tsx';
@@ -52,7 +53,9 @@ export const Filters = memo(function Filters({ filter, change, searchBox, loaded
         hint="kind=web"
         value={filter.tag}
         set={(tag) => change({ tag })}
-        useSuggestions={valuesOf(({ tags }) => pairTexts(tags).map((pair) => pair.replace(/:\d+$/, '')))}
+        useSuggestions={valuesOf(({ tags }) =>
+          selectorOf(tags).indexKeys.flatMap(([key, values]) => values.map((value) => `${key}=${value}`)),
+        )}
       />
       <TextChip
         label="Metadata"

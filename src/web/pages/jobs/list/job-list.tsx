@@ -12,6 +12,7 @@ import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { usePlacement, useTargetsOf } from '../../../api/targets.ts';
 import { countText } from '../../../format/formats.ts';
 import { placeOf } from '../../../format/place.ts';
+import { tagsFor } from '../../../format/run-on.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import { isTyping } from '../../../layout/keys.ts';
 import { type Band, bandsOf } from './bands.ts';
@@ -137,7 +138,7 @@ export function JobList(props: Props) {
             const band = bands.get(index);
             const heading = band && <BandRow key={band.label} band={band} />;
             if (job === undefined) return [heading, <SkeletonRow key={`place ${index}`} index={index} />];
-            const targets = targetsOf?.(job.tags ?? {});
+            const targets = targetsOf?.(tagsFor(job, job.tags));
             return [
               heading,
               <JobRow

@@ -1,0 +1,50 @@
+import type { StringMap } from '../../common/string-map.ts';
+import type { NodeSelector } from './node-selector.ts';
+import { holds, type TagCondition, UNLIMITED } from './tag-conditions.ts';
+import { kubernetesTag, nodeTag, outboundTag } from './targets.ts';
+
+/* Why nodes don't match the tags of a job. Each node is given as the result of `tagsWithName`. */
+
+/** Returns the outbound agents that have all tags of a job, but aren't selected by them. */
+export function findLeftOutAgents(selector: NodeSelector, nodes: readonly StringMap[]): readonly string[] {
+  if (selector.isUntagged || selector.count !== UNLIMITED || selector.reachesOutbound) return [];
+  return nodes
+    .filter((own) => own[outboundTag] !== undefined && selector.findUnmet(own) === undefined)
+    .map((own) => own[nodeTag] ?? '');
+}
+
+/** Returns why none of these nodes runs `kubernetes` jobs if the job needs one. Null if there is one or none is needed. */
+export const kubernetesProblem = (selector: NodeSelector, nodes: readonly StringMap[]): string | null =>
+  selector.requires(kubernetesTag) && !nodes.some((own) => own[kubernetesTag] !== undefined)
+    ? 'no running node runs kubernetes jobs: start one with --kubernetes=on'
+    : null;
+
+/**
+ * Describes a node on which a job doesn't run only because a tag differs in upper and lower case. Returns null if there
+ * is none. Tag names from configuration files are always in lower case, so users can easily get this wrong.
+ */
+export function describeCaseMismatch({ conditions }: NodeSelector, nodes: readonly StringMap[]): string | null {
+  const names: string[] = [];
+  let difference = '';
+  for (const own of nodes) {
+    const missing = conditions.filter((condition) => !holds(condition, own[condition.key]));
+    const [wanted] = missing;
+    const similar = missing.map((each) => findSimilarTag(each, own));
+    const [found] = similar;
+    if (wanted === undefined || found === undefined || similar.includes(undefined)) continue;
+    if (names.length === 0) difference = `the tag ${found.join('=')} instead of ${wanted.key}=${wanted.text}`;
+    names.push(own[nodeTag] ?? 'a node');
+  }
+  const [first, ...others] = names;
+  if (first === undefined) return null;
+  if (others.length === 0) return `${first} has ${difference}`;
+  return `${first} and ${others.length} other ${others.length === 1 ? 'node' : 'nodes'} have ${difference}`;
+}
+
+// Comparing the lengths first is much faster if there are thousands of nodes.
+const isSimilar = (one: string, other: string): boolean =>
+  one.length === other.length && one.toLowerCase() === other.toLowerCase();
+
+function findSimilarTag({ key, text }: TagCondition, own: StringMap): readonly [string, string] | undefined {
+  return Object.entries(own).find(([name, value]) => isSimilar(name, key) && isSimilar(value, text));
+}
