@@ -442,6 +442,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
           this.#reader.job(item.job),
           this.#reader.get('runs', keyOfRun(item.job, item.runStamp)),
           this.#reader.timezone(),
+          this.#reader,
         ),
       );
     this.#knownIndex = logIndex(Math.max(this.#knownIndex, this.#reader.appliedIndex()));

@@ -29,7 +29,7 @@ const MAX_DEFINITION_CHARACTERS = 256 << 10;
  */
 const MAX_DEFINITIONS = 100;
 
-type Reads = Pick<StateReader, 'list' | 'refresh' | 'job' | 'jobsAfter' | 'jobChanges' | 'scan' | 'get'>;
+type Reads = Pick<StateReader, 'list' | 'refresh' | 'job' | 'jobsAfter' | 'jobChanges' | 'scan' | 'get' | 'single'>;
 
 export type TimedJob = ScheduleSpec & Pick<JobRecord, 'name' | 'startsAt' | 'anchorMs'>;
 
@@ -146,7 +146,7 @@ export class BulkChanges {
 
   #nextJobs(change: BulkChange): Batch<JobRecord> {
     const latestBulkChange = (name: JobName): string => this.#reader.jobChanges(name)[0]?.bulkChange ?? '';
-    const isWanted = (job: JobRecord): boolean => needsBulkChange(change, job, latestBulkChange);
+    const isWanted = (job: JobRecord): boolean => needsBulkChange(change, job, latestBulkChange, this.#reader);
     if (change.names.length > 0) {
       const from = change.names.indexOf(jobName(change.handledTo)) + 1;
       const names = change.names.slice(from, from + schedulerLimits.jobsPerSchedulerTurn);

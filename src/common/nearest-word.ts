@@ -24,3 +24,14 @@ function distance(from: string, to: string): number {
   }
   return row[to.length] ?? 0;
 }
+
+/** Returns the value that differs least from `text`, however much that is. Unlike in `findNearest`, digits count. */
+export function findClosest(text: string, known: Iterable<string>): string | undefined {
+  let [closest, least]: [string | undefined, number] = [undefined, Number.POSITIVE_INFINITY];
+  for (const other of known) {
+    if (Math.abs(other.length - text.length) >= least) continue;
+    const found = distance(text.toLowerCase(), other.toLowerCase());
+    if (found < least) [closest, least] = [other, found];
+  }
+  return closest;
+}

@@ -1,14 +1,15 @@
+import { isNodeName } from '../../../src/common/servers.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { type JobName, jobName, type NodeName, wallMs } from '../../../src/common/units.ts';
+import { type JobName, jobName, type NodeName, nodeName, wallMs } from '../../../src/common/units.ts';
 import { crc32c } from '../../../src/encoding/crc32c.ts';
 import { chainFrom, instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { NodeChanges } from '../../../src/state/jobs/instances/instances.ts';
 import { instanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
-import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
-import { neededTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
+import { type NodeSelector, selectorInForce } from '../../../src/state/nodes/node-selector.ts';
+import { neededTags, nodeTag, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { findPeriodReason } from '../../../src/state/runs/launch/launch-rules.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
@@ -142,7 +143,14 @@ export class NodeMatching {
     const { state, nowMs } = this.#sources;
     const jobs = chain.map((job) => [state.get('jobIds', job.name), state.get('nodeTotals', job.name)?.nodes]);
     const hour = Math.floor(nowMs() / 3_600_000);
-    return JSON.stringify([checksum, this.#isSettled, hour, jobs, chain.map((job) => this.#tagsOf(job))]);
+    return JSON.stringify([
+      checksum,
+      this.#isSettled,
+      hasCurrentRules(state),
+      hour,
+      jobs,
+      chain.map((job) => this.#tagsOf(job)),
+    ]);
   }
 
   get #isSettled(): boolean {
@@ -159,10 +167,10 @@ export class NodeMatching {
 
   #compare(job: JobRecord, chain: readonly JobRecord[], { listed, all }: Members): NodeChanges {
     const { state } = this.#sources;
-    const query = selectorOf(this.#tagsOf(job) ?? {});
+    const query = selectorInForce(this.#tagsOf(job), state);
     const isUnknown = this.#tagsOf(job) === null;
     const matching = [...listed].filter(([node, tags]) => isUnknown || query.matches(tagsWithName(node, tags)));
-    const wanted = new Set(matching.map(([node]) => node));
+    const wanted = new Set([...matching.map(([node]) => node), ...unlistedNodes(query, listed)]);
     const rows = chain.map(({ name }) => new Set(rowsOf(state, name).map(({ node }) => node)));
     // An older backup lacks the tags that an agent sets itself, so these are unknown until it has connected.
     const hasUnknownTags = (node: NodeName): boolean => {
@@ -171,15 +179,16 @@ export class NodeMatching {
     };
     const isUnwanted = (node: NodeName): boolean =>
       !wanted.has(node) && !hasUnknownTags(node) && (all.has(node) || this.#isSettled);
+    const isGone = (node: NodeName): boolean => !all.has(node) && !wanted.has(node);
     const unmatched = [...new Set(rows.flatMap((nodes) => [...nodes]))].filter(isUnwanted);
     if (job.perNode !== true) {
       const idle = rowsOf(state, job.name, 'idleRows').map(({ node }) => node);
-      const removed = this.#isSettled ? idle.filter((node) => !all.has(node)) : [];
+      const removed = this.#isSettled ? idle.filter(isGone) : [];
       return { matched: idle.filter((node) => wanted.has(node)), unmatched, removed };
     }
     const instances = chain.map(({ name }) => new Set(instanceNames(state, name).map(nodeOfInstance)));
     const matched = [...wanted].filter((node) => [...rows, ...instances].some((nodes) => !nodes.has(node)));
-    const missing = [...(instances[0] ?? [])].filter((node) => !all.has(node));
+    const missing = [...(instances[0] ?? [])].filter(isGone);
     return { matched, unmatched, removed: missing.filter((node) => this.#isForgotten(node, chain)) };
   }
 
@@ -194,6 +203,16 @@ export class NodeMatching {
     };
     return nowMs() - sinceMs >= limits.forgottenNodeMs && chain.every(owesNothing);
   }
+}
+
+/** A node that a job lists by its name is expected even if the cluster doesn't know it. */
+function unlistedNodes(selector: NodeSelector, listed: Members['listed']): readonly NodeName[] {
+  if (!selector.expectsNamedNodes) return [];
+  const names = new Set([...listed].flatMap(([node, tags]) => [node, tags[nodeTag]]));
+  return selector
+    .findUnlistedNodes((name) => names.has(name))
+    .filter(isNodeName)
+    .map(nodeName);
 }
 
 /** `steps`: the number of jobs that each node changes. */

@@ -10,9 +10,7 @@ import {
 } from '../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { maxNodesOf } from '../../../src/state/nodes/node-selector.ts';
 import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
-import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { findLatestFailures, readUnstartedRequests } from '../../../src/state/reruns/latest-work.ts';
 import { openWorkIn, type PastRun } from '../../../src/state/reruns/past-runs.ts';
 import { type Planner, planLatestFailures, type RerunPlan } from '../../../src/state/reruns/plan.ts';
@@ -43,7 +41,7 @@ import type { Header } from '../server/http.ts';
 import { refuse } from '../server/refusals.ts';
 import { type Reply, route } from '../server/route.ts';
 import { findJobToStart, type Services, shownJob, untaggedRule } from '../server/services.ts';
-import { type FailedNodes, findFailedNodes, matchingNodes, stillRunning } from './failed-nodes.ts';
+import { type FailedNodes, findFailedNodes, matchingNodes, selectorFor, stillRunning } from './failed-nodes.ts';
 import { failedNodesPlan, groupByInput, workOfStep } from './failed-nodes-plan.ts';
 import { pauseTestFor } from './passed-pauses.ts';
 import { stepsOf } from './rerun-json.ts';
@@ -121,14 +119,14 @@ function chooseRepair(
   nodes: readonly NodeName[] | undefined,
 ): Repair {
   if (job.perNode === true) return { type: 'rerun', planning: planInstances(services, caller, job, nodes) };
-  const isDivided = maxNodesOf(neededTags(job), untaggedRule(services)) !== 1;
+  const isDivided = selectorFor(services, job).maxNodes(untaggedRule(services)) !== 1;
   const failures = findLatestFailures(sourcesOf(services), job, isDivided);
   const found = findFailedNodes(services, job);
   // Only a rerun waits for the nodes that are still away.
-  const needsAll = maxNodesOf(neededTags(job), untaggedRule(services)) === UNLIMITED;
+  const needsAll = selectorFor(services, job).maxNodes(untaggedRule(services)) === UNLIMITED;
   const lacksNodes = needsAll && typeof found !== 'string' && absentAmong(services, found.nodes).length > 0;
   if (failures.some((run) => lacksNodes || needsRerun(services, job, found, run))) {
-    const ownNodes = isDivided ? matchingNodes(services.cluster.regionMembers(), neededTags(job)) : [];
+    const ownNodes = isDivided ? matchingNodes(services.cluster.regionMembers(), selectorFor(services, job)) : [];
     const planner = plannerFor(services, caller, job, ownNodes);
     return { type: 'rerun', planning: planLatestFailures(sourcesOf(services), [[job, failures]], planner) };
   }

@@ -5,15 +5,13 @@ import { instanceName } from '../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import { paramsOf, resolveParams } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { maxNodesOf } from '../../../src/state/nodes/node-selector.ts';
 import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
-import { neededTags } from '../../../src/state/nodes/targets.ts';
 import { pausesInForce } from '../../../src/state/pauses/pauses-in-force.ts';
 import { findLatestFailures } from '../../../src/state/reruns/latest-work.ts';
 import { openWorkIn } from '../../../src/state/reruns/past-runs.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { isPart } from '../../../src/state/runs/launch/purposes.ts';
-import { matchingNodes } from '../reruns/failed-nodes.ts';
+import { matchingNodes, selectorFor } from '../reruns/failed-nodes.ts';
 import { type Services, untaggedRule } from '../server/services.ts';
 
 /* Warnings for a manual run that may not do on each node what the user expects. */
@@ -25,11 +23,11 @@ const COMPARED_NODES = 50;
 
 /** A run for all nodes neither waits for cordoned ones, nor lists their part as not done. */
 export function warnOfCordons(sources: Sources, job: JobRecord): readonly string[] {
-  const tags = neededTags(job);
-  if (followsParentNodes(job) || maxNodesOf(tags, untaggedRule(sources)) !== UNLIMITED) return [];
+  const selector = selectorFor(sources, job);
+  if (followsParentNodes(job) || selector.maxNodes(untaggedRule(sources)) !== UNLIMITED) return [];
   const cordoned = matchingNodes(
     sources.cluster.regionMembers().filter(({ cordon }) => cordon !== undefined),
-    tags,
+    selector,
   );
   return cordoned.length === 0 ? [] : [`the run leaves out these cordoned nodes: ${describeNames(cordoned)}`];
 }

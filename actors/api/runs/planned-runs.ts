@@ -461,7 +461,7 @@ const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
   handle({ path }, services: Listing & Pick<Services, 'nowMs'>) {
     const { state, after, nowMs } = services;
     const job = findJobOrInstance(services, path.job);
-    const held = state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
+    const held = state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job, state));
     const waitingRuns = new Set(state.openWork(job.name).map(({ runStamp }) => runStamp));
     const open = [...waitingRuns].filter((runStamp) => isPlanned(state.get('runs', keyOfRun(job.name, runStamp))));
     return ({ answer }) =>

@@ -22,17 +22,18 @@ import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
 
 /**
  * Returns the absent nodes that belong to a run for all matching nodes. Outbound agents are expected to be away now and
- * then. Other nodes only count during a handover, or if the job asks for it with `catchup`.
+ * then. Other nodes only count during a handover, or if the job asks for it: with `catchup`, or by listing their names.
  */
 export function awaitedNodes(
   absent: readonly NodeRecord[],
   job: JobRecord,
-  isHandingOver: (node: NodeRecord) => boolean,
+  nodes: Pick<Nodes, 'isHandingOver' | 'selectorFor'>,
 ): readonly NodeName[] {
   const hasCatchup = job.catchup !== null;
+  const areNamed = nodes.selectorFor(job.tags).expectsNamedNodes;
   const isAwaited = ({ tags, isLongAway }: NodeRecord): boolean =>
-    hasCatchup || (tags?.[outboundTag] !== undefined && !isLongAway);
-  return absent.filter((node) => isAwaited(node) || isHandingOver(node)).map(({ name }) => name);
+    hasCatchup || ((areNamed || tags?.[outboundTag] !== undefined) && !isLongAway);
+  return absent.filter((node) => isAwaited(node) || nodes.isHandingOver(node)).map(({ name }) => name);
 }
 
 /** Whether the job's `catchup` setting limits how late the work may start. */

@@ -151,7 +151,7 @@ export class DispatcherCore {
     this.#chooser = chooser;
     this.#stored = stored;
     this.#storedBytes = storedBytes;
-    this.#nodes = new Nodes(chooser);
+    this.#nodes = new Nodes(chooser, stored);
     this.#requests = new ReportRequests(this.#nodes);
     this.#executions = new OpenExecutions(this.#nodes);
     this.#handovers = new Handovers(this.#nodes, this.#proposals);

@@ -444,7 +444,7 @@ export class Placement {
         ? all
         : all.filter(({ isCordoned }) => !isCordoned);
     const job = absent.length === 0 ? undefined : this.#stored.job(name);
-    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes.isHandingOver);
+    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes);
     if (absentNodes.length === 0) return { targets: chosen, absentNodes };
     const awaited = new Set(absentNodes);
     const targets = chosen.filter(({ node }) => !awaited.has(node));

@@ -25,7 +25,7 @@ import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { executorNames, processorNames } from '../../state/jobs/executors.ts';
 import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
-import { tagsWithName } from '../../state/nodes/targets.ts';
+import { outboundTag, tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
 import { describeRetiredUrl } from '../../state/notifications/retired-urls.ts';
 import { awaitsAll, offsetOf, parentsOf, waitForPairMs } from '../../state/runs/chains/after.ts';
@@ -90,6 +90,9 @@ function readJobs(jobs: readonly JsonObject[]): readonly ReadJob[] {
   const decoded = jobs.map((job) => decodeJob(new TextEncoder().encode(JSON.stringify(job))));
   return decoded.flatMap((one) => (one.ok ? [{ job: submittedJob(one.value), unknownKeys: one.unknownKeys }] : []));
 }
+
+export const readSubmitted = (jobs: readonly JsonObject[]): readonly SubmittedJob[] =>
+  readJobs(jobs).map(({ job }) => job);
 
 const recipientsOf = (jobs: readonly SubmittedJob[]): readonly string[] => [
   ...new Set(jobs.flatMap(findMailRecipients)),
@@ -480,13 +483,22 @@ async function unusableKeys(client: ApiClient): Promise<Has | undefined> {
   return (name) => names.has(name);
 }
 
-/** Returns the tags of all live nodes. Null if the server doesn't report them. */
-async function liveNodes(client: ApiClient): Promise<readonly StringMap[] | null> {
+const liveNodes = (client: ApiClient) => readNodes(client, (member) => numberOf(member, 'Status') === alive);
+
+/** Includes the nodes that are down, and outbound agents that are switched off. */
+export const expectedNodes = (client: ApiClient) =>
+  readNodes(client, ({ statusText, Tags }) => statusText !== 'left' || (isJsonObject(Tags) && outboundTag in Tags));
+
+/** Returns the tags of the wanted nodes. Null if the server doesn't report them. */
+async function readNodes(
+  client: ApiClient,
+  isWanted: (member: Listed<'GET /v1/members'>) => boolean,
+): Promise<readonly StringMap[] | null> {
   const answer = await client.send({ method: 'GET', path: 'v1/members', about: 'the nodes' });
   if (answer.status !== 200) return null;
   const region = await regionOf(client);
   const isOfRegion = (tags: unknown): boolean => region === '' || !isJsonObject(tags) || tags.region === region;
-  const members = objectsIn(answer).filter((member) => numberOf(member, 'Status') === alive && isOfRegion(member.Tags));
+  const members = objectsIn(answer).filter((member) => isWanted(member) && isOfRegion(member.Tags));
   const tags = members.map((member) => {
     const announced = Object.entries(isJsonObject(member.Tags) ? member.Tags : {});
     return tagsWithName(

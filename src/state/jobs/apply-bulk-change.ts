@@ -98,7 +98,7 @@ function changeJob(
   index: LogIndex,
 ): ItemResult {
   const job = ledger.job(name);
-  if (job === undefined || !needsBulkChange(change, job, (of) => ledger.changes.latestBulkChange(of)))
+  if (job === undefined || !needsBulkChange(change, job, (of) => ledger.changes.latestBulkChange(of), ledger))
     return 'unneeded';
   if (change.action === 'run') {
     const nowNs = wallNs(BigInt(nowMs) * 1_000_000n);

@@ -239,7 +239,7 @@ export const jobFields: Fields = {
   tags: {
     type: map,
     about:
-      'tags of the nodes that may run the job: `"key": "value"`, or `"key": "value:count"` to limit the number of nodes',
+      'tags of the nodes that may run the job: `"key": "value"`, `"a or b"` or `"except a or b"`; `"value:count"` limits the number of nodes',
   },
   metadata: { type: map, about: 'custom data, to find jobs with `GET /v1/jobs?metadata[key]=value`' },
   retries: {

@@ -22,6 +22,13 @@ export const release013Level = 15;
 export const hasCurrentRules = (reads: { single(name: 'ruleLevel'): number | undefined }): boolean =>
   (reads.single('ruleLevel') ?? 0) >= release013Level;
 
+/** The ledger of the state machine, or a reader of the state. */
+export type RuleSource = { hasRules(level: number): boolean } | Parameters<typeof hasCurrentRules>[0];
+
+/** Like `hasCurrentRules`, for code that runs both inside and outside the state machine. */
+export const followsCurrentRules = (source: RuleSource): boolean =>
+  'hasRules' in source ? source.hasRules(release013Level) : hasCurrentRules(source);
+
 /**
  * Whether the state was converted from a release before the previous one, and no leader has adopted newer rules since.
  * The rules by which that release would have applied the rest of its log are not known here. See `origin` in `StateMeta`.

@@ -4,8 +4,9 @@ import { secondOf } from '../../encoding/json-time.ts';
 import { selectorOf } from './node-selector.ts';
 import type { Cordon } from './records.ts';
 import { TagIndex } from './tag-index.ts';
+import { spellingHints } from './tag-spellings.ts';
 import { bindingTag, neededTags, tagsWithName } from './targets.ts';
-import { describeCaseMismatch, kubernetesProblem } from './unmatched-nodes.ts';
+import { describeCaseMismatch, describeUnmetTag, kubernetesProblem } from './unmatched-nodes.ts';
 
 /** The tags of each node that can start executions. */
 export interface LiveTags {
@@ -75,11 +76,16 @@ export function explainMissingNode(job: PlacedJob, live: LiveTags): { text: stri
   if (problem !== null) return plain(problem);
   const bound = needed?.[bindingTag];
   if (bound !== undefined) {
-    const isRunning = live.all.some((own) => own[bindingTag] === bound);
-    return plain(`the node ${bound} ${isRunning ? 'no longer has the tags of the job' : 'is not running'}`);
+    const [own] = live.index.with(bindingTag, bound);
+    if (own === undefined) return plain(`the node ${bound} is not running`);
+    const title = `the node ${bound} no longer has the tags of the job`;
+    return { text: `${title}: ${describeUnmetTag(wanted, own)}`, title };
   }
   const mismatch = describeCaseMismatch(selectorOf(job.tags), live.all);
   const hint = mismatch === null ? '' : `; ${mismatch} (tags are case-sensitive)`;
   const missing = `${wanted.describe(' and ')}${hint}`;
-  return { text: `no running node has the tags ${missing}`, title: `no node matches ${missing}` };
+  return {
+    text: `no running node has the tags ${missing}${spellingHints(wanted, live.all)}`,
+    title: `no node matches ${missing}`,
+  };
 }

@@ -1,6 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
+import { followsCurrentRules, type RuleSource } from '../machine/command-levels.ts';
 import type { UntaggedRule } from '../settings/records.ts';
-import { holds, readCondition, type TagCondition, UNLIMITED } from './tag-conditions.ts';
+import { hasWords, holds, readCondition, readLiterally, type TagCondition, UNLIMITED } from './tag-conditions.ts';
 import { bindingTag, isOwnTag, nodeTag, onlyTag, outboundTag } from './targets.ts';
 
 /** A tag, and the values of which a node must have one. */
@@ -9,22 +10,41 @@ export type IndexKey = readonly [key: string, values: readonly string[]];
 /** The parsed tags of a job, which decide where it runs. Create it once, and then ask it about each node. */
 export class NodeSelector {
   readonly conditions: readonly TagCondition[];
+  /** The conditions without exclusions. An exclusion never selects a node: it only removes some of those that these select. */
+  readonly selecting: readonly TagCondition[];
   /** The smallest number of nodes in the tags, or `UNLIMITED`. */
   readonly count: number;
 
   constructor(conditions: readonly TagCondition[]) {
     this.conditions = conditions;
+    this.selecting = conditions.filter(({ isExclusion }) => !isExclusion);
     this.count = conditions.reduce((least, { count }) => Math.min(least, count), UNLIMITED);
   }
 
-  /** Whether the job runs where jobs without tags do. */
+  get hasWords(): boolean {
+    return this.conditions.some(hasWords);
+  }
+
+  get hasExclusions(): boolean {
+    return this.selecting.length < this.conditions.length;
+  }
+
+  get onlyExcludes(): boolean {
+    return this.isUntagged && this.hasExclusions;
+  }
+
+  get withoutExclusions(): NodeSelector {
+    return new NodeSelector(this.selecting);
+  }
+
+  /** Whether the job gets its nodes like a job without tags. */
   get isUntagged(): boolean {
-    return this.conditions.length === 0;
+    return this.selecting.length === 0;
   }
 
   /** An outbound agent must be selected by its name, or by a tag that an admin gave it. */
   get reachesOutbound(): boolean {
-    return this.conditions.some(({ key }) => !isOwnTag(key));
+    return this.selecting.some(({ key }) => !isOwnTag(key));
   }
 
   /** Whether a node may run the job. `own` is the result of `tagsWithName`. */
@@ -44,23 +64,39 @@ export class NodeSelector {
 
   /** Whether only nodes with a tag of this name match. */
   requires(name: string): boolean {
-    return this.conditions.some(({ key }) => key === name);
+    return this.selecting.some(({ key }) => key === name);
   }
 
   /** Returns on how many of the matching nodes the job runs at most. */
   maxNodes(untagged: UntaggedRule): number {
-    return untagged === 'one' && this.isUntagged ? 1 : this.count;
+    return untagged === 'one' && this.isUntagged && this.count === UNLIMITED ? 1 : this.count;
   }
 
   /** The only node that can run the job, if the tags name it. */
   get pinnedNode(): string | undefined {
-    const textOf = (name: string) => this.conditions.find(({ key }) => key === name)?.text;
-    return textOf(bindingTag) ?? textOf(nodeTag);
+    const values = this.#naming?.values;
+    return values?.length === 1 ? values[0] : undefined;
+  }
+
+  /** Whether the tags name several nodes, each of which must run the job, even if it is down or unknown. */
+  get expectsNamedNodes(): boolean {
+    return this.count === UNLIMITED && (this.#naming?.values.length ?? 0) > 1;
+  }
+
+  /** Returns the expected nodes that the cluster doesn't list. `isListed`: whether a node has this name, or this tag `node`. */
+  findUnlistedNodes(isListed: (name: string) => boolean): readonly string[] {
+    const naming = this.#naming;
+    if (naming === undefined || !this.expectsNamedNodes || isListed(naming.text)) return [];
+    return naming.values.filter((name) => !isListed(name));
+  }
+
+  get #naming(): TagCondition | undefined {
+    return this.selecting.find(({ key }) => key === bindingTag) ?? this.selecting.find(({ key }) => key === nodeTag);
   }
 
   /** Each of these keys finds all matching nodes in an index, and possibly others. */
   get indexKeys(): readonly IndexKey[] {
-    return this.conditions.map(({ key, text }) => [key, [text]]);
+    return this.selecting.map((one) => [one.key, hasWords(one) ? [...one.values, one.text] : one.values]);
   }
 
   /** The tags without numbers of nodes. */
@@ -74,8 +110,22 @@ export class NodeSelector {
   }
 }
 
+// In a binding, spaces stand for the colons in the name of a node, so it contains no words.
+const conditionOf = ([key, written]: readonly [string, string]): TagCondition =>
+  key === bindingTag ? readLiterally(key, written) : readCondition(key, written);
+
 export const selectorOf = (tags: StringMap | null): NodeSelector =>
-  new NodeSelector(Object.entries(tags ?? {}).map(([key, written]) => readCondition(key, written)));
+  new NodeSelector(Object.entries(tags ?? {}).map(conditionOf));
+
+/**
+ * Like `selectorOf`, for code that decides about runs. Servers of 0.12 take `or` and `except` literally, so all servers do
+ * until the cluster has adopted the current rules.
+ */
+export function selectorInForce(tags: StringMap | null, rules: RuleSource): NodeSelector {
+  const selector = selectorOf(tags);
+  if (!selector.hasWords || followsCurrentRules(rules)) return selector;
+  return new NodeSelector(Object.entries(tags ?? {}).map(([key, written]) => readLiterally(key, written)));
+}
 
 export const maxNodesOf = (tags: StringMap | null, untagged: UntaggedRule): number =>
   selectorOf(tags).maxNodes(untagged);

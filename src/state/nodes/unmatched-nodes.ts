@@ -1,4 +1,5 @@
 import type { StringMap } from '../../common/string-map.ts';
+import { describeNames } from '../../encoding/name-ranges.ts';
 import type { NodeSelector } from './node-selector.ts';
 import { holds, type TagCondition, UNLIMITED } from './tag-conditions.ts';
 import { kubernetesTag, nodeTag, outboundTag } from './targets.ts';
@@ -45,6 +46,33 @@ export function describeCaseMismatch({ conditions }: NodeSelector, nodes: readon
 const isSimilar = (one: string, other: string): boolean =>
   one.length === other.length && one.toLowerCase() === other.toLowerCase();
 
-function findSimilarTag({ key, text }: TagCondition, own: StringMap): readonly [string, string] | undefined {
-  return Object.entries(own).find(([name, value]) => isSimilar(name, key) && isSimilar(value, text));
+function findSimilarTag(
+  { key, text, values, isExclusion }: TagCondition,
+  own: StringMap,
+): readonly [string, string] | undefined {
+  if (isExclusion) return undefined;
+  const isWanted = (value: string): boolean => isSimilar(value, text) || values.some((one) => isSimilar(value, one));
+  return Object.entries(own).find(([name, value]) => isSimilar(name, key) && isWanted(value));
+}
+
+/** Says why a job doesn't run on a node. Null if the node matches. */
+export function describeUnmetTag(selector: NodeSelector, own: StringMap): string | null {
+  if (selector.matches(own)) return null;
+  const node = own[nodeTag];
+  const unmet = selector.findUnmet(own);
+  if (unmet?.key === kubernetesTag) return `${node} runs no kubernetes jobs`;
+  if (unmet !== undefined) return `the tag ${unmet.key}=${unmet.text} leaves out ${node}`;
+  if (own[outboundTag] === undefined || selector.reachesOutbound) return `${node} only runs kubernetes jobs`;
+  return `${node} is an outbound agent, so the job must select it by its name or by a tag of your own`;
+}
+
+/** Names the nodes that would run a job without its exclusions, in one sentence for each exclusion. */
+export function describeExcludedNodes(selector: NodeSelector, nodes: readonly StringMap[]): readonly string[] {
+  if (!selector.hasExclusions) return [];
+  const { withoutExclusions } = selector;
+  const selected = nodes.filter((own) => withoutExclusions.matches(own));
+  return selector.conditions.flatMap((condition) => {
+    const names = selected.filter((own) => !holds(condition, own[condition.key])).map((own) => own[nodeTag] ?? '');
+    return names.length === 0 ? [] : [`The tag ${condition.key}=${condition.text} leaves out ${describeNames(names)}`];
+  });
 }

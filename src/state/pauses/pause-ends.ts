@@ -15,11 +15,11 @@ const BATCH_INTERVAL_MS = 100;
 
 /** Ends pauses of schedules when their time is reached, and resumes their jobs in batches. */
 export class PauseEnds {
-  readonly #reader: Pick<StateReader, 'list' | 'refresh'>;
+  readonly #reader: Pick<StateReader, 'list' | 'refresh' | 'single'>;
   #pauses: readonly SchedulePause[] = [];
   #notBeforeMs = monoMs(0);
 
-  constructor(reader: Pick<StateReader, 'list' | 'refresh'>) {
+  constructor(reader: Pick<StateReader, 'list' | 'refresh' | 'single'>) {
     this.#reader = reader;
   }
 
@@ -51,7 +51,7 @@ export class PauseEnds {
   skips(job: SelectableJob | undefined, atMs: WallMs): boolean {
     const covering = this.#pauses.filter(
       ({ fromMs, untilMs, selector }) =>
-        fromMs <= atMs && atMs < untilMs && job !== undefined && selectsJob(selector, job),
+        fromMs <= atMs && atMs < untilMs && job !== undefined && selectsJob(selector, job, this.#reader),
     );
     return covering.length > 0 && covering.every(({ onResume }) => onResume === 'skip');
   }

@@ -1,7 +1,7 @@
 import { stamp, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { maxNodesOf } from '../nodes/node-selector.ts';
+import { selectorInForce } from '../nodes/node-selector.ts';
 import { UNLIMITED } from '../nodes/tag-conditions.ts';
 import { neededTags } from '../nodes/targets.ts';
 import type { RunRequest } from '../runs/command-fields.ts';
@@ -23,7 +23,7 @@ export function continueLatestRun(
 ): Partial<NewRun> {
   const { series, targets, nowNs } = request;
   const nodes = targets.map(({ node }) => node);
-  const maxNodes = maxNodesOf(neededTags(job), ledger.untagged ?? 'all');
+  const maxNodes = selectorInForce(neededTags(job), ledger).maxNodes(ledger.untagged ?? 'all');
   if (isTrialRun({ input }) || (series === undefined && (input?.node === undefined || maxNodes === 1))) return {};
   const latest = ledger.runs.get({ job: job.name, runStamp: job.latestRun });
   const work = latest && purposeOf(latest);

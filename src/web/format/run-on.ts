@@ -25,22 +25,21 @@ export interface RunOn {
 export function readRunOn(given: Tags | null | undefined, { untagged, region }: Placement): RunOn {
   const selector = selectorOf(given ?? null);
   const count = selector.maxNodes(untagged);
-  // The number of nodes can only be stored as part of a tag. If a job has no other tags, `writeRunOn` stores the number
+  // The number of nodes can only be stored as part of a tag. If no other tag selects nodes, `writeRunOn` stores the number
   // in the `region` tag. This tag is therefore left out here.
-  const isEveryNode = selector.conditions.length === 1 && selector.tags.region === region;
-  return { count: count === UNLIMITED ? null : Math.max(0, count), tags: isEveryNode ? {} : selector.tags };
+  const { region: ownRegion, ...others } = selector.tags;
+  const isEveryNode = selector.selecting.length === 1 && ownRegion === region;
+  return { count: count === UNLIMITED ? null : Math.max(0, count), tags: isEveryNode ? others : selector.tags };
 }
 
 /** Converts the selected nodes to the tags with which the server runs the job on exactly these nodes. */
 export function writeRunOn({ count, tags }: RunOn, { untagged, region }: Placement): Tags {
-  const entries = Object.entries(tags);
-  if (entries.length === 0 && count === null && untagged === 'all') return {};
+  const [first] = selectorOf(tags).selecting;
+  if (count === null && (first !== undefined || untagged === 'all')) return tags;
   // If the job runs on one node, this is stored even if the cluster runs all jobs without tags on one node, because the
   // cluster's setting can be changed later.
-  if (entries.length === 0) return { region: count === null ? region : withCount(region, count) };
-  return Object.fromEntries(
-    entries.map(([key, value], at) => [key, at === 0 && count !== null ? withCount(value, count) : value]),
-  );
+  const { key, text } = first ?? { key: 'region', text: tags.region ?? region };
+  return { ...tags, [key]: count === null ? text : withCount(text, count) };
 }
 
 /** Describes the number of nodes, for example "One node". */

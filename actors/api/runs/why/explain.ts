@@ -211,6 +211,7 @@ function clusterFacts({
   nodeProblem,
   nodes,
   caseMismatch,
+  exclusions,
   leaderlessSinceMs,
   times,
   atMs,
@@ -225,6 +226,7 @@ function clusterFacts({
   }
   if (nodeProblem === null && caseMismatch !== null)
     facts.push(fact('nodes', `The job doesn't run on each node: ${caseMismatch}. Tags are case-sensitive`, null));
+  facts.push(...exclusions.map((text) => fact('nodes', text, null)));
   // Requests have no due times. They only share a range if they happen to be evenly spaced.
   if (outcome?.kind === 'missed' && outcome.isRequest !== true && !isBlocked(outcome.reason)) {
     const { firstMs, lastMs, count } = outcome;

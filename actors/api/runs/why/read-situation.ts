@@ -18,8 +18,8 @@ import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
 import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
 import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
-import { isReservedTag, neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
-import { describeCaseMismatch } from '../../../../src/state/nodes/unmatched-nodes.ts';
+import { bindingTag, isReservedTag, neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
+import { describeCaseMismatch, describeExcludedNodes } from '../../../../src/state/nodes/unmatched-nodes.ts';
 import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import { runsAfterPause } from '../../../../src/state/pauses/run-after-pause.ts';
 import { pausedJobKey } from '../../../../src/state/pauses/schedule-pauses.ts';
@@ -287,6 +287,7 @@ export class JobTimes {
       nodeProblem: placed === null ? null : noNodeReason(placed, live),
       offline: new Set(expectedMembers(cluster).flatMap(({ name, status }) => (status === 'alive' ? [] : [name]))),
       caseMismatch: describeCaseMismatch(selectorOf(tags), live.all),
+      exclusions: placed?.placement === 'parent' ? [] : this.#exclusions(tags),
       nodes: inForce?.heartbeat ? null : this.#nodesAt(atMs, tags),
       pings: job && shownPings(state, job),
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
@@ -522,6 +523,17 @@ export class JobTimes {
       .filter(({ key }) => !isReservedTag(key))
       .map(({ key, text }) => `${key}=${text}`);
     return { live: nodes.length - offline.length, all: nodes.length, tags: shownTags, offline };
+  }
+
+  /** For a job with `per_node`, one instance stands for all, so its own node doesn't matter here. */
+  #exclusions(tags: JobDefinition['tags']): readonly string[] {
+    const { [bindingTag]: _, ...ofJob } = tags ?? {};
+    const selector = selectorOf(ofJob);
+    const members = selector.hasExclusions ? expectedMembers(this.#sources.cluster) : [];
+    return describeExcludedNodes(
+      selector,
+      members.map((member) => tagsWithName(member.name, member.tags)),
+    );
   }
 
   #pausesAt(atMs: WallMs, job: JobDefinition): Situation['pauses'] {

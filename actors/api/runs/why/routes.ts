@@ -15,8 +15,16 @@ import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
 import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
 import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
-import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
+import {
+  instanceName,
+  isInstanceName,
+  jobOfInstance,
+  nodeOfInstance,
+} from '../../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
+import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
+import { neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
+import { describeUnmetTag } from '../../../../src/state/nodes/unmatched-nodes.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
 import { judgeJob } from '../../../../src/state/runs/verdict/judge.ts';
@@ -139,7 +147,8 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     // Nothing but the results is stored of an ephemeral job that has succeeded.
     const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
-      changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
+      changesOf(services.state, name) ??
+      (hasResults ? [] : refuse('job_not_found', describeMissingJob(services, name)));
     const job = new JobTimes(services, name, changes, query.timezone);
     const atMs =
       (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??
@@ -200,6 +209,18 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 });
 
 export const whyRoutes = [explainRun];
+
+/** People ask about `JOB@NODE` to learn why the job doesn't run on that node. */
+function describeMissingJob({ state, cluster }: Pick<Services, 'state' | 'cluster'>, name: JobName): string {
+  const job = isJobOrInstanceName(name) && isInstanceName(name) ? state.job(jobOfInstance(name)) : undefined;
+  const member = job && cluster.regionMembers().find((one) => one.name === nodeOfInstance(name));
+  const isPlacedByTags = job?.heartbeat === null && job.placement !== 'parent';
+  const reason =
+    isPlacedByTags && member !== undefined
+      ? describeUnmetTag(selectorOf(neededTags(job)), tagsWithName(member.name, member.tags))
+      : null;
+  return `job ${name} does not exist${reason === null ? '' : `: ${reason}`}`;
+}
 
 /** The latest run can have succeeded although later work is not done, for example because a parent was paused. */
 function verdictNote(outcome: Explanation['outcome'], verdict: Verdict | undefined): string {

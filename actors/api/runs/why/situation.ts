@@ -122,6 +122,8 @@ export interface Situation {
   readonly offline: ReadonlySet<NodeName>;
   /** Describes a node that doesn't run the job only because a tag differs in upper and lower case. Null if there is none. */
   readonly caseMismatch: string | null;
+  /** A sentence for each exclusion in the job's tags that leaves out nodes. */
+  readonly exclusions: readonly string[];
   /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */
   readonly poolSize: number | null;
   /** Set if runs of the job wait for a host that refuses calls. */

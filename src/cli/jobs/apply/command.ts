@@ -17,6 +17,7 @@ import { findFirstRuns } from './first-runs.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
 import { nameMistakes, nameMistakesOffline, outsideParents } from './name-mistakes.ts';
+import { withNodeChanges } from './node-changes.ts';
 import { pauseNotes } from './pause-notes.ts';
 import { switchChain } from './per-node-chains.ts';
 import {
@@ -189,7 +190,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     if (!dryRun && caller !== null) await refuseUnstorable(plan.settings, caller, client);
     await refuseFormerNames(plan, client);
     const firstRuns = await findFirstRuns(plan, read.settings, client, wallMs(host.clock.nowMs()));
-    const rehearsals = new Map([...firstRuns.effects, ...(await rehearsePlan(plan, client))]);
+    const ofSchedules = new Map([...firstRuns.effects, ...(await rehearsePlan(plan, client))]);
+    const rehearsals = await withNodeChanges(ofSchedules, plan, stored, client);
     showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
     for (const readNotes of [pauseNotes, ownerNotes])
       for (const note of await readNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);

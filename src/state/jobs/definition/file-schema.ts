@@ -49,7 +49,7 @@ function valueSchema(type: FieldType, key: string): JsonObject {
       return oneOf(listOf({ enum: type.of }), { type: 'string', pattern: `^${name}( *, *${name})*$` });
     }
     case 'textMap':
-      return mapOf(type.hasLists ? oneOf(ref('text'), listOf(ref('text'))) : ref('text'));
+      return mapOf(type.hasLists || key === 'tags' ? oneOf(ref('text'), listOf(ref('text'))) : ref('text'));
     case 'textMaps':
       return oneOf(mapOf(oneOf(mapOf(ref('text')), unset)), listOf({ type: 'string' }), { type: 'string' });
     case 'parts': {
@@ -145,7 +145,7 @@ function jobSchema(): JsonObject {
     ),
     ...closed({
       script: described(oneOf(ref('text'), listOf(ref('text'))), shortKeys.script.about),
-      node: described(ref('text'), shortKeys.node.about),
+      node: described(oneOf(ref('text'), listOf(ref('text'))), shortKeys.node.about),
       ...Object.fromEntries(fields),
       [renamedFromKey]: described(
         ref('text'),

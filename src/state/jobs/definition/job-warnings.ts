@@ -11,6 +11,8 @@ import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import { crontabKey } from '../../crontabs/crontab-key.ts';
 import { inboundWarnings } from '../../inbound/job-warnings.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
+import { hasCountInside } from '../../nodes/tag-conditions.ts';
+import { spellingHints } from '../../nodes/tag-spellings.ts';
 import { neededTags, outboundTag } from '../../nodes/targets.ts';
 import { describeCaseMismatch, findLeftOutAgents, kubernetesProblem } from '../../nodes/unmatched-nodes.ts';
 import { describeLostDefaults } from '../../notifications/failure-recipients.ts';
@@ -47,6 +49,7 @@ import {
   splitCommand,
   withoutQuotedText,
 } from './shell-config.ts';
+import { exclusionNotes, unknownValueNotes } from './tag-notes.ts';
 import { timeNotes } from './time-notes.ts';
 
 type CheckedJob = Pick<
@@ -75,7 +78,7 @@ type CheckedJob = Pick<
   | 'latestOnly'
   | 'retention'
 > &
-  Partial<Pick<SubmittedJob, 'after' | 'expiresAt' | 'retry' | 'retries' | 'onLost'>>;
+  Partial<Pick<SubmittedJob, 'after' | 'expiresAt' | 'retry' | 'retries' | 'onLost' | 'perNode'>>;
 
 export interface WarningContext {
   readonly rules: JobRules;
@@ -169,6 +172,7 @@ export function locateWarnings(
     ...retiredUrlNotes(job),
     ...placeNotes(job, nodes),
     ...leftOutNotes(job, nodes),
+    ...wordNotes(job, nodes, untagged),
     ...timeNotes(job, rules, nowMs).map((note) => ({ ...note, isNote: true })),
     ...retentionNotes(job, rules, nowMs),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
@@ -226,6 +230,18 @@ function* retiredUrlNotes({ notify, processors, executorConfig }: CheckedJob): G
     const text = describeRetiredUrl(values);
     if (text !== null) yield { text, field, isNote: true };
   }
+}
+
+function wordNotes(
+  job: CheckedJob,
+  nodes: WarningContext['nodes'],
+  untagged: WarningContext['untagged'],
+): readonly JobWarning[] {
+  const selector = selectorOf(neededTags(job));
+  if (nodes === null || !selector.hasWords || job.heartbeat !== null || job.placement === 'parent') return [];
+  const rule = job.perNode === true ? 'all' : untagged?.();
+  const texts = [...unknownValueNotes(selector, nodes), ...exclusionNotes(selector, nodes, rule)];
+  return texts.map((text) => ({ text, field: 'tags', isNote: true }));
 }
 
 const NAMED_AGENTS = 3;
@@ -609,13 +625,18 @@ function tagWarnings(tags: StringMap | null, nodes: readonly StringMap[]): reado
   const wanted = selectorOf(tags);
   if (wanted.count <= 0)
     return ['the number of nodes in a tag must be greater than 0; otherwise the job runs on no node'];
+  const miscounted = Object.entries(tags ?? {}).find(([, written]) => hasCountInside(written));
+  if (miscounted !== undefined)
+    return [
+      `only the first value in ${miscounted.join('=')} is used, and its number of nodes is ignored: write one number at the end, as in "web or api:1"`,
+    ];
   const problem = kubernetesProblem(wanted, nodes);
   if (problem !== null) return [problem];
   const mismatch = describeCaseMismatch(wanted, nodes);
   const warnings = mismatch === null ? [] : [`${mismatch}, so the job does not run there: tags are case-sensitive`];
-  if (wanted.isUntagged || nodes.some((own) => wanted.matches(own))) return warnings;
+  if (wanted.conditions.length === 0 || nodes.some((own) => wanted.matches(own))) return warnings;
   return [
     ...warnings,
-    `no running node has the tags ${wanted.describe(', ')}, so the job will not run until there is such a node`,
+    `no running node has the tags ${wanted.describe(', ')}, so the job will not run until there is such a node${spellingHints(wanted, nodes)}`,
   ];
 }

@@ -1,7 +1,7 @@
 import { languageFlagOf } from '../../../common/language-flags.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
-import { readCondition } from '../../nodes/tag-conditions.ts';
+import { readCondition, type TagCondition } from '../../nodes/tag-conditions.ts';
 
 type CommandWords =
   /**
@@ -199,13 +199,15 @@ export const isInHome = (cwd: string): boolean => cwd === '~' || cwd.startsWith(
 export const isWindowsShell = (shell: string): boolean =>
   /^"?(?:[a-z]:[\\/]|(?:cmd|powershell|pwsh\.exe)(?:\.exe)?(?:[\s"]|$))/i.test(shell);
 
+const requiresWindows = ({ values, isExclusion }: TagCondition): boolean =>
+  !isExclusion && values.every((value) => value.toLowerCase() === 'windows');
+
 /** Whether a job is meant for Windows. Servers can only tell this from its shell, or from the usual tag. */
 export const isForWindows = (job: {
   readonly tags: StringMap | null;
   readonly executorConfig: StringMap | null;
 }): boolean =>
-  readCondition('os', job.tags?.os ?? '').text.toLowerCase() === 'windows' ||
-  isWindowsShell(job.executorConfig?.shell ?? '');
+  requiresWindows(readCondition('os', job.tags?.os ?? '')) || isWindowsShell(job.executorConfig?.shell ?? '');
 
 /** Whether a job's `shell` setting is invalid. Such a job runs without a shell, as in Dkron. */
 export const isUnknownShell = (shell: string): boolean =>

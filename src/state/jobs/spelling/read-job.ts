@@ -7,6 +7,7 @@ import { withImpliedParts, withImpliedSettings } from './implied-settings.ts';
 import { withJsonContentType } from './json-body.ts';
 import { readScriptList } from './script-lists.ts';
 import { executorsBySetting } from './short-keys.ts';
+import { findAmbiguousNodes, findListProblems } from './tag-lists.ts';
 import { withUsualForms } from './usual-forms.ts';
 
 export interface ReadJob {
@@ -62,6 +63,7 @@ export function readJob(given: JsonObject): ReadJob {
   for (const [key, members] of decided) {
     if (keysOf(members.executor_config).some(isIgnored)) ignored.push(key);
     else add(key, members);
+    problems.push(...findAmbiguousNodes(key, members));
   }
   for (const [key, value] of undecided) {
     const name = settingName(executor, key);
@@ -86,7 +88,7 @@ export function readJob(given: JsonObject): ReadJob {
   return {
     job: withImpliedParts(completed.job),
     warnings: [...warnings, ...(list?.warnings ?? []), ...described.warnings, ...completed.warnings],
-    problems: [...problems, ...(list?.problems ?? []), ...described.problems],
+    problems: [...problems, ...(list?.problems ?? []), ...described.problems, ...findListProblems(described.job)],
     notes: [...(list?.notes ?? []), ...blankNotes],
   };
 }

@@ -37,13 +37,13 @@ interface ShortKey {
 const key = (about: string, meaning?: Meaning): ShortKey => ({ meaning, about });
 
 const nodeTag: Meaning = (name) => {
-  const isName = (typeof name === 'string' && name !== '') || Number.isSafeInteger(name);
+  const isName = (typeof name === 'string' && name !== '') || Number.isSafeInteger(name) || Array.isArray(name);
   return isName ? { tags: { node: name } } : null;
 };
 
 /** The keys that the guide teaches and the API doesn't have. The other settings of an executor are accepted like them. */
 export const shortKeys = {
-  node: key('name of the node that runs the job; short for the tag `node`', nodeTag),
+  node: key('name of the node that runs the job, a list of names, or `except NAME`; short for the tag `node`', nodeTag),
   image: key('image of a container in which the command runs; selects the executor `container`', config('image')),
   command: key(
     'a command, or a list of its words; runs in a shell if it contains operators, `$VARIABLE`, `*` or `~`',

@@ -7,6 +7,7 @@ import type { ValueType } from '../executor-keys.ts';
 import { executorKeys, keysByName } from '../executor-keys.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
 import { renamedFromKey } from './short-keys.ts';
+import { joinTagList } from './tag-lists.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -31,6 +32,7 @@ export function withUsualForms(job: Values): Values {
     if (key === renamedFromKey) return [key, textOf(value)];
     if (type === undefined || value === null) return [key, value];
     if (key === 'schedule' && typeof value === 'string') return [key, usualSchedule(value)];
+    if (key === 'tags' && isJsonObject(value)) return [key, mapValues(value, tagValueOf)];
     if (key === 'executor_config' && isJsonObject(value)) return [key, usualSettings(String(job.executor), value)];
     return [key, key === 'rollout' ? withPercentages(usualForm(type, value, key)) : usualForm(type, value, key)];
   });
@@ -125,6 +127,12 @@ const mapValues = (values: Values, convert: (value: unknown, key: string) => unk
  */
 const textOf = (value: unknown): unknown =>
   typeof value === 'boolean' || Number.isSafeInteger(value) ? String(value) : value;
+
+function tagValueOf(value: unknown): unknown {
+  if (!Array.isArray(value)) return textOf(value);
+  const items = value.map(textOf);
+  return joinTagList(items) ?? items;
+}
 
 /** Like `textOf`, but also converts a list of texts to JSON. */
 function textOrListOf(value: unknown): unknown {

@@ -39,7 +39,7 @@ export const markDoneFields = record({
   values: sortedStringMap,
 });
 
-type Reads = Pick<StateReads, 'get' | 'scan' | 'job'>;
+type Reads = Pick<StateReads, 'get' | 'scan' | 'single' | 'job'>;
 
 /** Returns the stored runs of a job for a piece of work, oldest first. */
 export function runsOfWork(reads: Pick<Reads, 'scan'>, job: JobName, work: WorkRef): readonly Run[] {

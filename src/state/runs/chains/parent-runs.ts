@@ -19,7 +19,7 @@ export const limits = {
   cachedRuns: 16,
 } as const;
 
-interface Reads extends Pick<TableReader, 'get' | 'scan'> {
+interface Reads extends Pick<TableReader, 'get' | 'scan' | 'single'> {
   job(name: JobName): JobRecord | undefined;
   outputPart(attempt: ExecutionRecord, from: number): Uint8Array;
 }

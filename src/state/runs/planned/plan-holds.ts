@@ -2,7 +2,7 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { type NodeName, wallMsOf } from '../../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release013Level } from '../../machine/command-levels.ts';
+import { type RuleSource, release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -24,8 +24,8 @@ import type { GivenUpRuns } from './records.ts';
 type Reads = Pick<TableReader, 'get'>;
 
 /** A pause holds until its end is applied, because that may give up the runs. */
-export const holdsPlansOf = (pause: SchedulePause, job: SelectableJob): boolean =>
-  pause.holdsPlanned === true && !pause.isEnded && selectsJob(pause.selector, job);
+export const holdsPlansOf = (pause: SchedulePause, job: SelectableJob, rules: RuleSource): boolean =>
+  pause.holdsPlanned === true && !pause.isEnded && selectsJob(pause.selector, job, rules);
 
 export const isSweepPending = (reads: Reads, job: JobName): boolean =>
   reads.get('planSweeps', reads.get('jobIds', job) ?? '')?.action === 'release';
@@ -43,7 +43,8 @@ export const wasHeld = (reads: Reads, run: Run): boolean =>
 /** Called before a planned run starts. Returns whether it must wait, and then remembers to release the job. */
 export function holdPlans(ledger: Ledger, job: JobRecord): boolean {
   const { reads } = ledger.runs;
-  if (!ledger.pauses.all.some((pause) => holdsPlansOf(pause, job)) && !isSweepPending(reads, job.name)) return false;
+  if (!ledger.pauses.all.some((pause) => holdsPlansOf(pause, job, ledger)) && !isSweepPending(reads, job.name))
+    return false;
   const jobId = ledger.idOf(job.name);
   if (reads.get('planHolds', jobId)?.releasedMs !== null)
     ledger.overlay.table('planHolds').put(jobId, { job: job.name, releasedMs: null });
@@ -107,7 +108,8 @@ export function releasePlansOfPause(ledger: Ledger, pause: SchedulePause): void 
   for (const [first] of countUpcoming(reads, null)) if (first.scheduledAtMs < untilMs) names.add(first.job);
   const skipped = { reason: because('paused', pause.reason), dueUntilMs: untilMs - 1, retriesUntilMs: untilMs - 1 };
   for (const job of [...names].flatMap((name) => ledger.job(name) ?? [])) {
-    if (!selectsJob(pause.selector, job) || ledger.pauses.all.some((other) => holdsPlansOf(other, job))) continue;
+    if (!selectsJob(pause.selector, job, ledger) || ledger.pauses.all.some((other) => holdsPlansOf(other, job, ledger)))
+      continue;
     releasePlans(ledger, job.name, onResume === 'skip' ? skipped : undefined);
   }
 }

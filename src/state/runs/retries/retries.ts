@@ -58,7 +58,7 @@ export function nextAttempt(
 
 /** Whether only the node that has lost an attempt can repeat it. */
 function needsLostNode(ledger: Ledger, job: JobRecord, lost: ExecutionRecord): boolean {
-  return boundToNode(job, { node: lost.node, reason: 'rerun' }, ledger.runs.open(lost)).needsItsNode === true;
+  return boundToNode(job, { node: lost.node, reason: 'rerun' }, ledger.runs.open(lost), ledger).needsItsNode === true;
 }
 
 /** An application that never reports must not be called for ever without an alarm. */

@@ -8,12 +8,13 @@ import { matchesOf, readRunOn, type Tags, targetsOf, writeRunOn } from '../../..
 const region = 'eu';
 const value = fc.constantFrom('a', 'b');
 const nodes = fc.array(fc.record({ role: value, zone: value }), { minLength: 1, maxLength: 4 });
+const condition = fc.constantFrom('a', 'b', 'a or b', 'except a', 'except a or c');
 const count = fc.constantFrom('', '', ':1', ':2', ':0', ':x', ':1:2', ':-1');
 const jobTags: fc.Arbitrary<Tags> = fc
   .record(
     {
-      role: fc.tuple(value, count).map((parts) => parts.join('')),
-      zone: fc.tuple(value, count).map((parts) => parts.join('')),
+      role: fc.tuple(condition, count).map((parts) => parts.join('')),
+      zone: fc.tuple(condition, count).map((parts) => parts.join('')),
       region: count.map((text) => region + text),
     },
     { requiredKeys: [] },
@@ -23,7 +24,7 @@ const untagged = fc.constantFrom('all' as const, 'one' as const);
 
 /** Returns the number of nodes on which the server starts the job. */
 function startedOn(tags: Tags, members: readonly Tags[], rule: 'all' | 'one'): number {
-  const cluster = new Nodes({ below: () => 0 });
+  const cluster = new Nodes({ below: () => 0 }, { hasRules: () => true });
   cluster.untagged = rule;
   const known = members.map((own, at) => workerOf(nodeName(`n${at}`), epoch(1), { ...own, region }));
   for (const node of cluster.setWorkers(known, [])) node.status = 'reported';

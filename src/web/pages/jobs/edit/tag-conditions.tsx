@@ -3,7 +3,15 @@ import type { Row } from '../../../../state/jobs/spelling/rows.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { countText } from '../../../format/formats.ts';
 import { tagsOf } from '../../../format/member.ts';
-import { labelOf, matchesOf, matchingMembers, obstacleOf, type Placement, type Tags } from '../../../format/run-on.ts';
+import {
+  labelOf,
+  matchesOf,
+  matchingMembers,
+  obstacleOf,
+  type Placement,
+  readRunOn,
+  type Tags,
+} from '../../../format/run-on.ts';
 import { AddRow, isFilled, PairRows, useTypedRows } from './pair-rows.tsx';
 import { FieldError } from './parts.tsx';
 
@@ -24,7 +32,7 @@ const tagsIn = (rows: readonly Row[]): Tags =>
 /** The tags that a node must have, each in a row. */
 export function TagConditions({ tags, members, placement, onChange, onBlur }: ConditionsProps) {
   // Every node has the region of the servers, so the job doesn't store it as its only condition.
-  const textOf = (all: Tags): string => JSON.stringify(all).replace(JSON.stringify({ region: placement.region }), '{}');
+  const textOf = (all: Tags): string => JSON.stringify(readRunOn(all, placement).tags);
   const [rows, setTyped] = useTypedRows(Object.entries(tags), (typed) => textOf(tagsIn(typed)) === textOf(tags));
   const change = (next: readonly Row[]): void => {
     // In a stored tag, a colon is followed by the number of nodes.
@@ -50,7 +58,11 @@ export function TagConditions({ tags, members, placement, onChange, onBlur }: Co
         valuesOf={valuesOf}
         joint={<span>is</span>}
       />
-      <FieldError>{isRepeated ? 'A tag can only have one condition. The last one applies.' : null}</FieldError>
+      <FieldError>
+        {isRepeated
+          ? 'A tag can only have one condition. The last one applies. To allow several values, write: web or api'
+          : null}
+      </FieldError>
       <AddRow label="Add condition" onClick={() => change([...rows, ['', '']])} />
     </>
   );

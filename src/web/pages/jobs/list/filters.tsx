@@ -54,7 +54,7 @@ export const Filters = memo(function Filters({ filter, change, searchBox, loaded
         value={filter.tag}
         set={(tag) => change({ tag })}
         useSuggestions={valuesOf(({ tags }) =>
-          selectorOf(tags).indexKeys.flatMap(([key, values]) => values.map((value) => `${key}=${value}`)),
+          selectorOf(tags).selecting.flatMap(({ key, values }) => values.map((value) => `${key}=${value}`)),
         )}
       />
       <TextChip
