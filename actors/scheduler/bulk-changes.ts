@@ -7,7 +7,9 @@ import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import type { DeletedJobRecord } from '../../src/state/jobs/history-records.ts';
 import { lastDueMs } from '../../src/state/jobs/instances/instance-reads.ts';
 import { definitionChecksum, readVersion } from '../../src/state/jobs/job-changes.ts';
+import { hasNewerFeatures } from '../../src/state/jobs/newer-features.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
+import { hasCurrentRules } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
@@ -102,7 +104,7 @@ export class BulkChanges {
     for (const [at, job] of jobs.entries()) {
       if (characters > MAX_DEFINITION_CHARACTERS || at === MAX_DEFINITIONS)
         return { items, handledTo: jobs[at - 1]?.name ?? change.handledTo };
-      const result = edited(job);
+      const result = this.#supported(edited(job));
       if (result === null) continue;
       if ('problem' in result) {
         items.push({ job: job.name, next: null, problem: result.problem });
@@ -128,6 +130,14 @@ export class BulkChanges {
       characters += JSON.stringify(definition).length;
     }
     return { items, handledTo };
+  }
+
+  /** A command with such a job could not be proposed, so the bulk change would never get to the other jobs. */
+  #supported(result: PatchedJob): PatchedJob {
+    if (result === null || 'problem' in result || !hasNewerFeatures(result.job)) return result;
+    return hasCurrentRules(this.#reader)
+      ? result
+      : { problem: "some servers run a version that doesn't support its settings yet: upgrade all servers first" };
   }
 
   /** The settings that the job had before the bulk change that is undone. */

@@ -7,6 +7,7 @@ import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
+import { describeDowngradedJobs } from './downgraded-jobs.ts';
 import { takeOverAgents } from './take-over.ts';
 import { downloadBackup, type Restored, uploadBackup, withSeekableFile } from './transfer.ts';
 
@@ -56,7 +57,7 @@ export function addBackupCommands(program: Command, host: CliHost): void {
 async function makeBackup({ api, json, output, previousFormat }: BackupOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
     const source = { client, hasPreviousFormat: previousFormat === true };
-    const { path, bytes, header, keys, isStream } = await downloadBackup(source, output ?? null, host);
+    const { path, bytes, header, keys, downgraded, isStream } = await downloadBackup(source, output ?? null, host);
     const { jobs, node, appliedIndex } = header;
     const tell = isStream ? host.output.error : host.output.out;
     if (json)
@@ -64,6 +65,7 @@ async function makeBackup({ api, json, output, previousFormat }: BackupOptions, 
         `${JSON.stringify({ file: path, bytes, jobs, node, index: appliedIndex, ...(keys.length === 0 ? {} : { keys }) })}\n`,
       );
     else tell(`Wrote ${jobs} jobs and their history to ${visible(path)} (${bytes} bytes)\n`);
+    if (downgraded.length > 0) host.output.error(describeDowngradedJobs(downgraded));
     if (keys.length > 0 && !json)
       tell(
         `Its secrets are encrypted with ${nameKeys(keys)}. Keys are not part of backups: keep a copy of secrets.key from the data directory, or of the file of --secrets-key-file\n`,

@@ -31,6 +31,7 @@ import { UnsupportedJobs, warningsOf } from '../jobs/job-notes.ts';
 import { CliError, type CliHost, type ExitCode, exitCodes, messageOf } from '../program/types.ts';
 import { Progress } from '../show/table.ts';
 import { checkVersion, disableFrame, disableList } from './disabled-jobs.ts';
+import { type DowngradedJob, downgradedJobIn } from './downgraded-jobs.ts';
 import { formerZoneWarning } from './former-zone.ts';
 
 interface Download {
@@ -39,6 +40,8 @@ interface Download {
   readonly bytes: number;
   /** IDs of the keys with which its secrets are encrypted. */
   readonly keys: readonly string[];
+  /** The jobs that a backup for the previous release has disabled. */
+  readonly downgraded: readonly DowngradedJob[];
   /** Whether the backup was written to standard output, a pipe or a device instead of a regular file. */
   readonly isStream: boolean;
 }
@@ -106,7 +109,7 @@ async function writeFile(source: Source, target: string | null, host: CliHost): 
   }
 }
 
-type Received = Pick<Download, 'header' | 'bytes' | 'keys'>;
+type Received = Pick<Download, 'header' | 'bytes' | 'keys' | 'downgraded'>;
 
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 async function receive(
@@ -119,6 +122,7 @@ async function receive(
   let progress: Progress | null = null;
   let bytes = 0;
   const keys = new Set<string>();
+  const downgraded: DowngradedJob[] = [];
   try {
     const path = hasPreviousFormat ? 'v1/backup?format=previous' : 'v1/backup';
     const request = { method: 'GET', path, about: 'backup' } as const;
@@ -126,6 +130,7 @@ async function receive(
       bytes += piece.length;
       for (const frame of parser.push(piece)) {
         if (frame.kind === frameKinds.job) progress?.advance();
+        if (hasPreviousFormat) downgraded.push(...downgradedJobIn(frame));
         const secret = frame.kind === frameKinds.secret ? decodeFrame(frame) : null;
         if (secret?.type === 'secret') keys.add(readSealingKeyId(secret.sealed));
         if (header !== null) continue;
@@ -144,7 +149,7 @@ async function receive(
     progress?.end();
   }
   if (header === null) throw broken(new Error('its header is missing'));
-  return { header, bytes, keys: [...keys] };
+  return { header, bytes, keys: [...keys], downgraded };
 }
 
 const withoutBackups = ({ url }: ApiClient): CliError =>

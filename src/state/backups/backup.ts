@@ -16,6 +16,7 @@ import type { CalendarRecord } from '../calendars/records.ts';
 import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { noNode } from '../inbound/records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
+import { jobForPreviousRelease } from '../jobs/newer-features.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import { StoredTables } from '../machine/stored-tables.ts';
@@ -420,7 +421,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     const days = snapshot.list('jobDays', `${stored.name}\0`).flat();
     yield writer.frame(
       frameKinds.job,
-      jobFields(encodeJob(stored), {
+      jobFields(encodeJob(isPrevious ? jobForPreviousRelease(stored) : stored), {
         ...attachmentsOf(stored.name),
         days,
         health: healthOf(snapshot, stored, origin.createdAtMs),

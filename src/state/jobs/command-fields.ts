@@ -3,8 +3,8 @@ import { amount, flag, later, listOf, nullable, oneOf, record, type Static, text
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release013Level } from '../machine/command-levels.ts';
 import { moveEffects } from '../schedules/records.ts';
-import { hasPartitioner } from './definition/kafka-config.ts';
 import { submittedJob } from './job-codec.ts';
+import { hasNewerFeatures } from './newer-features.ts';
 import type { EncodedDefinition, SubmittedJob } from './records.ts';
 
 /**
@@ -69,12 +69,9 @@ export const continueBulkChangeFields = record({
 });
 export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
 
-/**
- * Returns the command level that servers need to read this job. If a later release adds keys to jobs, add a condition
- * for them here.
- */
+/** Returns the command level that servers need to read this job. */
 export const jobLevel = (submitted: SubmittedJob): number =>
-  hasPartitioner(submitted) ? release013Level : oldestLevel;
+  hasNewerFeatures(submitted) ? release013Level : oldestLevel;
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>
   definition === undefined ? oldestLevel : jobLevel(definition);

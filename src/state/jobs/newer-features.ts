@@ -1,0 +1,40 @@
+import { hasPartitioner } from './definition/kafka-config.ts';
+import type { JobDefinition } from './records.ts';
+
+/** A key or a spelling that the previous release doesn't understand. */
+interface NewerFeature {
+  /** Returns the setting as it stands in a job file, such as `partitioner: java`. Null if the job doesn't use the feature. */
+  settingOf(job: JobDefinition): string | null;
+  /** Returns the values with which the previous release accepts the job. */
+  replacement(job: JobDefinition): Partial<JobDefinition>;
+}
+
+/**
+ * Jobs with these features are refused until all servers have this release, and are disabled in a backup for the previous
+ * one. Each stored job is checked, so `settingOf` must be fast.
+ */
+const newerFeatures: readonly NewerFeature[] = [
+  {
+    settingOf: (job) => (hasPartitioner(job) ? `partitioner: ${job.executorConfig?.partitioner}` : null),
+    replacement({ executorConfig }) {
+      const { partitioner: _, ...others } = executorConfig ?? {};
+      return { executorConfig: others };
+    },
+  },
+];
+
+export const hasNewerFeatures = (job: JobDefinition): boolean =>
+  newerFeatures.some((feature) => feature.settingOf(job) !== null);
+
+/** The key of `metadata` that keeps the removed settings, where people can also read them in the previous release. */
+export const removedSettingsKey = 'removed_for_downgrade';
+
+/** Without its newer features, a job would run at other times or in other places. So it is disabled. */
+export function jobForPreviousRelease<Job extends JobDefinition>(job: Job): Job {
+  const used = newerFeatures.filter((feature) => feature.settingOf(job) !== null);
+  if (used.length === 0) return job;
+  const removed = used.map((feature) => feature.settingOf(job)).join('\n');
+  const older = { ...job, disabled: true, metadata: { ...job.metadata, [removedSettingsKey]: removed } };
+  for (const feature of used) Object.assign(older, feature.replacement(older));
+  return older;
+}
