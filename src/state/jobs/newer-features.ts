@@ -1,3 +1,4 @@
+import { selectorOf } from '../nodes/node-selector.ts';
 import { hasPartitioner } from './definition/kafka-config.ts';
 import type { JobDefinition } from './records.ts';
 
@@ -20,6 +21,14 @@ const newerFeatures: readonly NewerFeature[] = [
       const { partitioner: _, ...others } = executorConfig ?? {};
       return { executorConfig: others };
     },
+  },
+  {
+    settingOf({ tags }) {
+      const selector = selectorOf(tags);
+      return selector.hasWords ? `tags: ${selector.describe(', ')}` : null;
+    },
+    // The previous release accepts any text as a tag. Without its tags, the job could run on all nodes once it is enabled.
+    replacement: () => ({}),
   },
 ];
 

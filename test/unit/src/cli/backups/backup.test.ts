@@ -59,6 +59,15 @@ describe('carillon backup and restore', () => {
     expect(other).toMatchObject({ disabled: false, metadata: null });
   });
 
+  it('a backup for the previous release disables and names a job with `or`, and keeps its tags', async () => {
+    const tags = { role: 'web or api:1' };
+    source.create({ name: 'both', tags });
+    const made = await backup('--previous-format', '-o', 'x.backup');
+    expect(made.error).toContain('  both (tags: role=web or api)\n');
+    expect((await restore('x.backup')).exitCode).toBe(0);
+    expect(target.harness.state.job('both')).toMatchObject({ disabled: true, tags });
+  });
+
   it('carillon restore restores all jobs and executions of a backup, with a progress bar on a terminal', async () => {
     const made = await backup('-o', 'x.backup');
     expect(made).toMatchObject({
