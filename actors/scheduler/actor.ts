@@ -147,7 +147,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#context = context;
     this.#reader = new StateReader(ports.store.open('state', 'read'));
     this.#proposer = new Proposer(context, config.nodeName, { mayForward: false });
-    this.#rereadTags = new RereadTags(context, this.#reader);
+    this.#rereadTags = new RereadTags((message, fields) => context.log.warn(message, fields), this.#reader);
     this.#rules = new RuleAdoption(context, this.#reader, config.nodeName);
     this.#zone = new DefaultZone(context, this.#reader, ports.localZone, config);
     this.#pauseEnds = new PauseEnds(this.#reader);

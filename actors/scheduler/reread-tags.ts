@@ -1,5 +1,4 @@
 import type { JobName } from '../../src/common/units.ts';
-import type { Context } from '../../src/runtime/types.ts';
 import { tagsOf } from '../../src/state/jobs/listed-job.ts';
 import { hasCurrentRules } from '../../src/state/machine/command-levels.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
@@ -13,16 +12,17 @@ const limits = {
 const PAUSE_MS = 50;
 
 type Reader = Pick<StateReader, 'single' | 'jobNamesAfter' | 'listedJob'>;
+type Warn = (message: string, fields: { readonly job: JobName; readonly tags: string }) => void;
 
 /** During an upgrade from 0.12, logs the stored jobs whose tags contain `or` or `except`, because their meaning changes. */
 export class RereadTags {
-  readonly #context: Pick<Context<never>, 'log'>;
+  readonly #warn: Warn;
   readonly #reader: Reader;
   /** The last job that was checked. Undefined before the first check, and null after the last one. */
   #after: JobName | '' | null | undefined;
 
-  constructor(context: Pick<Context<never>, 'log'>, reader: Reader) {
-    [this.#context, this.#reader] = [context, reader];
+  constructor(warn: Warn, reader: Reader) {
+    [this.#warn, this.#reader] = [warn, reader];
   }
 
   /** Must be called regularly while this server leads, and before it requests the current rules. */
@@ -34,7 +34,7 @@ export class RereadTags {
     for (const job of names) {
       const selector = selectorOf(tagsOf(this.#reader.listedJob(job)?.tagPairs ?? ''));
       if (!selector.hasWords) continue;
-      this.#context.log.warn(
+      this.#warn(
         'the tags of this job contain "or" or "except", which can select other nodes once all servers are upgraded',
         { job, tags: selector.describe(', ') },
       );

@@ -147,8 +147,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     // Nothing but the results is stored of an ephemeral job that has succeeded.
     const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
-      changesOf(services.state, name) ??
-      (hasResults ? [] : refuse('job_not_found', describeMissingJob(services, name)));
+      changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
     const job = new JobTimes(services, name, changes, query.timezone);
     const atMs =
       (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??
@@ -172,6 +171,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       answer: name === path.job ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
       detail: [
         detail,
+        stored === undefined ? leftOutNote(services, name) : '',
         trouble === undefined ? verdictNote(outcome, verdict) : `In all: ${trouble.text}`,
         name === path.job
           ? isolationHint(services.state, name, situation, decidedBy)
@@ -210,16 +210,13 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 
 export const whyRoutes = [explainRun];
 
-/** People ask about `JOB@NODE` to learn why the job doesn't run on that node. */
-function describeMissingJob({ state, cluster }: Pick<Services, 'state' | 'cluster'>, name: JobName): string {
-  const job = isJobOrInstanceName(name) && isInstanceName(name) ? state.job(jobOfInstance(name)) : undefined;
-  const member = job && cluster.regionMembers().find((one) => one.name === nodeOfInstance(name));
-  const isPlacedByTags = job?.heartbeat === null && job.placement !== 'parent';
-  const reason =
-    isPlacedByTags && member !== undefined
-      ? describeUnmetTag(selectorOf(neededTags(job)), tagsWithName(member.name, member.tags))
-      : null;
-  return `job ${name} does not exist${reason === null ? '' : `: ${reason}`}`;
+/** People ask about `JOB@NODE` to learn why the job doesn't run on that node. Empty if its tags select the node. */
+function leftOutNote({ state, cluster }: Pick<Services, 'state' | 'cluster'>, name: JobName): string {
+  const job = isInstanceName(name) ? state.job(jobOfInstance(name)) : undefined;
+  if (job === undefined || job.heartbeat !== null || job.placement === 'parent') return '';
+  const member = cluster.regionMembers().find((one) => one.name === nodeOfInstance(name));
+  const reason = member && describeUnmetTag(selectorOf(neededTags(job)), tagsWithName(member.name, member.tags));
+  return reason ? `At the moment, ${reason}` : '';
 }
 
 /** The latest run can have succeeded although later work is not done, for example because a parent was paused. */

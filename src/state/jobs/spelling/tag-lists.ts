@@ -26,10 +26,19 @@ export function findListProblems({ tags }: JsonObject): readonly string[] {
 }
 
 /** Returns the alternatives in the value of a tag, if a list can say the same. */
-export function alternativesIn(written: unknown): readonly string[] | null {
+function alternativesIn(written: unknown): readonly string[] | null {
   if (!isText(written)) return null;
   const condition = readCondition('', written);
   return hasWords(condition) && !condition.isExclusion && condition.count === UNLIMITED ? condition.values : null;
+}
+
+/** Writes alternatives as lists, if they are read as the same text again. Returns the same object if there are none. */
+export function withTagLists(job: JsonObject): JsonObject {
+  const lists = Object.entries(isJsonObject(job.tags) ? job.tags : {}).flatMap(([key, written]) => {
+    const list = alternativesIn(written);
+    return list !== null && joinTagList(list) === written ? [[key, list] as const] : [];
+  });
+  return lists.length === 0 ? job : { ...job, tags: Object.assign({}, job.tags, Object.fromEntries(lists)) };
 }
 
 /** Some people read `node: a or b` as one of these nodes, and others as both. */

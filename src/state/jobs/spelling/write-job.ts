@@ -6,7 +6,7 @@ import { impliedPartsOf, impliedSettings } from './implied-settings.ts';
 import { readJob } from './read-job.ts';
 import { headerRows, variableRows } from './rows.ts';
 import { shortKeys } from './short-keys.ts';
-import { alternativesIn } from './tag-lists.ts';
+import { withTagLists } from './tag-lists.ts';
 import { mainParts } from './usual-forms.ts';
 
 /** Proposes a shorter spelling of a job. It may have another meaning. */
@@ -48,7 +48,7 @@ function shorteningsFor(job: JsonObject): readonly Shortening[] {
     conditionsAsLists,
     timeoutWithUnit,
     commandAsScript,
-    ...Object.keys(isJsonObject(job.tags) ? job.tags : {}).map(alternativesAsList),
+    withTagLists,
     nodeByName,
     scheduleWithoutSeconds,
     ...Object.keys(job).map(partsWithoutDefaults),
@@ -104,14 +104,6 @@ function timeoutWithUnit(job: JsonObject): JsonObject {
 
 const commandAsScript: Shortening = (job) =>
   textOf(job, 'command').includes('\n') ? { ...without(job, 'command'), script: job.command } : job;
-
-const alternativesAsList =
-  (key: string): Shortening =>
-  (job) => {
-    const tags = isJsonObject(job.tags) ? job.tags : {};
-    const list = alternativesIn(tags[key]);
-    return list === null ? job : { ...job, tags: { ...tags, [key]: list } };
-  };
 
 function nodeByName(job: JsonObject): JsonObject {
   const { tags } = job;

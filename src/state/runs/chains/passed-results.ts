@@ -27,8 +27,7 @@ export const limits = {
 
 const parentRunsIn = (ledger: Ledger): ParentRuns =>
   new ParentRuns({
-    ...ledger.runs.reads,
-    job: (name) => ledger.job(name),
+    ...ledger.reads,
     outputPart: (attempt, from) => ledger.runs.output(attempt).subarray(from),
   });
 
