@@ -54,6 +54,13 @@ function addChild(jobs: Jobs): Jobs {
   return { ...jobs, [BYSTANDER]: { after: { jobs: ['c' in jobs ? '$c' : '$w'] }, ...place } };
 }
 
+/** Selects the same nodes in another way: the server is one of the alternatives, and is then excluded. */
+function combineTags(job: Job): Job {
+  const { kind, node } = job.tags ?? {};
+  if (kind !== undefined) return { ...job, tags: { kind: `server or ${kind}`, node: 'except s1 or a9' } };
+  return node === undefined ? job : { ...job, tags: { node, kind: 'except spare' } };
+}
+
 const plain: Twin = { name: 'plain' };
 const defaultsOfInstances = { latest_only: true, notify: { after_failures: 3 }, retention: { count: 10 } };
 
@@ -69,6 +76,7 @@ export const pairs = {
   defaults: { twins: [plain, { name: 'explicit', rewrite: eachJob(writeDefaults) }] },
   order: { twins: [plain, { name: 'reversed', rewrite: eachJob(reverseParents) }], fits: (jobs) => 'p' in jobs },
   apply: { twins: [plain, { name: 'twice', appliesTwice: true }] },
+  selector: { twins: [plain, { name: 'combined', rewrite: eachJob(combineTags) }] },
   restore: {
     twins: [plain, { name: 'restored', isRestored: true }],
     // A rollout takes the nodes in the order in which they have reached the leader, which differs in the new cluster.

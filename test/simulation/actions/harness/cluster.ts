@@ -224,6 +224,16 @@ export class Cluster {
     this.#fleet.node(name).crashMachine();
   }
 
+  /** The host keeps running, but can neither reach the others nor be reached. */
+  cutOffHost(name: string): void {
+    const { network } = this.#fleet.simulation;
+    const host = this.#fleet.node(name).node.name;
+    for (const { node } of this.#fleet.all.filter((other) => other.node.name !== host)) {
+      network.cut(node.name, host);
+      network.cut(host, node.name);
+    }
+  }
+
   freezeHost(name: string, durationMs: number): void {
     this.#fleet.node(name).node.freeze(durationMs);
   }

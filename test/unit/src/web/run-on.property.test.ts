@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { Nodes } from '../../../../actors/dispatcher/core/nodes.ts';
 import { epoch, nodeName } from '../../../../src/common/units.ts';
 import { workerOf } from '../../../../src/state/nodes/targets.ts';
-import { matchesOf, readRunOn, type Tags, targetsOf, writeRunOn } from '../../../../src/web/format/run-on.ts';
+import { matchesOf, readRunOn, type Tags, tagsFor, targetsOf, writeRunOn } from '../../../../src/web/format/run-on.ts';
 
 const region = 'eu';
 const value = fc.constantFrom('a', 'b');
@@ -80,4 +80,24 @@ it('an outbound agent only matches jobs that select it by its name or by a tag o
   const members = [{ Name: 'web1', Status: 1, Tags: { region, dc: 'dc1', role: 'web', carillon_outbound: 's1' } }];
   const selections: readonly Tags[] = [{}, { region, dc: 'dc1:1' }, { node: 'web1' }, { region, role: 'web:1' }];
   expect(selections.map((tags) => targetsOf(tags, members).length)).toEqual([0, 0, 1, 1]);
+});
+
+it('a node that only runs kubernetes jobs matches those, but no shell job', () => {
+  const Tags = { region, carillon_kubernetes: 'on', carillon_only: 'carillon_kubernetes' };
+  const wordsFor = (executor: string) => {
+    const tags = tagsFor({ executor, executor_config: { image: 'busybox' } }, { node: 'k1' });
+    return matchesOf(tags, [{ Name: 'k1', Status: 1, Tags }], { untagged: 'one', region }).words;
+  };
+  expect(['shell', 'kubernetes'].map(wordsFor)).toEqual(['No node matches', '1 node matches']);
+});
+
+it('the form writes the tags that it has read, unless the user changes them', () => {
+  const placement = { untagged: 'one', region } as const;
+  const stored: readonly Tags[] = [
+    { role: 'web or api' },
+    { rack: 'except r7', role: 'web or api:2' },
+    { node: 'except s1', region },
+    { node: 'except s1', region: `${region}:1` },
+  ];
+  expect(stored.map((tags) => writeRunOn(readRunOn(tags, placement), placement))).toEqual(stored);
 });
