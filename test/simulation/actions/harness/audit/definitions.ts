@@ -28,7 +28,7 @@ export async function readDefinitions(cluster: Cluster): Promise<ReadonlyMap<str
 export const parentsOf = ({ after, parent_job: parent }: Definition): readonly string[] =>
   after?.jobs ?? (parent === '' ? [] : [parent]);
 
-export const needsAllAgents = ({ tags }: Definition): boolean => tags?.kind === 'agent';
+export const needsAllAgents = ({ tags }: Definition): boolean => tags?.kind?.split(' or ').includes('agent') === true;
 
 /** Returns the due times after `fromMs`, and until `untilMs`. They come from a library, and not from Carillon's own code. */
 export function dueTimesOf({ schedule }: Definition, fromMs: number, untilMs: number): readonly number[] {
