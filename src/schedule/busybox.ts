@@ -1,5 +1,5 @@
+import { wrappedRange, writeValues } from '../common/wrapped-ranges.ts';
 import { type FieldKind, fieldKinds, parseField, sixFields, type Translated } from './parse.ts';
-import { wrappedRange, writeValues } from './wrapped-ranges.ts';
 
 const { minute, hour, dayOfMonth, month, dayOfWeek } = fieldKinds;
 const kinds: readonly FieldKind[] = [minute, hour, dayOfMonth, month, dayOfWeek];

@@ -1,6 +1,6 @@
+import { wrappedRange, writeValues } from '../common/wrapped-ranges.ts';
 import { plusWeekdays, weekdayNames, withoutPlus } from './both-days.ts';
 import { type FieldKind, fieldKinds, parseField } from './parse.ts';
-import { wrappedRange, writeValues } from './wrapped-ranges.ts';
 
 export type FieldName = keyof typeof fieldKinds;
 

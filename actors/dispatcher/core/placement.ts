@@ -16,7 +16,8 @@ import type { Change } from '../../../src/state/machine/changes.ts';
 import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
-import { neededTags, UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
+import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
+import { neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
 import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
 import { calledHost } from '../../../src/state/runs/calls/called-hosts.ts';
 import { findParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
@@ -502,7 +503,7 @@ export class Placement {
         ? all
         : all.filter(({ isCordoned }) => !isCordoned);
     const job = absent.length === 0 ? undefined : this.#stored.job(name);
-    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes.isHandingOver);
+    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes);
     if (absentNodes.length === 0) return { targets: chosen, absentNodes };
     const awaited = new Set(absentNodes);
     const targets = chosen.filter(({ node }) => !awaited.has(node));

@@ -1,7 +1,7 @@
+import { writeValues } from '../../common/wrapped-ranges.ts';
 import { SECONDS_PER_DAY } from '../../encoding/calendar.ts';
 import type { JsonObject } from '../../encoding/json-object.ts';
 import { plusWeekdays, weekdayNames } from '../../schedule/both-days.ts';
-import { writeValues } from '../../schedule/wrapped-ranges.ts';
 import { sharedTexts, withoutEmpty } from '../foreign-jobs.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
 

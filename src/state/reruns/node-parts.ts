@@ -1,7 +1,9 @@
 import { stamp, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { maxNodesOf, neededTags, UNLIMITED } from '../nodes/targets.ts';
+import { selectorInForce } from '../nodes/node-selector.ts';
+import { UNLIMITED } from '../nodes/tag-conditions.ts';
+import { neededTags } from '../nodes/targets.ts';
 import type { RunRequest } from '../runs/command-fields.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
 import { forRequest, partOf, purposeOf, repairing, repeating, wholeOf } from '../runs/launch/purposes.ts';
@@ -22,7 +24,7 @@ export function continueLatestRun(
   const { series, targets, nowNs } = request;
   // A queued run has no target while its node is away.
   const nodes = input?.node === undefined ? targets.map(({ node }) => node) : [input.node];
-  const maxNodes = maxNodesOf(neededTags(job), ledger.untagged ?? 'all');
+  const maxNodes = selectorInForce(neededTags(job), ledger).maxNodes(ledger.untagged ?? 'all');
   if (isTrialRun({ input }) || (series === undefined && (input?.node === undefined || maxNodes === 1))) return {};
   const latest = ledger.runs.get({ job: job.name, runStamp: job.latestRun });
   const work = latest && purposeOf(latest);

@@ -15,8 +15,16 @@ import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
 import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
 import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
-import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
+import {
+  instanceName,
+  isInstanceName,
+  jobOfInstance,
+  nodeOfInstance,
+} from '../../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
+import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
+import { neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
+import { describeUnmetTag } from '../../../../src/state/nodes/unmatched-nodes.ts';
 import { planKeyOf } from '../../../../src/state/runs/launch/purposes.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
@@ -166,6 +174,7 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       answer: name === path.job ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
       detail: [
         detail,
+        stored === undefined ? leftOutNote(services, name) : '',
         trouble === undefined ? verdictNote(outcome, verdict) : `In all: ${trouble.text}`,
         name === path.job
           ? isolationHint(services.state, name, situation, decidedBy)
@@ -203,6 +212,15 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 });
 
 export const whyRoutes = [explainRun];
+
+/** People ask about `JOB@NODE` to learn why the job doesn't run on that node. Empty if its tags select the node. */
+function leftOutNote({ state, cluster }: Pick<Services, 'state' | 'cluster'>, name: JobName): string {
+  const job = isInstanceName(name) ? state.job(jobOfInstance(name)) : undefined;
+  if (job === undefined || job.heartbeat !== null || job.placement === 'parent') return '';
+  const member = cluster.regionMembers().find((one) => one.name === nodeOfInstance(name));
+  const reason = member && describeUnmetTag(selectorOf(neededTags(job)), tagsWithName(member.name, member.tags));
+  return reason ? `At the moment, ${reason}` : '';
+}
 
 /** The latest run can have succeeded although later work is not done, for example because a parent was paused. */
 function verdictNote(outcome: Explanation['outcome'], verdict: Verdict | undefined): string {

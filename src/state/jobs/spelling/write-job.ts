@@ -6,6 +6,7 @@ import { impliedPartsOf, impliedSettings } from './implied-settings.ts';
 import { readJob } from './read-job.ts';
 import { headerRows, variableRows } from './rows.ts';
 import { shortKeys } from './short-keys.ts';
+import { withTagLists } from './tag-lists.ts';
 import { mainParts } from './usual-forms.ts';
 
 /** Proposes a shorter spelling of a job. It may have another meaning. */
@@ -47,6 +48,7 @@ function shorteningsFor(job: JsonObject): readonly Shortening[] {
     conditionsAsLists,
     timeoutWithUnit,
     commandAsScript,
+    withTagLists,
     nodeByName,
     scheduleWithoutSeconds,
     ...Object.keys(job).map(partsWithoutDefaults),
@@ -105,7 +107,7 @@ const commandAsScript: Shortening = (job) =>
 
 function nodeByName(job: JsonObject): JsonObject {
   const { tags } = job;
-  if (!isJsonObject(tags) || textOf(tags, 'node') === '') return job;
+  if (!isJsonObject(tags) || (tags.node ?? '') === '') return job;
   return { ...withMap(job, 'tags', without(tags, 'node')), node: tags.node };
 }
 

@@ -134,3 +134,6 @@ function withState({ state, run }: Plan): PlannedRecord {
   const { state: _, ...plan } = run.plan;
   return { ...run, plan };
 }
+
+export const takeRefusedEvents = ({ runs }: { readonly runs: { readonly plans: PlanLedger } }) =>
+  runs.plans.takeRefusals();

@@ -892,7 +892,7 @@ const plannedCases: Case[] = [
   { ask: 'POST /v1/jobs/ended/planned-retries', body: '{"key":"none"}', code: 'planned_run_not_found' },
   { ask: 'POST /v1/jobs/off/planned-retries', body: '{}', code: 'job_disabled' },
   { ask: 'DELETE /v1/jobs/none/planned-runs?prefix=3', code: 'job_not_found' },
-  ...failing('DELETE /v1/jobs/ended/planned-runs?prefix=3', ['servers_too_old', ...writes]).map(
+  ...failing('DELETE /v1/jobs/ended/planned-runs?prefix=3', ['limit_reached', 'servers_too_old', ...writes]).map(
     withGiven(withPlannedRun),
   ),
   { ask: 'DELETE /v1/jobs/ended/planned-runs/none', code: 'planned_run_not_found' },
