@@ -11,6 +11,10 @@ import type { RunInput } from '../runs/records.ts';
 import { isRequestedRun, isTrialRun } from '../runs/runs.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
 
+/** A queued run has no target while its node is away. */
+const nodesOf = ({ targets }: RunRequest, input: RunInput | undefined) =>
+  input?.node === undefined ? targets.map(({ node }) => node) : [input.node];
+
 /**
  * Returns how a manual run continues the latest run of its job, if it is only for some of the job's nodes. Otherwise, a
  * success on a healthy node would hide the failure on another one. Empty for other runs.
@@ -21,9 +25,8 @@ export function continueLatestRun(
   request: RunRequest,
   input: RunInput | undefined,
 ): Partial<NewRun> {
-  const { series, targets, nowNs } = request;
-  // A queued run has no target while its node is away.
-  const nodes = input?.node === undefined ? targets.map(({ node }) => node) : [input.node];
+  const { series, nowNs } = request;
+  const nodes = nodesOf(request, input);
   const maxNodes = selectorInForce(neededTags(job), ledger).maxNodes(ledger.untagged ?? 'all');
   if (isTrialRun({ input }) || (series === undefined && (input?.node === undefined || maxNodes === 1))) return {};
   const latest = ledger.runs.get({ job: job.name, runStamp: job.latestRun });
