@@ -54,7 +54,6 @@ const startCodes = [
   'job_disabled',
   'job_is_heartbeat',
   'no_targets',
-  'outside_hours',
   'limit_reached',
   'servers_too_old',
 ] as const;
@@ -108,6 +107,7 @@ const runJob = {
   ...running,
   ...givenInput,
   summary: 'Run a job now.',
+  errors: [...running.errors, 'outside_hours'],
   handle(input: RunningInput, services: Running) {
     const job = findJobToStart(services, input.caller, input.path.job);
     const { wish, unknownKeys } = readWish(input.call, services, job);
@@ -268,7 +268,7 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   summary: 'Run a job, wait until the run has ended, including retries, and return its result and output.',
   query: { wait: waitParameter },
   answers: { 200: ['The run.', runWithOutput] },
-  errors: [...startCodes, runNotFound, ...writeCodes],
+  errors: [...startCodes, 'outside_hours', runNotFound, ...writeCodes],
   handle({ path, call, caller }, services: Running & RunReads) {
     const job = findJobToStart(services, caller, path.job);
     if (job.perNode === true) refuse('run_invalid', reasonText(because('job_is_per_node', job.name)));
