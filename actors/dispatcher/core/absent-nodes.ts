@@ -165,7 +165,9 @@ export class RunsWithoutNodes {
   blocking(job: JobName): readonly WaitingWorkItem[] {
     const stored = this.#jobs.has(job) ? this.#stored.job(job) : undefined;
     if (stored === undefined || !canBlockNextRun(stored)) return [];
-    const runs = new Map(this.#work.ofJob(job).map(({ work }) => [work.runStamp, work]));
+    // Held work overlaps nothing, so it can go on waiting.
+    const waiting = this.#work.ofJob(job).filter(({ work }) => work.awaits === undefined);
+    const runs = new Map(waiting.map(({ work }) => [work.runStamp, work]));
     return [...runs.values()].flatMap((run) => this.#restOf(run));
   }
 

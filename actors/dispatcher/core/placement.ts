@@ -267,8 +267,8 @@ export class Placement {
 
   /** Called for each change, so that late runs get their turns. */
   followTurns(now: Now, change: Change): void {
-    if (change.type === 'launchBegan' && change.cause === 'schedule')
-      this.#turns.runBegan(change.job, change.scheduledAtMs, change.runStamp);
+    const begun = change.type === 'executionOpened' ? change.start : change.type === 'workOpened' ? change.work : null;
+    if (begun?.cause === 'schedule') this.#turns.runBegan(begun.job, begun.scheduledAtMs, begun.runStamp);
     else if (change.type === 'executionEnded')
       this.#giveTurns(now, this.#turns.ended(change.job, change.runStamp, change.node));
     else if (change.type === 'launchEnded') this.#giveTurns(now, this.#turns.ended(change.job, change.runStamp));

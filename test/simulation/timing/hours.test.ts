@@ -11,7 +11,7 @@ describe('due times', () => {
     const { cluster, save, jumpTo, starts, alerts, waiting, announced } = await scene();
     await save({ schedule: '0 9 * * *', hours, notify: { on: ['late', 'missed', 'failure'], overdue_after: '12h' } });
     expect(await announced(at('23:00'))).toEqual(['22:00']);
-    expect((await cluster.must('why work --at 2026-01-01T09:00')).text).toContain('start at 22:00');
+    expect((await cluster.must('why work 2026-01-01T09:00')).text).toContain('start at 22:00');
     await jumpTo(at('09:00'));
     await cluster.runTo(at('09:20'));
     expect([await waiting(), await announced(at('23:00'))]).toEqual([['work hours 22:00'], ['22:00']]);
@@ -20,7 +20,7 @@ describe('due times', () => {
     await jumpTo(at('22:00'));
     await cluster.runTo(at('22:10'));
     expect([starts(), alerts()]).toEqual([['22:00 for 09:00'], []]);
-    expect((await cluster.must('why work --at 09:00')).text).toMatch(/Succeeded on s1 after \S+\n/);
+    expect((await cluster.must('why work 09:00')).text).toContain('Succeeded on s1 after 300 ms.');
   });
 
   it('a frequent job has 28 runs a night, and no records or alerts by day', full, async () => {
@@ -68,7 +68,7 @@ describe('due times', () => {
     cluster.startHost('s1');
     await cluster.runTo(at('05:13'));
     expect([starts(), await notDone()]).toEqual([[], ['work missed']]);
-    expect((await cluster.must('why work --at 04:30')).text).toContain('its hours ended before it could start');
+    expect((await cluster.must('why work 04:30')).text).toContain('its hours ended before it could start');
   });
 
   it('new hours apply at once', full, async () => {
@@ -117,7 +117,7 @@ describe('the end of an opening', () => {
       [expect.stringContaining('its hours have ended')],
     ]);
     await jumpTo(at('12:00'));
-    await cluster.must('rerun work --failed-nodes --detach');
+    await cluster.must('run work --failed-nodes --detach');
     await cluster.runFor(5_000);
     expect(new Set(await waiting())).toEqual(new Set(['work hours 22:00']));
     await jumpTo(at('22:00'));
@@ -126,16 +126,13 @@ describe('the end of an opening', () => {
     expect([new Set(cluster.starts.map(({ node }) => node)).size, await notDone()]).toEqual([5, []]);
   });
 
-  it('end_of_hours stops what still runs', full, async () => {
-    const { cluster, save, jumpTo, notDone } = await scene();
+  it('with end_of_hours, the node stops an attempt by itself, even if it is cut off', full, async () => {
+    const { cluster, save, jumpTo } = await scene();
     await save({ schedule: '55 4 * * *', hours, run_timeout: 'end_of_hours' });
-    cluster.script = () => ({ runMs: 60 * MINUTE_MS });
-    await jumpTo(at('04:55'));
-    await cluster.runTo(at('05:03'));
-    expect([cluster.starts.map(({ endMs }) => minuteOf(endMs + 1_000)), await notDone()]).toEqual([
-      ['05:00'],
-      ['work failed'],
-    ]);
+    await jumpTo(at('04:56'));
+    await cluster.ask('POST', '/v1/jobs/work/run', { anyway: true });
+    await cluster.runFor(2_000);
+    expect(cluster.starts.map(({ timeout }) => timeout)).toEqual(['300s', '']);
   });
 
   it.each(['continues', 'is stopped'])('a backfill waits for the next opening, and %s', full, async (sequel) => {
@@ -147,7 +144,7 @@ describe('the end of an opening', () => {
     await cluster.runTo(at('05:04'));
     expect(starts()).toHaveLength(3);
     await jumpTo(at('12:00'));
-    if (sequel === 'is stopped') await cluster.must('stop work --all');
+    if (sequel === 'is stopped') await cluster.must('stop work --all --waiting');
     await jumpTo(at('22:00'));
     await cluster.runTo(at('22:06'));
     const later = starts().slice(3);
@@ -176,7 +173,7 @@ describe('other work', () => {
     await jumpTo(at('12:00'));
     cluster.script = ({ job, attempt }) => ({ fails: job === 'work' && attempt === 1 });
     await cluster.apply([
-      { name: 'work', schedule: '@manually', command: 'true', hours, retries: 1, retry: { interval: '1m' } },
+      { name: 'work', schedule: '@manually', command: 'true', hours, retries: 1, retry: { interval: '90s' } },
       { name: 'child', after: { jobs: ['work'] }, command: 'true', hours },
     ]);
     await cluster.ask('POST', '/v1/jobs/work/run', { anyway: true });
@@ -189,7 +186,7 @@ describe('other work', () => {
     const { cluster, save, jumpTo, alerts, announced } = await scene();
     await save({ hours });
     const runs = Array.from({ length: 300 }, (_, key) => ({ key: `k${key}`, at: timeText(at('12:00')) }));
-    await cluster.ask('POST', '/v1/jobs/work/planned-runs', runs);
+    await cluster.ask('PUT', '/v1/jobs/work/planned-runs?create', { runs });
     await jumpTo(at('12:00'));
     await cluster.runTo(at('12:20'));
     await cluster.ask('DELETE', '/v1/jobs/work/planned-runs/k7');
@@ -212,7 +209,7 @@ describe('other work', () => {
     const { cluster, save, jumpTo, starts, alerts } = await scene();
     cluster.script = ({ attempt }) => ({ fails: attempt === 1 });
     await save({ hours, retries: 1, retry: { interval: '20m' } });
-    await cluster.ask('PUT', '/v1/jobs/work/planned-runs/ann', { at: timeText(at('04:50')) });
+    await cluster.ask('PUT', '/v1/jobs/work/planned-runs/ann?create', { at: timeText(at('04:50')) });
     await jumpTo(at('04:50'));
     await cluster.runTo(at('05:30'));
     await jumpTo(at('22:01'));

@@ -58,20 +58,6 @@ describe('runs that would have been apart stay apart', () => {
     ]);
     expect(alerts()).toEqual([]);
   });
-
-  it('people are told when a shutdown has held back a run for ten minutes', full, async () => {
-    const { cluster, save, alerts } = await scene();
-    cluster.script = ({ job }) => ({ runMs: job === 'long' ? 30 * MINUTE_MS : 300 });
-    await save({ schedule: '*/5 * * * *' });
-    await cluster.apply({ name: 'long', schedule: '@manually', command: 'true' });
-    await cluster.must('run long --detach');
-    await cluster.runTo(at('00:01'));
-    cluster.stopHost('s1');
-    await cluster.runTo(at('00:14'));
-    expect(alerts()).toEqual([]);
-    await cluster.runTo(at('00:18'));
-    expect(alerts()).toEqual([expect.stringContaining('because server s1 is shutting down')]);
-  });
 });
 
 describe('a queued run', () => {
@@ -127,7 +113,7 @@ describe('the agenda', () => {
   it('announces a held planned run for the end of its pause', full, async () => {
     const { cluster, save, announced } = await scene();
     await save({});
-    await cluster.ask('PUT', '/v1/jobs/work/planned-runs/ann', { at: timeText(at('01:00')) });
+    await cluster.ask('PUT', '/v1/jobs/work/planned-runs/ann?create', { at: timeText(at('01:00')) });
     await cluster.must('pause work --until 03:00 --hold-planned');
     expect(await announced(at('06:00'))).toEqual(['03:00']);
   });

@@ -18,7 +18,8 @@ interface Waiting {
 }
 
 interface Agenda {
-  readonly entries: readonly { readonly at: string; readonly state: string; readonly count: number }[];
+  readonly entries: readonly {
+ readonly at: string; readonly state: string; readonly count: number; readonly jobs: readonly { readonly paused_until?: string }[] }[];
 }
 
 /** A cluster with one server and `hosts` outbound agents, in which whole days can be skipped. */
@@ -50,7 +51,7 @@ export async function scene(hosts = 0) {
       const period = `from=${timeText(Math.ceil(cluster.nowMs))}&to=${timeText(untilMs)}&frequent=true`;
       const { entries } = await cluster.ask<Agenda>('GET', `/v1/agenda?${period}`);
       return entries
-        .filter(({ state }) => state === 'upcoming')
+        .filter(({ state, jobs }) => state === 'upcoming' && jobs[0]?.paused_until === undefined)
         .flatMap(({ at: time, count }) => Array.from({ length: count }, () => minuteOf(msOfTime(time))));
     },
   };

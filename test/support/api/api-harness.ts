@@ -458,6 +458,12 @@ export class ApiHarness {
     this.#problemWatch.search();
   }
 
+  /** One of the checks that each server makes every second. */
+  checkProblems(): void {
+    this.#problemWatch ??= new ProblemWatch(this.services);
+    this.#problemWatch.check();
+  }
+
   /** Does what the actor `fleet` does every second. */
   lookAtHosts(): void {
     this.#fleet.look(this.members, this.leader === NODE);

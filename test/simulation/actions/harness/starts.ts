@@ -8,6 +8,8 @@ export interface Start {
   readonly job: string;
   /** Unlike the name, the command survives a rename, and shows an edit. */
   readonly command: string;
+  /** After this time, its node would stop it. Empty if there is no limit. */
+  readonly timeout: string;
   /** The variables of `env` that contain placeholders. */
   readonly variables: Readonly<Record<string, string>>;
   readonly node: string;
@@ -54,6 +56,7 @@ export function startOf(request: ExecutionRequest, node: string, startMs: number
     run: run?.id ?? '',
     job: request.jobName.replace(/@.*/, ''),
     command: request.config.command ?? '',
+    timeout: request.config.timeout ?? '',
     variables: request.variables ?? {},
     node,
     attempt: request.attempt,
