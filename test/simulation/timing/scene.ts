@@ -1,3 +1,4 @@
+import { readAnnounced } from '../actions/harness/agenda.ts';
 import { Cluster } from '../actions/harness/cluster.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, msOfTime, timeText } from '../actions/harness/starts.ts';
 
@@ -15,11 +16,6 @@ interface Waiting {
   readonly job_name: string;
   readonly waits_for: string;
   readonly starts_at?: string;
-}
-
-interface Agenda {
-  readonly entries: readonly {
- readonly at: string; readonly state: string; readonly count: number; readonly jobs: readonly { readonly paused_until?: string }[] }[];
 }
 
 /** A cluster with one server and `hosts` outbound agents, in which whole days can be skipped. */
@@ -46,13 +42,6 @@ export async function scene(hosts = 0) {
         ({ job_name, waits_for, starts_at }) =>
           `${job_name} ${waits_for}${starts_at === undefined ? '' : ` ${minuteOf(msOfTime(starts_at))}`}`,
       ),
-    /** The starts that the agenda announces, one for each run. */
-    async announced(untilMs: number): Promise<readonly string[]> {
-      const period = `from=${timeText(Math.ceil(cluster.nowMs))}&to=${timeText(untilMs)}&frequent=true`;
-      const { entries } = await cluster.ask<Agenda>('GET', `/v1/agenda?${period}`);
-      return entries
-        .filter(({ state, jobs }) => state === 'upcoming' && jobs[0]?.paused_until === undefined)
-        .flatMap(({ at: time, count }) => Array.from({ length: count }, () => minuteOf(msOfTime(time))));
-    },
+    announced: async (untilMs: number) => (await readAnnounced(cluster, untilMs)).map(({ atMs }) => minuteOf(atMs)),
   };
 }

@@ -61,6 +61,12 @@ function combineTags(job: Job): Job {
   return node === undefined ? job : { ...job, tags: { node, kind: 'except spare' } };
 }
 
+/** No history reaches a Wednesday. So both are always open, but the second has an end that each attempt must carry. */
+const addOpenHours = (job: Job): Job => ({
+  hours: job.schedule === undefined ? 'MON-SUN' : 'except WED 02:00-04:00',
+  ...job,
+});
+
 const plain: Twin = { name: 'plain' };
 const defaultsOfInstances = { latest_only: true, notify: { after_failures: 3 }, retention: { count: 10 } };
 
@@ -76,6 +82,7 @@ export const pairs = {
   defaults: { twins: [plain, { name: 'explicit', rewrite: eachJob(writeDefaults) }] },
   order: { twins: [plain, { name: 'reversed', rewrite: eachJob(reverseParents) }], fits: (jobs) => 'p' in jobs },
   apply: { twins: [plain, { name: 'twice', appliesTwice: true }] },
+  hours: { twins: [plain, { name: 'open', rewrite: eachJob(addOpenHours) }] },
   selector: { twins: [plain, { name: 'combined', rewrite: eachJob(combineTags) }] },
   restore: {
     twins: [plain, { name: 'restored', isRestored: true }],

@@ -1,6 +1,7 @@
 import { isSample } from '../../support/sample.ts';
 import { runSeed } from '../../support/seed.ts';
 import { drawDays } from './draw-days.ts';
+import { withHours } from './draw-hours.ts';
 import { drawMinutes } from './draw-minutes.ts';
 import type { History } from './history.ts';
 
@@ -9,7 +10,13 @@ const range = (first: number, last: number): readonly number[] =>
 
 const FIRST_SEED_OF_DAYS = 1_001;
 
-export const drawHistory = (seed: number): History => (seed < FIRST_SEED_OF_DAYS ? drawMinutes(seed) : drawDays(seed));
+/** From this seed on, the histories begin again, with `hours`. */
+const FIRST_SEED_WITH_HOURS = 10_000;
+
+export function drawHistory(seed: number): History {
+  if (seed >= FIRST_SEED_WITH_HOURS) return withHours(drawHistory(seed % FIRST_SEED_WITH_HOURS), seed);
+  return seed < FIRST_SEED_OF_DAYS ? drawMinutes(seed) : drawDays(seed);
+}
 
 /** All of these are known to agree: 100 histories of minutes, and 100 of days. */
 export const agreeingSeeds = {

@@ -12,6 +12,8 @@ import { DAY_MS, MIDNIGHT_MS, type Outcome, type Start, startOf, timeText } from
 
 interface ClusterOptions {
   readonly seed?: number;
+  /** Time since `MIDNIGHT_MS` at which the hosts are switched on. */
+  readonly startMs?: number;
   /** The agents are a1 to aN, and have the tags `kind: agent` and `node: NAME`. The server is s1. */
   readonly agents: number;
   /** The outbound agents are o1 to oN, unless they have another prefix. */
@@ -95,7 +97,7 @@ export class Cluster {
 
   private constructor(options: ClusterOptions) {
     this.#options = options;
-    this.#fleet = this.#createFleet(0);
+    this.#fleet = this.#createFleet(options.startMs ?? 0);
   }
 
   static async start(options: ClusterOptions): Promise<Cluster> {

@@ -12,6 +12,8 @@ export interface Action {
   /** Whether nothing can accept requests for the job until the action is undone. */
   readonly removesJob?: true;
   readonly movesByMs?: number;
+  /** The only part that the action names. All others must be unaffected. */
+  readonly onlyPart?: string;
   /** Further keys of the job. */
   readonly keys?: object;
   /** Limits a variant of another row to the cells in which its option has a meaning. */
@@ -32,7 +34,7 @@ const scheduledJob = ({ kind }: Stage): string => (kind.hasParent ? 'parent' : '
 const skip: Command = (stage) => stage.cluster.cli(`jobs skip ${scheduledJob(stage)}`);
 const isNextDueTime = (kind: Kind, phase: Phase): boolean => isScheduled(kind) && phase === 'upcoming';
 
-const unaffected = {
+export const unaffected = {
   upcoming: 'done',
   waiting: 'done',
   running: 'done',
@@ -42,6 +44,13 @@ const unaffected = {
 const stopped = { ...unaffected, waiting: 'dropped', running: 'dropped', sleeping: 'listed' } as const;
 const paused = { ...unaffected, upcoming: 'held', waiting: 'held' } as const;
 const repeated = { ...unaffected, 'not done': 'done' } as const;
+
+/** The other planned runs of the job have the same time. */
+const ofOneKey = (...phases: readonly Phase[]) => ({
+  onlyPart: 'customer-1',
+  onlyIf: ({ isPlanned, isRepeated }: Kind, phase: Phase) =>
+    isPlanned === true && !isRepeated && phases.includes(phase),
+});
 
 const rows = {
   stop: {
@@ -142,6 +151,24 @@ const rows = {
     expects: { ...unaffected, 'not done': 'dropped' },
     act: command('jobs dismiss --job work --yes'),
     says: sentences.ofDismiss,
+  },
+  'dismiss one key': {
+    ...ofOneKey('not done'),
+    expects: { ...unaffected, 'not done': 'dropped' },
+    act: command('jobs dismiss --job work --key customer-1 --yes'),
+    says: sentences.ofDismiss,
+  },
+  'repeat one key': {
+    ...ofOneKey('not done'),
+    expects: repeated,
+    act: command('rerun work --key customer-1 --run --wait'),
+    says: sentences.ofRerun,
+  },
+  'cancel one key': {
+    ...ofOneKey('upcoming', 'waiting', 'sleeping', 'not done'),
+    expects: { upcoming: 'dropped', waiting: 'dropped', running: 'done', sleeping: 'dropped', 'not done': 'dropped' },
+    act: command('jobs planned work --cancel customer-1'),
+    says: sentences.containing('Cancelled'),
   },
   edit: {
     expects: unaffected,

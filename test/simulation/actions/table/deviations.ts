@@ -20,7 +20,13 @@ export interface Deviation {
 const stops = ['stop', 'stop --waiting'] as const;
 const pauses = ['pause', 'pause --hold-planned', 'pause --on-resume skip', 'stop --waiting during a pause'] as const;
 const plannedRuns = ['planned runs', 'planned runs without a node', 'repeated planned runs'] as const;
-const manualRuns = ['a manual run', 'a manual run on all nodes', 'a manual run with per_node'] as const;
+const manualRuns = [
+  'a manual run',
+  'a queued run',
+  'a queued run without a node',
+  'a manual run on all nodes',
+  'a manual run with per_node',
+] as const;
 
 /** The first one that names the state of a part applies. */
 export const deviations: readonly Deviation[] = [

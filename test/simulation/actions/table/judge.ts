@@ -1,14 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Start, timeText } from '../harness/starts.ts';
-import { actions } from './actions.ts';
+import { actions, unaffected } from './actions.ts';
 import type { Cell } from './cells.ts';
 import { deviationsOf } from './deviations.ts';
 import { kinds } from './kinds.ts';
 import type { Observations, Snapshot } from './play.ts';
-import type { Kind } from './stage.ts';
-import { type Fate, type Part, type PartState, times } from './terms.ts';
+import { isScheduled, type Kind } from './stage.ts';
+import { type Fate, type Part, type PartState, timesOf } from './terms.ts';
 
 const whole: NonNullable<Kind['parts']> = { names: ['all'], ofStart: () => 'all', ofListed: () => ['all'] };
+
+const SLACK_MS = 1_500;
 
 const hasSucceeded = ({ end }: Start): boolean => end === 'success';
 const countListed = ({ listed }: Snapshot): number => listed.filter(({ state }) => state !== 'blocked').length;
@@ -38,6 +40,7 @@ export class Verdict {
     this.#checkSentences();
     this.#checkAlert();
     this.#checkNextWork();
+    this.#checkPredictions();
   }
 
   #demand(isMet: boolean, fault: string): void {
@@ -84,18 +87,19 @@ export class Verdict {
     }
     if (isListed) return 'done, but listed';
     const canHold = actions[this.#cell.action].undo !== undefined;
-    return canHold && success.startMs >= times.undoMs ? 'held' : 'done';
+    return canHold && success.startMs >= timesOf(this.#cell.situation).undoMs ? 'held' : 'done';
   }
 
-  #expectedFate(state: PartState): Fate {
+  #expectedFate(name: string, state: PartState): Fate {
     if (state === 'done') return 'done';
-    const usual = actions[this.#cell.action].expects[state === 'later step' ? 'waiting' : state];
+    const { expects, onlyPart = name } = actions[this.#cell.action];
+    const usual = (onlyPart === name ? expects : unaffected)[state === 'later step' ? 'waiting' : state];
     const deviation = deviationsOf(this.#cell).find(({ fates }) => fates?.[state] !== undefined);
     return deviation?.fates?.[state] ?? usual;
   }
 
-  #checkFate({ state, fate, isInterrupted }: Part): void {
-    const expected = this.#expectedFate(state);
+  #checkFate({ name, state, fate, isInterrupted }: Part): void {
+    const expected = this.#expectedFate(name, state);
     this.#demand(fate === expected, `${state} work is ${fate} instead of ${expected}`);
     const interrupts = actions[this.#cell.action].interrupts === true && this.#kind.runsElsewhere !== true;
     const mustEnd = interrupts && state === 'running';
@@ -158,6 +162,27 @@ export class Verdict {
   #countMissedPings(): number {
     const { action, phase } = this.#cell;
     return Number(this.#kind.runsElsewhere === true && action === 'restore' && phase === 'waiting');
+  }
+
+  #checkPredictions(): void {
+    const { announced, announcedLast, shownNext, nextMs, afterNextWork } = this.#seen;
+    const { releaseMs } = timesOf(this.#cell.situation);
+    const startsMs = afterNextWork.starts.map(({ startMs }) => startMs);
+    // Nobody can predict for how long a pool stays full, or a node cordoned.
+    const startsAround = (atMs: number): boolean =>
+      startsMs.some((startMs) => startMs > atMs - SLACK_MS && startMs < Math.max(atMs, releaseMs) + SLACK_MS);
+    for (const atMs of [...announced, ...announcedLast])
+      this.#demand(startsAround(atMs), `the agenda announces a start at ${atMs} ms, which doesn't happen`);
+    const includes = (all: readonly number[], atMs: number): boolean =>
+      all.some((one) => Math.abs(one - atMs) < SLACK_MS);
+    const { undo, removesJob } = actions[this.#cell.action];
+    const startsAtOpening = this.#cell.situation === 'waits for its hours' && includes(startsMs, releaseMs);
+    if (startsAtOpening && undo === undefined && removesJob !== true)
+      this.#demand(includes(announced, releaseMs), "the agenda doesn't announce the start at the opening");
+    if (isScheduled(this.#kind) || this.#kind.isPlanned === true)
+      this.#demand(includes(announcedLast, nextMs), "the agenda doesn't announce the next work");
+    if (isScheduled(this.#kind))
+      this.#demand(shownNext === timeText(nextMs).slice(11, 19), `jobs next begins with ${shownNext}`);
   }
 
   #checkNextWork(): void {

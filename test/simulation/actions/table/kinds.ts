@@ -20,8 +20,22 @@ const byNode = {
 
 const manually = {
   paramsOf: order,
-  request: ({ cluster, job }: Stage) => cluster.cli(`run ${job} --param order=A7 --detach --yes`),
+  request: ({ cluster, job, hasHours }: Stage) =>
+    cluster.cli(`run ${job} --param order=A7 --detach --yes${hasHours ? ' --queue' : ''}`),
 };
+
+const queued = {
+  paramsOf: order,
+  request: ({ cluster, job }: Stage) => cluster.cli(`run ${job} --param order=A7 --detach --yes --queue`),
+};
+
+async function cordonUntilRelease(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  await cluster.ask('POST', '/v1/members/a1/cordon');
+  // A restore brings the cordon back.
+  for (const atMs of [times.releaseMs, times.undoMs + 1_000])
+    stage.at(atMs, () => cluster.request('DELETE', '/v1/members/a1/cordon'));
+}
 
 /** More than a page of a list, and more than the attempts that a job stores. */
 const keys = Array.from({ length: 115 }, (_, at) => `customer-${at}`);
@@ -50,6 +64,14 @@ const columns = {
   'a due time': { keys: {} },
   'a due time that counts': { keys: { latest_only: false } },
   'a manual run': { ...manually, keys: withParameter },
+  'a queued run': { ...queued, keys: { ...withParameter, concurrency: 'forbid' } },
+  'a queued run without a node': {
+    ...queued,
+    keys: withParameter,
+    lacksNode: true,
+    phases: ['upcoming', 'waiting'],
+    prepare: cordonUntilRelease,
+  },
   'all nodes': { ...byNode, keys: onAllNodes, poolSize: nodes.length },
   'a rollout': {
     ...byNode,
@@ -74,13 +96,10 @@ const columns = {
   'planned runs without a node': {
     ...plannedRuns(fewKeys),
     poolSize: fewKeys.length,
+    lacksNode: true,
     phases: ['upcoming', 'waiting'],
     prepare: async (stage) => {
-      const { cluster } = stage;
-      await cluster.ask('POST', '/v1/members/a1/cordon');
-      // A restore brings the cordon back.
-      for (const atMs of [times.releaseMs, times.undoMs + 1_000])
-        stage.at(atMs, () => cluster.request('DELETE', '/v1/members/a1/cordon'));
+      await cordonUntilRelease(stage);
       await plannedRuns(fewKeys).prepare(stage);
     },
   },

@@ -56,7 +56,7 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
   'POST /v1/jobs/:job/planned-runs': sameAs('planned runs'),
   'PUT /v1/jobs/:job/planned-runs': 'planned runs',
   'PUT /v1/jobs/:job/planned-runs/:run': 'planned runs',
-  'DELETE /v1/jobs/:job/planned-runs/:run': onlyFor('planned runs'),
+  'DELETE /v1/jobs/:job/planned-runs/:run': 'cancel one key',
   'DELETE /v1/jobs/:job/planned-runs': onlyFor('planned runs'),
   'POST /v1/jobs/:job/planned-retries': onlyFor('planned runs'),
   'POST /v1/jobs/:job/done': onlyFor('a step of a chain'),

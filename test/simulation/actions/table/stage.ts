@@ -10,6 +10,7 @@ export interface Stage {
   readonly cluster: Cluster;
   readonly kind: Kind;
   readonly phase: Phase;
+  readonly hasHours: boolean;
   /** The job as it was applied. */
   readonly definition: object;
   /** When the work is due or is requested, and when the next work is. Both include a move. */
@@ -34,6 +35,8 @@ export interface Kind {
   readonly isPlanned?: true;
   /** Whether a rerun does the work, which stays listed until it has succeeded. */
   readonly isRepeated?: true;
+  /** Whether its node is cordoned until the release. */
+  readonly lacksNode?: true;
   /** By default, all phases. */
   readonly phases?: readonly Phase[];
   readonly agents?: number;

@@ -4,6 +4,12 @@ import type { Start } from '../harness/starts.ts';
 export const phases = ['upcoming', 'waiting', 'running', 'sleeping', 'not done'] as const;
 export type Phase = (typeof phases)[number];
 
+/** Work that waits for its hours is in the phase `waiting`, so each action must treat it like work that waits for its pool. */
+export const situations = [...phases, 'waits for its hours'] as const;
+export type Situation = (typeof situations)[number];
+
+export const phaseOf = (situation: Situation): Phase => (situation === 'waits for its hours' ? 'waiting' : situation);
+
 /**
  * Work consists of parts: one for each node, key or date. They can be in different states. For example, while a rollout
  * is running, one node is done, one is running, and one is waiting. A `later step` of a backfill waits too, but has no run yet.
@@ -45,6 +51,7 @@ export interface Effects {
 
 /** The course of each cell, in ms since midnight. */
 export const times = {
+  startMs: 0,
   dueMs: 7_000,
   actionMs: 12_000,
   /** When the work is due in the phase `upcoming`. */
@@ -57,4 +64,21 @@ export const times = {
   /** The job gets its next work, which no action may affect. */
   nextMs: 37_000,
   endMs: 39_000,
-} as const;
+};
+export type Times = Readonly<typeof times>;
+
+/** Hours only open at a full minute, so these cells begin later. Their next work is due at the same second of the next minute. */
+export const closedHours = '00:01-23:00';
+const timesWithHours: Times = {
+  startMs: 40_000,
+  dueMs: 47_000,
+  actionMs: 52_000,
+  upcomingMs: 54_000,
+  releaseMs: 60_000,
+  undoMs: 64_000,
+  verdictMs: 70_000,
+  nextMs: 107_000,
+  endMs: 109_000,
+};
+
+export const timesOf = (situation: Situation): Times => (situation === 'waits for its hours' ? timesWithHours : times);

@@ -2,6 +2,7 @@ import type { Cluster } from '../cluster.ts';
 import { timeText } from '../starts.ts';
 import { needsAllAgents } from './definitions.ts';
 import { DueWork } from './due-work.ts';
+import { faultsOfHours } from './hours-rules.ts';
 import { faultsOfCommandLine, faultsOfFilters, faultsOfTotals } from './list-rules.ts';
 import { readViews } from './views.ts';
 import { WorkRules } from './work-rules.ts';
@@ -45,6 +46,7 @@ export class Audit {
       const faults = job === undefined ? [] : new WorkRules(cluster, this.#work, views, job).faults(shown);
       for (const fault of faults) this.#note(`${shown.name} ${fault}`);
     }
+    for (const job of jobs) for (const fault of faultsOfHours(cluster, views, job)) this.#note(`${job.name} ${fault}`);
     for (const fault of faultsOfTotals(views)) this.#note(fault);
     // The other views need many requests, so the jobs take turns. A prime step reaches the jobs of each twin soon.
     this.#checks += 1;

@@ -13,6 +13,12 @@ export interface NodeTable {
   readonly nodes: readonly { readonly node: string; readonly state: string; readonly verdict: string }[];
 }
 
+interface OpenAttempt {
+  readonly job_name: string;
+  readonly waits_for?: string;
+  readonly starts_at?: string;
+}
+
 /** What Carillon says at one moment. */
 export interface Views {
   readonly jobs: readonly ShownJob[];
@@ -20,6 +26,7 @@ export interface Views {
   readonly listed: readonly NotDone[];
   /** The jobs with an attempt that is on a node, or waits for a named reason. */
   readonly active: ReadonlySet<string>;
+  readonly waiting: readonly OpenAttempt[];
 }
 
 export const jobOf = (jobOrInstance: string): string => jobOrInstance.replace(/@.*/, '');
@@ -28,10 +35,11 @@ export const jobOf = (jobOrInstance: string): string => jobOrInstance.replace(/@
 export async function readViews(cluster: Cluster, withNodes: readonly string[]): Promise<Views> {
   const jobs = await cluster.ask<readonly ShownJob[]>('GET', '/v1/jobs?health=true');
   const listed = await cluster.notDone();
-  const attempts: { readonly job_name: string }[] = [];
+  const attempts: OpenAttempt[] = [];
   for (const state of ['running', 'waiting'])
     attempts.push(...(await cluster.ask<typeof attempts>('GET', `/v1/executions?state=${state}&_end=100`)));
   const nodes = new Map<string, NodeTable>();
   for (const job of withNodes) nodes.set(job, await cluster.ask('GET', `/v1/jobs/${job}/nodes`));
-  return { jobs, nodes, listed, active: new Set(attempts.map(({ job_name: job }) => jobOf(job))) };
+  const waiting = attempts.filter(({ waits_for: cause }) => cause !== undefined);
+  return { jobs, nodes, listed, waiting, active: new Set(attempts.map(({ job_name: job }) => jobOf(job))) };
 }
