@@ -59,6 +59,8 @@ interface Text {
   readonly kind: 'text';
   /** Allowed values in addition to the empty string. Undefined if any value is allowed. */
   readonly of?: readonly string[];
+  /** Set if files may have a list instead, whose items are joined with this text. */
+  readonly separator?: string;
 }
 
 interface Flag {
@@ -183,6 +185,8 @@ type TypeOf<Value> = [Value] extends [boolean]
 interface PartsOf<Value> extends Parts {
   readonly parts: { readonly [Key in keyof Value & string]-?: Part<TypeOf<NonNullable<Value[Key]>>> };
 }
+
+export const hoursSeparator = '; ';
 
 /** The value of `run_timeout` that stops attempts when the job's hours end. */
 export const endOfHours = 'end_of_hours';
@@ -646,7 +650,7 @@ export const jobFields: Fields = {
     about: 'each matching node runs the job independently, as its own job `JOB@NODE`',
   },
   hours: {
-    type: text,
+    type: { ...text, separator: hoursSeparator },
     unset: 'any time',
     about:
       'when attempts may start, in the time zone of the job, such as `22:00-05:00`, `MON-FRI 08:00-18:00; SAT 09:00-12:00` or `except SUN 02:00-04:00`',

@@ -27,6 +27,7 @@ const described = (schema: JsonObject, description: string): JsonObject => ({ ..
 function valueSchema(type: FieldType, key: string): JsonObject {
   switch (type.kind) {
     case 'text':
+      if (type.separator !== undefined) return oneOf(ref('text'), { ...listOf(ref('text')), minItems: 1 });
       return type.of === undefined ? ref('text') : { enum: ['', ...type.of] };
     case 'choice':
       return { enum: type.of };

@@ -74,6 +74,7 @@ function withGoInterval(schedule: string): string {
 function usualForm(type: FieldType, value: unknown, key: string): unknown {
   switch (type.kind) {
     case 'text':
+      return type.separator === undefined ? textOf(value) : joined(value, type.separator);
     case 'choice':
       return textOf(value);
     case 'duration':
@@ -125,6 +126,12 @@ const mapValues = (values: Values, convert: (value: unknown, key: string) => unk
  */
 const textOf = (value: unknown): unknown =>
   typeof value === 'boolean' || Number.isSafeInteger(value) ? String(value) : value;
+
+/** Like `textOf`, but also joins a list of texts. */
+function joined(value: unknown, separator: string): unknown {
+  const texts = [value].flat().map(textOf);
+  return texts.length > 0 && texts.every((text) => typeof text === 'string') ? texts.join(separator) : value;
+}
 
 /** Like `textOf`, but also converts a list of texts to JSON. */
 function textOrListOf(value: unknown): unknown {

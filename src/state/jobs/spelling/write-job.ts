@@ -2,6 +2,7 @@ import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-ob
 import { listIn } from '../../inbound/conditions.ts';
 import { definedPart, partDefaultsOf, withPartDefaults } from '../definition/defined-part.ts';
 import { hasTimeoutInSeconds } from '../executor-keys.ts';
+import { hoursSeparator } from '../job-fields.ts';
 import { impliedPartsOf, impliedSettings } from './implied-settings.ts';
 import { readJob } from './read-job.ts';
 import { headerRows, variableRows } from './rows.ts';
@@ -45,6 +46,7 @@ function shorteningsFor(job: JsonObject): readonly Shortening[] {
     environmentAsMap,
     headersAsMap,
     conditionsAsLists,
+    hoursAsList,
     timeoutWithUnit,
     commandAsScript,
     nodeByName,
@@ -94,6 +96,11 @@ function conditionsAsLists(job: JsonObject): JsonObject {
   return { ...job, trigger: { ...trigger, when: Object.fromEntries(when) } };
 }
 
+function hoursAsList(job: JsonObject): JsonObject {
+  const periods = textOf(job, 'hours').split(hoursSeparator);
+  return periods.length > 1 ? { ...job, hours: periods } : job;
+}
+
 function timeoutWithUnit(job: JsonObject): JsonObject {
   const timeout = textOf(job, 'timeout');
   const isSeconds = 'url' in job || hasTimeoutInSeconds(textOf(job, 'executor'));
@@ -132,7 +139,7 @@ const partsWithoutDefaults =
 
 /** Name and timing come first, then what the job does. */
 const firstKeys = [
-  ...['name', 'displayname', 'schedule', 'timezone', 'parent_job', 'after', 'executor'],
+  ...['name', 'displayname', 'schedule', 'timezone', 'hours', 'parent_job', 'after', 'executor'],
   ...Object.keys(shortKeys),
   'executor_config',
 ];
