@@ -1,5 +1,6 @@
 import { compareInstants, instantOfMs, jobName, wallMs, wallMsOfInstant } from '../../../src/common/units.ts';
 import {
+  flag,
   instant,
   integer,
   listOf,
@@ -11,6 +12,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant, type ZonedInstant } from '../../../src/encoding/json-time.ts';
+import { readHours } from '../../../src/schedule/hours/read-hours.ts';
 import { clockChangeRules } from '../../../src/schedule/zone-table.ts';
 import {
   isJobOrInstanceName,
@@ -26,6 +28,7 @@ import { Refusal, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { endOfPauses } from './expected-starts.ts';
+import { openingTimeOf } from './opening-time.ts';
 
 export const previewSchema = named(
   'Preview',
@@ -33,9 +36,23 @@ export const previewSchema = named(
     next: { ...listOf(time), maxItems: jobLimits.previewedDueTimes },
     left_out: optional({
       ...listOf(
-        objectOf({ time, why: text, by: oneOf(['calendar', 'clock_change', 'user']), calendar: optional(text) }),
+        objectOf({
+          time,
+          until: optional({
+            ...time,
+            description: 'If the hours leave out several times in a row, they are one entry. This is the last of them.',
+          }),
+          why: text,
+          by: oneOf(['calendar', 'clock_change', 'user', 'hours']),
+          calendar: optional(text),
+        }),
       ),
       maxItems: jobLimits.previewedDueTimes,
+    }),
+    waiting: optional({
+      ...listOf(objectOf({ time, starts_at: time })),
+      maxItems: jobLimits.previewedDueTimes,
+      description: "The times in `next` that are outside the job's `hours`, and when their runs start.",
     }),
     paused_until: optional({
       ...time,
@@ -46,10 +63,20 @@ export const previewSchema = named(
 
 const listed = (names = ''): readonly string[] => names.split(',').filter((name) => name !== '');
 
-const reasonOf = ({ calendar }: LeftOutTime) =>
-  calendar === null
+const timeOf = (time: ZonedInstant): string => formatInstant(time.instant, time.offsetSeconds);
+
+function reasonOf({ calendar, isOutsideHours, until }: LeftOutTime) {
+  if (isOutsideHours) return { until: until && timeOf(until), why: 'outside the hours', by: 'hours' as const };
+  return calendar === null
     ? { why: 'skipped by daylight saving time', by: 'clock_change' as const }
     : { why: `calendar ${calendar}`, by: 'calendar' as const, calendar };
+}
+
+function checkHours(hours: string): string | null {
+  if (hours === '') return null;
+  const read = readHours(hours);
+  return 'error' in read ? reject('hours', read.error) : hours;
+}
 
 const previewSchedule = route('GET /v1/schedule/preview', {
   id: 'previewSchedule',
@@ -74,6 +101,8 @@ const previewSchedule = route('GET /v1/schedule/preview', {
     only: { ...text, description: 'Calendars on whose days the job runs, separated by commas.' },
     starts_at: { ...instant, description: "The job's starts_at." },
     expires_at: { ...instant, description: "The job's expires_at." },
+    hours: { ...text, description: "The job's hours." },
+    latest_only: { ...flag, description: "The job's latest_only. If it is false, the hours leave out no due times." },
   },
   answers: { 200: ['The due times. Fewer than `n` if the schedule has no more.', previewSchema] },
   errors: ['query_invalid', 'schedule_invalid'],
@@ -93,6 +122,8 @@ const previewSchedule = route('GET /v1/schedule/preview', {
       startsAt: query.starts_at ?? null,
       clockChange: query.clock_change ?? null,
       calendars: { except: listed(query.except), only: listed(query.only) },
+      hours: checkHours(query.hours ?? ''),
+      latestOnly: query.latest_only ?? null,
     };
     const expiresAt = timing === stored ? stored.expiresAt : (query.expires_at ?? null);
     // The first interval of `@every` begins at the stored start, if the stored job has the same schedule.
@@ -100,7 +131,6 @@ const previewSchedule = route('GET /v1/schedule/preview', {
     const skippedMs = timing === stored ? skippedDueMs(rules, stored, nowMs()) : null;
     const preview = rules.preview(timing, anchorMs, { after, count: count + Number(skippedMs !== null), expiresAt });
     if (!preview.ok) throw new Refusal({ code: 'schedule_invalid', message: preview.error, field: 'spec' });
-    const timeOf = (time: ZonedInstant): string => formatInstant(time.instant, time.offsetSeconds);
     const skipped = preview.dueTimes.filter(({ instant }) => wallMsOfInstant(instant) === skippedMs);
     const leftOut = [
       ...preview.leftOut.map((time) => ({ ...time, reason: reasonOf(time) })),
@@ -110,10 +140,15 @@ const previewSchedule = route('GET /v1/schedule/preview', {
       .slice(0, jobLimits.previewedDueTimes)
       .map((time) => ({ time: timeOf(time), ...time.reason }));
     const next = preview.dueTimes.filter((time) => !skipped.includes(time)).slice(0, count);
+    const waiting = next.flatMap((due) => {
+      const startsAt = openingTimeOf(rules, { ...timing, hours: timing.hours ?? null }, wallMsOfInstant(due.instant));
+      return startsAt === undefined ? [] : { time: timeOf(due), starts_at: startsAt };
+    });
     const pauseEndMs = timing === stored ? endOfPauses(state.list('schedulePauses'), stored) : 0;
     return {
       next: next.map(timeOf),
       ...(leftOut.length > 0 && { left_out: leftOut }),
+      ...(waiting.length > 0 && { waiting }),
       ...(pauseEndMs > nowMs() && { paused_until: formatInstant(instantOfMs(wallMs(pauseEndMs)), 0) }),
     };
   },

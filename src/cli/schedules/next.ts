@@ -40,6 +40,28 @@ interface DueTime {
   readonly at: string;
   /** Why no run starts at this time. */
   readonly mark: Mark;
+  /** Set if the run waits for the hours of its job. */
+  readonly startsAt?: string | undefined;
+}
+
+interface DueTimes {
+  readonly due: readonly DueTime[];
+  /** The times in between that the hours leave out. `until`: the last of several in a row. */
+  readonly outside: readonly { readonly time: string; readonly until?: string | undefined }[];
+}
+
+function linesOf({ due, outside }: DueTimes): string {
+  const lines = [
+    ...due.map(({ at, mark, startsAt }) => ({
+      at,
+      note: startsAt === undefined ? mark : ` (waits until ${startsAt})`,
+    })),
+    ...outside.map(({ time, until }) => ({ at: time, note: `${until ? ` to ${until}` : ''} (outside the hours)` })),
+  ];
+  return lines
+    .sort((a, b) => Date.parse(a.at) - Date.parse(b.at))
+    .map(({ at, note }) => `${at}${note}\n`)
+    .join('');
 }
 
 /** Like `shownNext`, but marks a run that a user has skipped. */
@@ -69,12 +91,21 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
   await withApi(api, host, async (client) => {
     const job = objectIn(await client.ask({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` }));
     const idle = reasonWithoutTimes(job);
-    const due = idle === null ? await dueTimes(client, job, count, host) : [];
+    const { due, outside } = idle === null ? await dueTimes(client, job, count, host) : { due: [], outside: [] };
     const timesWith = (mark: Mark) => due.filter((time) => time.mark === mark).map(({ at }) => at);
     const paused = timesWith(pausedMark);
-    const shown = { next: timesWith(''), skipped: timesWith(skippedMark)[0], ...(paused.length > 0 && { paused }) };
+    const waiting = due.flatMap(({ at, startsAt }) =>
+      startsAt === undefined ? [] : { time: at, starts_at: startsAt },
+    );
+    const shown = {
+      next: timesWith(''),
+      skipped: timesWith(skippedMark)[0],
+      ...(paused.length > 0 && { paused }),
+      ...(waiting.length > 0 && { waiting }),
+      ...(outside.length > 0 && { outside_hours: outside }),
+    };
     if (json) host.output.out(`${JSON.stringify(shown)}\n`);
-    else if (due.length > 0) host.output.out(due.map(({ at, mark }) => `${at}${mark}\n`).join(''));
+    else if (due.length > 0) host.output.out(linesOf({ due, outside }));
     else host.output.error(`${visible(name)} ${idle ?? expiryText(job)}\n`);
     if (!json && due.length > 0 && job.next_until !== undefined)
       host.output.error(
@@ -127,7 +158,7 @@ const expiryText = (job: AnyJob, time: TimeFormat = (text) => text): string =>
  * Returns the due times of the job, starting with its `next`. The request only names the job, so that the server
  * applies all its settings, as the scheduler does.
  */
-async function dueTimes(client: ApiClient, job: AnyJob, count: number, host: CliHost): Promise<readonly DueTime[]> {
+async function dueTimes(client: ApiClient, job: AnyJob, count: number, host: CliHost): Promise<DueTimes> {
   const first = textOf(job, 'next');
   const query = new URLSearchParams({
     n: String(count),
@@ -142,17 +173,21 @@ async function dueTimes(client: ApiClient, job: AnyJob, count: number, host: Cli
       host.output.error(
         'Only the next time can be shown, because the server does not support GET /v1/schedule/preview\n',
       );
-    return [{ at: first, mark: '' }];
+    return { due: [{ at: first, mark: '' }], outside: [] };
   }
   if (answer.status !== 200) throw refusalOf(answer, request.about);
-  const { next, left_out: leftOut = [], paused_until: pausedUntil } = objectIn(answer);
+  const { next, left_out: leftOut = [], waiting = [], paused_until: pausedUntil } = objectIn(answer);
   const skipped = leftOut
     .filter(({ by }) => by === 'user')
     .map(({ time }): DueTime => ({ at: time, mark: skippedMark }));
   const isInPause = (at: string): boolean => pausedUntil !== undefined && Date.parse(at) < Date.parse(pausedUntil);
-  const others = next.map((at): DueTime => ({ at, mark: isInPause(at) ? pausedMark : '' }));
+  const startOf = (at: string) => waiting.find(({ time }) => time === at)?.starts_at;
+  const others = next.map(
+    (at): DueTime => (isInPause(at) ? { at, mark: pausedMark } : { at, mark: '', startsAt: startOf(at) }),
+  );
   const all = [...skipped, ...others].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
-  return all.slice(0, count);
+  const outside = leftOut.filter(({ by }) => by === 'hours').map(({ time, until }) => ({ time, until }));
+  return { due: all.slice(0, count), outside };
 }
 
 /** Whether the time is not after `end`. If `end` is empty, there is no limit. */

@@ -19,7 +19,7 @@ export function nextDueInHours(next: NextDue, openingAt: Openings, afterMs: numb
 }
 
 /** Uses a binary search, because a frequent job has thousands of due times in a weekend. */
-function lastDueBefore(next: NextDue, firstMs: number, beforeMs: number): number {
+export function lastDueBefore(next: NextDue, firstMs: number, beforeMs: number): number {
   let latestMs = firstMs;
   // No due time lies between this time and `beforeMs`.
   let emptyFromMs = beforeMs;

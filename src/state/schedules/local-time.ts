@@ -1,5 +1,5 @@
 import { instantOfMs, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
-import { readTime } from '../../encoding/json-time.ts';
+import { formatInstant, readTime } from '../../encoding/json-time.ts';
 import { dateOfDay, dayOfDate } from '../../schedule/calendars.ts';
 import { ownZoneOf } from '../../schedule/own-zone.ts';
 import { durationMsOf } from '../../schedule/spelled-durations.ts';
@@ -51,6 +51,10 @@ export function fromLocal({ offsetMs }: Zone, localMs: number): WallMs {
   }
   return wallMs(Math.ceil(highMs / 1_000) * 1_000);
 }
+
+/** Formats a time in RFC 3339, with the UTC offset of the zone. */
+export const formatInZone = ({ offsetMs }: Zone, atMs: number): string =>
+  formatInstant(instantOfMs(wallMs(atMs)), offsetMs(atMs) / SECOND_MS);
 
 /** Returns the start of the local day that includes the given time. */
 export const startOfDay = (zone: Zone, atMs: number): WallMs => fromLocal(zone, localDay(zone, atMs) * DAY_MS);

@@ -2,6 +2,7 @@ import type { WallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../../state/jobs/definition/job-rules.ts';
 import { firstDueMs, intervalMsOf, localTimeOf } from '../../../state/jobs/definition/time-notes.ts';
 import type { SubmittedJob } from '../../../state/jobs/records.ts';
+import { firstAllowedMs, openingsOf } from '../../../state/runs/timing/may-start.ts';
 import { hasExpired, periodOf } from '../../../state/runs/timing/period.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { readTimings } from '../job-notes.ts';
@@ -50,7 +51,7 @@ function firstRunMs(job: SubmittedJob, rules: JobRules, nowMs: WallMs): number |
   // Each node gets its own value of `H` and `~`, so there is no common time.
   if (job.perNode === true && /\bH\b|~/.test(job.schedule)) return null;
   const firstMs = firstDueMs(job, rules, nowMs, periodOf(job).firstMs || nowMs);
-  return Number.isFinite(firstMs) && !hasExpired(job, firstMs) ? firstMs : null;
+  return Number.isFinite(firstMs) && !hasExpired(job, firstMs) ? firstAllowedMs(openingsOf(rules, job), firstMs) : null;
 }
 
 /** Returns the schedule with fixed times that comes closest to an interval from `start`, a local time. */

@@ -6,7 +6,7 @@ import type { Plan, PlannedWrite, Rehearsal, Rehearsals } from './plan.ts';
  * job runs, or what happens if runs overlap.
  */
 const rehearsedKeys =
-  /^(?:schedule|timezone|disabled|concurrency|queue_limit|pool|clock_change|calendars|params|notify\.done_by)\b/;
+  /^(?:schedule|timezone|hours|disabled|concurrency|queue_limit|pool|clock_change|calendars|params|notify\.done_by)\b/;
 
 /** Maximum number of jobs whose effects are requested, because the server needs up to a second for each. */
 const maxRehearsals = 200;

@@ -43,6 +43,8 @@ export interface LeftOutTime extends ZonedInstant {
   readonly calendar: string | null;
   /** Set if the job's `hours` leave it out instead. */
   readonly isOutsideHours?: true;
+  /** If they leave out several times in a row, these are one entry, and this is the last of them. */
+  readonly until?: ZonedInstant;
 }
 
 export interface PreviewRange {

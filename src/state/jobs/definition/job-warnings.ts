@@ -37,6 +37,7 @@ import { resolveConfigKey, runsOutsideNodes } from '../executors.ts';
 import { keyOf, namedFields } from '../job-fields.ts';
 import { paramsOf } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
+import { hoursNotes } from './hours-notes.ts';
 import { redirectModeError, redirectModeOf } from './http-config.ts';
 import type { JobRules } from './job-rules.ts';
 import { partitionerWarnings } from './kafka-config.ts';
@@ -82,7 +83,7 @@ type CheckedJob = Pick<
   | 'latestOnly'
   | 'retention'
 > &
-  Partial<Pick<SubmittedJob, 'after' | 'expiresAt' | 'retry' | 'retries' | 'onLost'>>;
+  Partial<Pick<SubmittedJob, 'after' | 'expiresAt' | 'retry' | 'retries' | 'onLost' | 'hours'>>;
 
 export interface WarningContext {
   readonly rules: JobRules;
@@ -177,6 +178,7 @@ export function locateWarnings(
     ...placeNotes(job, nodes),
     ...leftOutNotes(job, nodes),
     ...timeNotes(job, rules, nowMs).map((note) => ({ ...note, isNote: true })),
+    ...hoursNotes(job, rules, nowMs).map((text) => ({ text, field: 'hours', isNote: true })),
     ...retentionNotes(job, rules, nowMs),
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),

@@ -1,10 +1,18 @@
-import { compareInstants, type Instant, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
+import {
+  compareInstants,
+  type Instant,
+  instantOfMs,
+  type WallMs,
+  wallMs,
+  wallMsOfInstant,
+} from '../../../common/units.ts';
 import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { isWritable, type ZonedInstant } from '../../../encoding/json-time.ts';
 import { type CalendarSource, dayNumbers, findClosingCalendar, noCalendars } from '../../../schedule/calendars.ts';
 import { findAffectingClockChange } from '../../../schedule/clock-changes.ts';
 import type { Schedule } from '../../../schedule/compiled-schedule.ts';
+import { lastDueBefore } from '../../../schedule/hours/due-in-hours.ts';
 import type { DayExtensions } from '../../../schedule/parse.ts';
 import {
   addDueMinutes,
@@ -112,18 +120,34 @@ export class ScheduleRules implements JobRules {
     const dueTimes = timesOf(compiled.schedule, count);
     const last = dueTimes.length < count ? null : (dueTimes.at(-1)?.instant ?? null);
     const isDue = new Set(dueTimes.map(({ instant }) => instant.join()));
+    const plain = compiled.schedule.type === 'inHours' ? compiled.schedule.schedule : null;
+    const isUpToHours = (atMs: WallMs): boolean =>
+      plain !== null && nextDueMs(plain, wallMs(atMs - 1), anchorMs) === atMs;
     const leftOut = timesOf(whole.schedule, jobLimits.previewedDueTimes)
       .filter(({ instant }) => !isDue.has(instant.join()) && (last === null || compareInstants(instant, last) < 0))
-      .map((time): LeftOutTime => {
-        const [plainMs] = this.dueTimes(
-          { ...timing, hours: null },
-          anchorMs,
-          wallMs(wallMsOfInstant(time.instant) - 1),
-        );
-        if (plainMs === wallMsOfInstant(time.instant)) return { ...time, calendar: null, isOutsideHours: true };
-        return { ...time, calendar: this.#closingCalendar(timing, time) };
-      });
-    return { ok: true, dueTimes, leftOut };
+      .filter(({ instant }) => !isUpToHours(wallMsOfInstant(instant)))
+      .map((time) => ({ ...time, calendar: this.#closingCalendar(timing, time) }));
+    const outside = plain === null ? [] : this.#outsideHours(plain, timing.timezone, anchorMs, from, dueTimes);
+    return { ok: true, dueTimes, leftOut: [...leftOut, ...outside] };
+  }
+
+  /** Returns one entry for each gap between due times, because a frequent job has thousands of times in it. */
+  #outsideHours(
+    plain: Schedule,
+    timezone: string,
+    anchorMs: WallMs,
+    from: Instant,
+    dueTimes: readonly ZonedInstant[],
+  ): readonly LeftOutTime[] {
+    const firstAfter = (after: Instant) => this.#dueTimes(plain, timezone, anchorMs, { after, count: 1 })[0];
+    const next = (afterMs: number) => nextDueMs(plain, wallMs(afterMs), anchorMs);
+    return dueTimes.flatMap(({ instant }, at) => {
+      const first = firstAfter(dueTimes[at - 1]?.instant ?? from);
+      if (first === undefined || compareInstants(first.instant, instant) >= 0) return [];
+      const lastMs = lastDueBefore(next, wallMsOfInstant(first.instant), wallMsOfInstant(instant));
+      const until = lastMs > wallMsOfInstant(first.instant) && firstAfter(instantOfMs(wallMs(lastMs - 1)));
+      return { ...first, calendar: null, isOutsideHours: true, ...(until && { until }) };
+    });
   }
 
   #closingCalendar({ calendars }: Timing, { instant, offsetSeconds }: ZonedInstant): string | null {
