@@ -33,7 +33,7 @@ function daysOf(line: TrackedValue): number {
 }
 
 /**
- * Returns the job's keys `schedule` and `catchup`. The job starts in the first hour in which anacron may start it, plus
+ * Returns the job's keys `schedule`, `hours` and `catchup`. The job starts in the first hour in which anacron may start it, plus
  * its delay, and catches up if the machine was off.
  */
 export function anacronTimingOf(
@@ -57,22 +57,17 @@ export function anacronTimingOf(
   const [windowHours, rest] = [Math.floor(windowMinutes / 60), windowMinutes % 60];
   return {
     schedule: [0, minute, hour, ...date].join(' '),
+    ...hoursKeyOf(allowed),
     catchup: { policy: 'once', window: `${windowHours === 0 ? '' : `${windowHours}h`}${rest === 0 ? '' : `${rest}m`}` },
   };
 }
 
-/**
- * Returns shell code that waits for the hours in which anacron starts jobs, because a weekly or monthly job can be
- * caught up at any time of day. A daily job needs none: its catch-up window ends with these hours.
- */
-export function waitForAllowedHours(line: TrackedValue, timezone: string): string {
-  const allowed = allowedHoursOf(line);
-  if (allowed === null || allowed.until - allowed.from === 24 || daysOf(line) === 1) return '';
-  // TZ in an anacrontab only applies to the commands, not to anacron's own clock.
-  const hour = `"$(${line.at('variables').keys.includes('TZ') ? `TZ=${timezone} ` : ''}date +%H)"`;
-  return `while [ ${hour} -ge ${allowed.until} ] || [ ${hour} -lt ${allowed.from} ]; do sleep 60; done; `;
+/** Returns the job's key `hours`, because a weekly or monthly job could otherwise be caught up at any time of day. */
+function hoursKeyOf(allowed: Hours | null): JsonObject {
+  if (allowed === null || allowed.until - allowed.from === 24) return {};
+  return { hours: [allowed.from, allowed.until].map((hour) => `${String(hour).padStart(2, '0')}:00`).join('-') };
 }
 
-/** Removes the result of `waitForAllowedHours` from a command. */
+/** Removes the loop with which jobs that release 0.12 has imported wait for their hours. */
 export const withoutWaitForHours = (command: string): string =>
   command.replace(/while \[ "\$\((?:TZ=\S+ )?date \+%H\)" -ge [^;]*; do sleep 60; done; /, '');

@@ -15,14 +15,14 @@ import { DEFAULT } from '../../state/notifications/job-recipients.ts';
 import { readRecipient } from '../../state/notifications/recipients.ts';
 import { findPasswordsInVariable, maskPasswords } from '../../state/secrets/masked-command.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
-import { anacronTimingOf, waitForAllowedHours } from './anacron-times.ts';
+import { anacronTimingOf } from './anacron-times.ts';
 import { type CronKind, type Limit, limitCommands, servicePath } from './cron-environment.ts';
 import { cronJobName, legal } from './cron-job-names.ts';
 import { serviceUmask } from './cron-umask.ts';
 import { carriageReturn, opensSession, splitAtPercent } from './crontab.ts';
 import { bytesOf, hasForeignBytes, readable, shellWord } from './foreign-bytes.ts';
 import { defaultOwner, type OwnerRule, ownerByRules } from './job-owners.ts';
-import { withLock } from './machine-lock.ts';
+import { withAnacronLock, withLock } from './machine-lock.ts';
 import { andListOf } from './simple-commands.ts';
 
 /** Home directories of the machine's accounts, by account name. */
@@ -181,7 +181,7 @@ function pipeNotes(command: string): readonly string[] {
 const isAnacron = (line: TrackedValue): boolean => line.at('anacron').isSet;
 const textsIn = (list: TrackedValue): readonly string[] => list.items().map((item) => item.text());
 
-/** Returns the job's keys `schedule`, `timezone` and `catchup`. */
+/** Returns the job's keys `schedule`, `timezone`, `hours` and `catchup`. */
 function timingOf(line: TrackedValue, { number }: LinePlace, origin: CrontabOrigin): JsonObject {
   const { cron, source } = origin;
   const fields = textsIn(line.at('schedule'));
@@ -337,7 +337,7 @@ function configOf(
   const delaySeconds = randomDelayMinutes(line, origin) * 60;
   // If the home directory is unknown here, the shell finds it, because `su` sets HOME on the node.
   const start = isAnacron(line)
-    ? `${anacronCondition(command, cron)}${waitForAllowedHours(line, cron.timezone)}`
+    ? anacronCondition(command, cron)
     : `${delaySeconds === 0 ? '' : `sleep ${delaySeconds}; `}${home === null ? 'cd; ' : ''}`;
   const written = command.trimEnd();
   const guarded = withGuardedConditions(written);
@@ -349,10 +349,11 @@ function configOf(
   const umask = session.umask === serviceUmask ? '' : `umask ${session.umask.toString(8).padStart(3, '0')}; `;
   const preparation = `${limitCommands(session.limits)}${umask}${exports.join('')}${start}`;
   const prepared = `${preparation}${hasForeignBytes(text) ? `eval ${shellWord(text)}` : text}`;
+  // BusyBox doesn't start a line again while it is still running on this machine. `concurrency: forbid` would apply to
+  // the whole cluster. So if the node lost its connection to the leader, it would stop the job.
+  const ofCron = cron.kind === 'busybox' && !isCsh ? withLock(prepared, user, id) : prepared;
   return {
-    // BusyBox doesn't start a line again while it is still running on this machine. `concurrency: forbid` would apply to
-    // the whole cluster. So if the node lost its connection to the leader, it would stop the job.
-    command: cron.kind === 'busybox' && !isCsh ? withLock(prepared, user, id) : prepared,
+    command: isAnacron(line) ? withAnacronLock(prepared) : ofCron,
     shell: shell === '/bin/sh' ? true : shell,
     su: user,
     cwd: folderOf(line, user, home, origin),

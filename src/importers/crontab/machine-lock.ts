@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
 const start = 'flock -n 9; [ $? -ne 1 ] || exit 0; ( ';
+const waitingStart = 'flock 9; ( ';
 const end = '\n) 9>&-; exit';
 
 /**
@@ -14,11 +15,16 @@ export function withLock(command: string, user: string, lineId: string): string 
   return `exec 9>>${folder}/carillon-${name}.lock; ${start}${command}${end}`;
 }
 
-/** Undoes `withLock`. Returns other commands unchanged. */
+/** Lets a command wait for all others from the anacrontab of its machine, because `anacron -s` runs one at a time. */
+export const withAnacronLock = (command: string): string =>
+  `exec 9>>/run/carillon-anacron.lock; ${waitingStart}${command}${end}`;
+
+/** Undoes `withLock` and `withAnacronLock`. Returns other commands unchanged. */
 export function withoutLock(command: string): string {
   const [opening = ''] = /^exec 9>>\S+; /.exec(command) ?? [];
   const rest = command.slice(opening.length);
-  return opening !== '' && rest.startsWith(start) && rest.endsWith(end)
-    ? rest.slice(start.length, -end.length)
+  const locking = [start, waitingStart].find((one) => rest.startsWith(one));
+  return opening !== '' && locking !== undefined && rest.endsWith(end)
+    ? rest.slice(locking.length, -end.length)
     : command;
 }
