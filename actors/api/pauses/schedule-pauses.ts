@@ -22,6 +22,7 @@ import { propose, route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
 import { holdPlanned, pauseJson, pauseReason, pauseSchema, resumeRule } from './pause-json.ts';
 import { countHeldDeliveries, countPlannedRuns, findOverlappingPauses } from './paused-jobs.ts';
+import { findLastSpreadStart, type OwedJob } from './spread-after-pause.ts';
 
 const pauseInvalid = describeError('pause_invalid', 400, 'The pause is invalid: see the message.');
 
@@ -63,9 +64,31 @@ const listPausedJobs = route('GET /v1/schedule-pauses/:pause/jobs', {
     const pause =
       services.state.list('schedulePauses').find(({ id }) => id === path.pause) ?? refuse('pause_not_found');
     return ({ answer }) =>
-      runInSlices(readOwedJobs(services, pause), services.after, (names) => {
-        const theirs = names.filter((name) => mayAccessJob(caller, name));
+      runInSlices(readOwedJobs(services, pause), services.after, (owed) => {
+        const theirs = owed.map(({ name }) => name).filter((name) => mayAccessJob(caller, name));
         answer(theirs.slice(0, forecastLimits.listedDueJobs), { total: theirs.length });
+      });
+  },
+});
+
+const getSpread = route('GET /v1/schedule-pauses/:pause/spread', {
+  id: 'getPauseSpread',
+  summary: 'Show when the last instance with `H` starts if a pause ends now.',
+  access: 'viewer of their jobs',
+  answers: {
+    200: [
+      'The time, in the time zone of the cluster.',
+      objectOf({ last_start_at: optional({ ...time, description: 'Omitted if no instances are spread.' }) }),
+    ],
+  },
+  errors: ['pause_not_found'],
+  handle({ path, caller }, services: Pick<Services, 'state' | 'nowMs' | 'after' | 'rules'>) {
+    const pause =
+      services.state.list('schedulePauses').find(({ id }) => id === path.pause) ?? refuse('pause_not_found');
+    return ({ answer }) =>
+      runInSlices(readOwedJobs(services, pause), services.after, (owed) => {
+        const theirs = owed.filter(({ name }) => mayAccessJob(caller, name));
+        answer({ last_start_at: findLastSpreadStart(services, theirs) });
       });
   },
 });
@@ -77,19 +100,19 @@ const JOBS_PER_SLICE = 200;
 function* readOwedJobs(
   { state, nowMs }: Pick<Services, 'state' | 'nowMs'>,
   pause: SchedulePause,
-): TimeSliced<readonly string[]> {
+): TimeSliced<readonly OwedJob[]> {
   const others = state.list('schedulePauses').filter(({ id, isEnded }) => id !== pause.id && !isEnded);
-  const names: string[] = [];
+  const owed: OwedJob[] = [];
   for (let after = ''; ; ) {
     const paused = state.pausedJobs(pause.id, after, JOBS_PER_SLICE);
-    for (const { job: name, isOwed } of paused) {
+    for (const { job: name, isOwed, dueMs } of paused) {
       const job = isOwed ? state.job(name) : undefined;
       const isFree = job !== undefined && !job.disabled;
       if (isFree && !others.some(({ untilMs, selector }) => untilMs > nowMs() && selectsJob(selector, job)))
-        names.push(name);
+        owed.push({ name, dueMs });
     }
     after = paused.at(-1)?.job ?? '';
-    if (paused.length < JOBS_PER_SLICE) return names;
+    if (paused.length < JOBS_PER_SLICE) return owed;
     yield;
   }
 }
@@ -290,6 +313,7 @@ export const schedulePauseRoutes = [
   skipRunAfterPause,
   listSchedulePauses,
   listPausedJobs,
+  getSpread,
   pauseSchedules,
   resumeSchedules,
 ];

@@ -210,7 +210,16 @@ async function describeStartingJobs(id: string, client: ApiClient): Promise<stri
   const answer = await client.send({ method: 'GET', path, about: `the pause ${visible(id)}` });
   if (answer.status !== 200 || answer.total === 0) return '';
   const names = someNames(JSON.parse(answer.text), answer.total);
-  return `Jobs that were due during the pause now run once: ${visible(names)}\n${EARLIER_RUNS}\n`;
+  return `Jobs that were due during the pause now run once: ${visible(names)}\n${await describeSpread(id, client)}${EARLIER_RUNS}\n`;
+}
+
+async function describeSpread(id: string, client: ApiClient): Promise<string> {
+  const path = `v1/schedule-pauses/${encodeURIComponent(id)}/spread` as const;
+  const answer = await client.send({ method: 'GET', path, about: `the pause ${visible(id)}` });
+  const lastAt = answer.status === 200 ? objectIn(answer).last_start_at : undefined;
+  return lastAt === undefined
+    ? ''
+    : `Nodes with H in their schedule keep their order. The last one starts at ${lastAt}\n`;
 }
 
 /** Undoes `jobs skip`, and continues a schedule that is paused because of failed runs. Returns false if neither applies. */

@@ -381,11 +381,11 @@ export class StateReader extends StoredTables {
     pause: string,
     after: string,
     limit: number,
-  ): readonly (Pick<PausedJob, 'isOwed'> & { readonly job: JobName })[] {
-    const found: { readonly job: JobName; readonly isOwed: boolean }[] = [];
+  ): readonly (Pick<PausedJob, 'isOwed' | 'dueMs'> & { readonly job: JobName })[] {
+    const found: { readonly job: JobName; readonly isOwed: boolean; readonly dueMs: PausedJob['dueMs'] }[] = [];
     const prefix = `${pause}\0`;
-    const visit = (key: string, { isOwed }: PausedJob): boolean =>
-      found.push({ job: jobName(key.slice(prefix.length)), isOwed }) < limit;
+    const visit = (key: string, { isOwed, dueMs }: PausedJob): boolean =>
+      found.push({ job: jobName(key.slice(prefix.length)), isOwed, dueMs }) < limit;
     // No job name contains NUL, so this key is directly behind that of `after`.
     this.scan('pausedJobs', prefix, visit, after === '' ? null : `${prefix}${after}\0`);
     return found;

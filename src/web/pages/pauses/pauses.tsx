@@ -70,6 +70,8 @@ interface Plan {
   /** The names of the first jobs. */
   readonly jobs: readonly string[];
   readonly total: number;
+  /** When the last instance with `H` starts. */
+  readonly lastStartAt: string | undefined;
 }
 
 interface EntryProps {
@@ -94,8 +96,9 @@ function Entry({ pause, holdsResumedJobs, onResumed }: EntryProps) {
   };
   const ask = async (): Promise<void> => {
     const { body: jobs, total } = await request('GET /v1/schedule-pauses/{pause}/jobs', { path: { pause: id } });
-    if (jobs.length === 0) await resume();
-    else setPlan({ jobs, total });
+    if (jobs.length === 0) return await resume();
+    const { body } = await request('GET /v1/schedule-pauses/{pause}/spread', { path: { pause: id } });
+    setPlan({ jobs, total, lastStartAt: body.last_start_at });
   };
   return (
     <li>
@@ -138,6 +141,11 @@ function Entry({ pause, holdsResumedJobs, onResumed }: EntryProps) {
         >
           <p>These jobs were due during the pause. Each of them now runs once:</p>
           <JobNames names={plan.jobs} total={plan.total} />
+          {plan.lastStartAt !== undefined && (
+            <p>
+              Nodes with H in their schedule keep their order. The last one starts at {timeOfDay(plan.lastStartAt)}.
+            </p>
+          )}
           <p className="quiet">
             The Activity page shows their progress, and can cancel those that have not started yet.
           </p>
