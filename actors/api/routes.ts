@@ -61,6 +61,7 @@ import { dayRoutes } from './runs/days.ts';
 import { executionRoutes } from './runs/executions.ts';
 import { launchRoutes } from './runs/launches.ts';
 import { nightRoutes } from './runs/nights/routes.ts';
+import { obstacleRoutes } from './runs/obstacles.ts';
 import { plannedRunListRoutes } from './runs/planned-run-lists.ts';
 import { plannedRunRoutes } from './runs/planned-runs.ts';
 import { runReportRoutes } from './runs/report/routes.ts';
@@ -125,6 +126,7 @@ export const routes: readonly Route[] = [
   ...jobRoutes,
   ...submissionPauseRoutes,
   ...runRoutes,
+  ...obstacleRoutes,
   ...failedNodeRoutes,
   ...jobChangeRoutes,
   ...deletedJobRoutes,

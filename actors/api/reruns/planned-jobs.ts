@@ -3,12 +3,14 @@ import type { JobName } from '../../../src/common/units.ts';
 import type { CausedRun } from '../../../src/state/reruns/caused-runs.ts';
 import { followersOfNewRuns } from '../../../src/state/reruns/followers.ts';
 import type { RerunPlan } from '../../../src/state/reruns/plan.ts';
+import { openingTimeOf } from '../schedules/opening-time.ts';
 import type { Services } from '../server/services.ts';
 
 interface PlannedJob {
   readonly job: string;
   readonly owner: string;
   readonly follows: boolean;
+  readonly opens_at: string | undefined;
 }
 
 /** Reading this many jobs takes a few milliseconds. */
@@ -16,7 +18,7 @@ const JOBS_PER_SLICE = 100;
 
 /** Lists the jobs of a plan, the `fresh` ones that get a new run, and all jobs that they trigger. */
 export function* plannedJobs(
-  { state, jobOwner }: Pick<Services, 'state' | 'jobOwner'>,
+  { state, jobOwner, rules, nowMs }: Pick<Services, 'state' | 'jobOwner' | 'rules' | 'nowMs'>,
   { steps, leftOut, triggered }: RerunPlan,
   { fresh, caused }: { readonly fresh: readonly JobName[]; readonly caused: readonly CausedRun[] },
   isVisible: (job: string) => boolean,
@@ -27,10 +29,13 @@ export function* plannedJobs(
     ...followersOfNewRuns(state, fresh),
   ]);
   const names = new Set([...steps.map((one) => one.job), ...fresh, ...leftOut.map((one) => one.job), ...followers]);
+  const repeated = new Set(steps.map((one) => one.job));
   const jobs: PlannedJob[] = [];
   for (const [at, job] of [...names].filter(isVisible).entries()) {
     const owner = jobOwner(job);
-    if (owner !== undefined) jobs.push({ job, owner, follows: followers.has(job) });
+    const record = repeated.has(job) ? state.job(job) : undefined;
+    const opensAt = record && openingTimeOf(rules, record, nowMs());
+    if (owner !== undefined) jobs.push({ job, owner, follows: followers.has(job), opens_at: opensAt });
     if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
   }
   return jobs;

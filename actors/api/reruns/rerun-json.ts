@@ -144,7 +144,14 @@ export const planSchema = objectOf({
   }),
   left_out: leftOutRuns,
   jobs: {
-    ...listOf(objectOf({ job: text, owner: text, follows: flag })),
+    ...listOf(
+      objectOf({
+        job: text,
+        owner: text,
+        follows: flag,
+        opens_at: optional({ ...time, description: 'If its steps would wait for its `hours`: when these open.' }),
+      }),
+    ),
     description: 'The jobs in this plan, with their owners. `follows`: the job starts when other ones have succeeded.',
   },
 });

@@ -7,11 +7,12 @@ import type { ApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
 import { addParam, shownParams } from '../runs/params.ts';
+import type { Permission } from '../runs/run-permission.ts';
 import { checkRunOptions, inputOf, startRun } from '../runs/start-run.ts';
 
 /* `rerun --again` and `rerun --failed-nodes`. They show a plan, and then start the job in the same way as `run`. */
 
-export interface RepeatOptions extends ApiOptions {
+export interface RepeatOptions extends ApiOptions, Permission {
   readonly again?: string;
   readonly failedNodes?: true;
   readonly param?: ReadonlyMap<string, string>;
@@ -34,22 +35,27 @@ export function addRepeatOptions(rerun: Command): void {
     )
     .option('--again <id>', 'Start a new run of the job with the parameters of this earlier run or attempt')
     .option('--param <name=value>', 'With --again: change this parameter; can be repeated', addParam)
+    .option('--queue', 'With --again: wait like `run --queue`')
+    .option('--anyway', 'Start the runs even outside the hours of their jobs')
     .option('-f, --follow', 'With --again or --failed-nodes: show the output until the job ends');
 }
 
-export const repeatsOneRun = ({ again, failedNodes, param, follow }: RepeatOptions): boolean =>
-  (again ?? failedNodes ?? param ?? follow) !== undefined;
+export const repeatsOneRun = ({ again, failedNodes, param, follow, queue }: RepeatOptions): boolean =>
+  (again ?? failedNodes ?? param ?? follow ?? queue) !== undefined;
 
 /** All other options of `rerun` are refused, because ignoring a selection would repeat more than the user wants. */
 const supportedOptions: ReadonlySet<string> = new Set(
   [
     ['--again', '--failed-nodes', '--param', '--job', '--run', '--wait', '--follow'],
+    ['--queue', '--anyway'],
     ['--json', '--yes', '--api', '--cluster', '--ca-file'],
   ].flat(),
 );
 
 function checkUsage(command: Command, jobs: readonly string[], options: RepeatOptions): void {
   if (options.again === undefined && options.param !== undefined) throw new CliError('rerun: --param requires --again');
+  if (options.again === undefined && options.queue)
+    throw new CliError('rerun: --queue requires --again. Other reruns wait for the hours without it');
   if ((options.again ?? options.failedNodes) === undefined)
     throw new CliError('rerun: --follow requires --again or --failed-nodes. To wait for other reruns, use --wait');
   if (options.again !== undefined && options.failedNodes)

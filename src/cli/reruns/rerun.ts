@@ -12,6 +12,7 @@ import { singleRows } from '../show/groups.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { remainingText } from '../show/words.ts';
 import { onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
+import { describeClosedJobs } from './closed-jobs.ts';
 import { dateHelp } from './done.ts';
 import { awaitRerun, type Rerun, readRerun, rerunPath } from './progress.ts';
 import { addRepeatOptions, type RepeatOptions, repeatRun, repeatsOneRun } from './repeat-run.ts';
@@ -158,6 +159,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   const steps = objectsOf(plan, 'steps');
   if (json && (run === undefined || steps.length === 0)) host.output.out(`${answer.text}\n`);
   else if (!json) showPlan(plan, host);
+  host.output.error(describeClosedJobs(plan, options));
   const id = textOf(plan, 'id');
   const unplanned = options.job?.filter((name) => steps.every(({ job }) => job !== name)) ?? [];
   await warnOfUnknownJobs(client, unplanned, host);
@@ -173,7 +175,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
     // The request contains the exact times from the plan. A relative time such as `01:00` could meanwhile refer to
     // another day.
     const times = from === undefined ? {} : { from: textOf(plan, 'from'), to: textOf(plan, 'to') };
-    const body = JSON.stringify({ ...wish, ...times, plan: id });
+    const body = JSON.stringify({ ...wish, ...times, plan: id, anyway: options.anyway });
     const started = await client.ask({
       method: 'POST',
       path: `v1/reruns?steps=${json && !wait ? 'all' : 'none'}&fold=${isFolded}`,

@@ -17,6 +17,7 @@ interface Options {
   readonly json?: true;
   readonly wait?: true;
   readonly follow?: true;
+  readonly queue?: true;
 }
 
 const pollMs = 1_000;
@@ -26,17 +27,17 @@ export async function showNodeRuns(
   client: ApiClient,
   name: string,
   id: string,
-  { json, wait, follow }: Options,
+  { json, wait, follow, queue }: Options,
   host: CliHost,
 ): Promise<void> {
   const advice = `To see each result: carillon rerun ${visible(id)}`;
   if (!wait && !follow) {
     if (json) return;
     const { steps } = await readRerun(client, id);
-    host.output.error(`${visible(name)}: ${describeSteps(steps)}. ${advice}\n`);
+    host.output.error(`${visible(name)}: ${describeSteps(steps, queue ? queuedWords : stepWords)}. ${advice}\n`);
     return;
   }
-  const ended = follow ? await followSteps(client, id, host) : await awaitSteps(client, id, host);
+  const ended = follow ? await followSteps(client, id, queue === true, host) : await awaitSteps(client, id, host);
   if (ended === null) throw new CliError(`${visible(name)} may still be running. ${advice}`, exitCodes.interrupted);
   if (ended.succeeded < ended.total)
     throw new CliError(`${visible(name)}: ${describeSteps(ended.steps)}. ${advice}`, exitCodes.jobFailed);
@@ -59,13 +60,20 @@ const awaitSteps = (client: ApiClient, id: string, host: CliHost): Promise<Rerun
     return null;
   });
 
-/** Like `awaitSteps`, and prints the outputs of the nodes one after the other. */
-const followSteps = (client: ApiClient, id: string, host: CliHost): Promise<Rerun | null> =>
+/**
+ * Like `awaitSteps`, and prints the outputs of the nodes one after the other. A queued run may wait for days, and must not
+ * hold back the outputs of the other nodes. So it is only printed when it has ended, or is the last one.
+ */
+const followSteps = (client: ApiClient, id: string, isQueued: boolean, host: CliHost): Promise<Rerun | null> =>
   untilInterrupted(host, async (signal) => {
     const followed = new Set<string>();
     while (!signal.aborted) {
       const rerun = await readRerun(client, id);
-      const launches = rerun.steps.flatMap(({ launch }) => (launch === null || followed.has(launch) ? [] : launch));
+      const isNext = ({ state }: Step): boolean =>
+        !isQueued || state !== 'running' || followed.size === rerun.total - 1;
+      const launches = rerun.steps
+        .filter(isNext)
+        .flatMap(({ launch }) => (launch === null || followed.has(launch) ? [] : launch));
       for (const launch of launches) {
         followed.add(launch);
         await printRun(client, runId(stamp(BigInt(launch))), host, { signal, namesNodes: rerun.total > 1 });
@@ -85,9 +93,12 @@ const stepWords = {
   succeeded: 'succeeded',
 } as const satisfies Record<Step['state'], string>;
 
+/** The step of a queued run counts as running while the run waits. */
+const queuedWords = { ...stepWords, running: 'queued' };
+
 /** Returns a text such as `failed on db-1; succeeded on db-[2–9]`. */
-function describeSteps(steps: readonly Step[]): string {
-  const parts = Object.entries(stepWords).flatMap(([state, word]) => {
+function describeSteps(steps: readonly Step[], words: Record<Step['state'], string> = stepWords): string {
+  const parts = Object.entries(words).flatMap(([state, word]) => {
     const own = steps.filter((step) => step.state === state);
     if (own.length === 0) return [];
     const nodes = own.flatMap(({ job, node }) => (isInstanceName(job) ? nodeOfInstance(jobName(job)) : (node ?? [])));

@@ -7,25 +7,20 @@ import {
   describeUndoneDueRun,
 } from '../../state/runs/explanations/manual-runs.ts';
 import type { Answer } from '../client/answer-types.ts';
-import { type ApiClient, listOf, objectIn, objectsIn } from '../client/api-client.ts';
+import { type ApiClient, listOf, objectIn } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { wordOf } from '../crontabs/switch-steps.ts';
-import { answersYes } from '../program/shared.ts';
-import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import type { CliHost } from '../program/types.ts';
 import { jobPath } from './execution-requests.ts';
+import { choosePermission, type Permission, type PermissionOptions } from './run-permission.ts';
 
 /* What people should know before they run a job by hand. */
 
 export type JobWithHealth = Answer<'GET /v1/jobs/{job}'>;
 
-export interface WarningOptions {
+export interface WarningOptions extends PermissionOptions {
   readonly command?: string;
   readonly env?: string;
-  readonly at?: string;
-  readonly failedNodes?: true;
-  /** Undefined for all nodes of the job. */
-  readonly nodes?: readonly string[] | undefined;
-  readonly yes?: true;
 }
 
 /** Undefined if the job can't be read. The request that starts it then reports why. */
@@ -49,7 +44,7 @@ export async function confirmRun(
   job: JobWithHealth,
   options: WarningOptions,
   host: CliHost,
-): Promise<void> {
+): Promise<Permission> {
   const isTrial = (options.command ?? options.env) !== undefined;
   const warn = (text: string): void => host.output.error(`Warning: ${visible(text)}\n`);
   if (job.runs_after_pause === true) warn(describeRunAfterPause(job.name));
@@ -57,11 +52,9 @@ export async function confirmRun(
   if (!isTrial) warnOfPausedSteps(job, host);
   const settlesDueRun = options.failedNodes === true || job.latest_only === true;
   const undone = settlesDueRun ? undefined : await undoneWarning(client, job);
-  const active = options.at === undefined ? await activeWarning(client, job, options) : undefined;
-  for (const text of [undone ?? [], active ?? []].flat()) warn(text);
-  const isDoubtful = active !== undefined || (undone !== undefined && job.undone_for !== undefined && !isTrial);
-  if (!isDoubtful || options.yes === true || host.terminal.ask === null) return;
-  if (!(await answersYes('Run it anyway?', host))) throw new CliError('the job was not run', exitCodes.refused);
+  if (undone !== undefined) warn(undone);
+  const isDoubtful = undone !== undefined && job.undone_for !== undefined && !isTrial;
+  return await choosePermission(client, job, { ...options, isDoubtful }, host);
 }
 
 function parentWarnings(job: JobWithHealth, isTrial: boolean): readonly string[] {
@@ -87,28 +80,4 @@ async function undoneWarning(client: ApiClient, job: JobWithHealth): Promise<str
   const selection = `--job ${name} --only ${dueTime}`;
   const advice = `Only 'carillon rerun ${selection}' repeats it. If this additional run does its work, remove it from the list: carillon jobs dismiss ${selection}`;
   return `${describeUndoneDueRun(dueTime)}. ${advice}`;
-}
-
-/** Number of running attempts among which those on the chosen nodes are searched. */
-const searchedAttempts = 1_000;
-
-/** As in Dkron, `concurrency` doesn't apply to manual runs. With `per_node`, only runs on the same node overlap. */
-async function activeWarning(
-  client: ApiClient,
-  { name, concurrency, per_node: isPerNode }: JobWithHealth,
-  { nodes, failedNodes }: WarningOptions,
-): Promise<string | undefined> {
-  if (concurrency === 'allow' || concurrency === '') return undefined;
-  // The steps of a rerun wait for other runs.
-  if (isPerNode && failedNodes) return undefined;
-  const chosen = isPerNode ? nodes : undefined;
-  const path =
-    `v1/executions?state=running&_end=${chosen === undefined ? 1 : searchedAttempts}&job=${encodeURIComponent(name)}` as const;
-  const answer = await client.send({ method: 'GET', path, about: `job ${visible(name)}` });
-  const running = answer.status === 200 ? objectsIn(answer) : [];
-  const active = running.find((attempt) => chosen?.includes(textOf(attempt, 'node_name')) ?? true);
-  if (active === undefined) return undefined;
-  const since = (await timeFormatFor(client, name))(textOf(active, 'started_at'));
-  const run = `run ${textOf(active, 'run')} has been active on ${textOf(active, 'node_name')} since ${since}`;
-  return `${run}. A manual run starts beside it, despite concurrency: ${concurrency}`;
 }

@@ -26,9 +26,11 @@ import {
 import { showNodeRuns } from './node-runs.ts';
 import { addParam, paramTexts } from './params.ts';
 import { planRun } from './planned-runs.ts';
+import { awaitQueuedRun } from './queued-run.ts';
+import { anywayHelp, checkPermission, type Permission, permissionOf, queueHelp } from './run-permission.ts';
 import { confirmRun, type JobWithHealth, readHealth } from './run-warnings.ts';
 
-interface RunOptions extends ApiOptions, NodeTagOptions {
+interface RunOptions extends ApiOptions, NodeTagOptions, Permission {
   readonly wait?: true;
   readonly follow?: true;
   readonly detach?: true;
@@ -63,7 +65,9 @@ export function addRunCommand(parent: Command, host: CliHost): void {
     // The help teaches these two as options of `rerun`.
     .addOption(new Option('--again <attempt>').hideHelp())
     .addOption(new Option('--failed-nodes').hideHelp())
-    .option('--yes', "Don't ask if the job is running, or if it is a step of a chain with a night that is not done")
+    .option('--queue', queueHelp)
+    .option('--anyway', anywayHelp)
+    .option('--yes', "Don't ask, for example if the job is running, or has a night that is not done")
     .option('--wait', 'Wait until the job ends, including retries. The exit code is 5 if it fails');
   if (follows) run.option('-d, --detach', 'Only start the job').option('-f, --follow', 'Show the output (default)');
   else run.option('-f, --follow', 'Show the output until the job ends. The exit code is 5 if it fails');
@@ -115,6 +119,7 @@ export function checkRunOptions(options: RunOptions): void {
   const [waits] = [follow && '--follow', wait && '--wait'].filter((flag) => typeof flag === 'string');
   const [never] = [at !== undefined && '--at', detach && '--detach'].filter((flag) => typeof flag === 'string');
   if (waits !== undefined && never !== undefined) throw new CliError(`${waits} can't be combined with ${never}`);
+  checkPermission(options);
   if (failedNodes && at !== undefined) throw new CliError("--failed-nodes can't be combined with --at");
   if (follow && json) throw new CliError("--follow can't be combined with --json: use --wait --json");
 }
@@ -138,15 +143,20 @@ export async function startRun(
   const job = await readHealth(client, name);
   const group = options.node?.length === 1 ? undefined : options.node;
   const nodes = options.nodeTag === undefined ? group : await chosenNodes(client, job, options.nodeTag);
-  if (job !== undefined) await confirmRun(client, job, { ...options, nodes: nodes ?? options.node }, host);
+  const permission =
+    job === undefined
+      ? permissionOf(options)
+      : await confirmRun(client, job, { ...options, nodes: nodes ?? options.node }, host);
   if (at !== undefined) {
     await planRun(client, name, { ...input, at }, options, host);
     return;
   }
+  const body = Object.keys(permission).length === 0 ? input : { ...input, ...permission };
+  const chosen = { ...options, ...permission };
   if (job?.per_node === true)
-    await runInstances(client, name, nodes ? { ...input, node: undefined, nodes } : input, options, host);
-  else if (nodes !== undefined) await runOnEach(client, name, nodes, input, options, host);
-  else await runOnce(client, name, input, options, host);
+    await runInstances(client, name, nodes ? { ...body, node: undefined, nodes } : body, chosen, host);
+  else if (nodes !== undefined) await runOnEach(client, name, nodes, body, chosen, host);
+  else await runOnce(client, name, body, chosen, host);
 }
 
 /** Returns the nodes that are online, and have both these tags and those of the job. */
@@ -189,17 +199,19 @@ async function runOnEach(
   name: string,
   nodes: readonly string[],
   input: JsonObject | null,
-  { wait, follow, json }: RunOptions,
+  { wait, follow, json, queue }: RunOptions,
   host: CliHost,
 ): Promise<void> {
   const waits = wait === true || follow === true;
   const runOn = async (node: string) => {
     const about = `job ${visible(name)} on ${visible(node)}`;
     const request = { method: 'POST', about, body: JSON.stringify({ ...input, node }), timeoutMs: 0 } as const;
-    const answer = await client.send({ ...request, path: jobPath(name, waits ? '/run?wait' : '/run') });
+    const answer = await client.send({ ...request, path: jobPath(name, waits && !queue ? '/run?wait' : '/run') });
     if (answer.status >= 300) return { node, state: 'not started', reason: refusalOf(answer, about).message };
     printWarnings(answer, host);
-    return { node, state: waits ? ((await readRunResult(client, name, answer, host)) ?? 'not started') : 'started' };
+    if (!waits) return { node, state: queue ? 'queued' : 'started' };
+    if (queue) await awaitQueuedRun(client, answer.launch, host);
+    return { node, state: (await readRunResult(client, name, answer, host)) ?? 'not started' };
   };
   const results = await Promise.all(nodes.map(runOn));
   if (json) host.output.out(`${JSON.stringify(results)}\n`);
@@ -208,7 +220,7 @@ async function runOnEach(
     const reason = group[0]?.reason === undefined ? '' : ` (${group[0].reason})`;
     host.output.out(`${state}: ${visible(describeNames(group.map(({ node }) => node)))}${reason}\n`);
   }
-  if (results.some(({ state }) => state !== 'succeeded' && state !== 'started'))
+  if (results.some(({ state }) => !['succeeded', 'started', 'queued'].includes(state)))
     throw new CliError(`${visible(name)} has not succeeded on all of these nodes`, exitCodes.jobFailed);
 }
 
@@ -219,21 +231,23 @@ async function runOnce(
   options: RunOptions,
   host: CliHost,
 ): Promise<void> {
-  const { json, wait, follow, failedNodes } = options;
+  const { json, wait, follow, failedNodes, queue } = options;
   const shown = visible(name);
   const route = failedNodes ? '/run-failed' : '/run';
   if (wait && !follow && host.terminal.isErrorTty) {
     host.output.error(`Waiting for ${shown} to end; Ctrl-C exits without stopping the job\n`);
   }
+  const waitsInRequest = wait && !follow && !queue;
   const answer = await client.ask({
     method: 'POST',
-    path: jobPath(name, wait && !follow ? `${route}?wait` : route),
+    path: jobPath(name, waitsInRequest ? `${route}?wait` : route),
     about: `job ${shown}`,
     ...(input === null ? {} : { body: JSON.stringify(input) }),
-    ...(wait && !follow ? { timeoutMs: 0 } : {}),
+    ...(waitsInRequest ? { timeoutMs: 0 } : {}),
   });
-  if (json) host.output.out(`${answer.text}\n`);
   printWarnings(answer, host);
+  const text = queue && wait && !follow ? await readJobAfterRun(client, name, answer, host) : answer.text;
+  if (json) host.output.out(`${text}\n`);
   if (answer.rerun !== '') {
     await showNodeRuns(client, name, answer.rerun, options, host);
     return;
@@ -243,7 +257,8 @@ async function runOnce(
     return;
   }
   if (!wait) {
-    if (!json) host.output.out(`${await describeStart(client, name, answer.launch, host)}\n`);
+    if (!json)
+      host.output.out(`${queue ? describeQueued(shown) : await describeStart(client, name, answer.launch, host)}\n`);
     return;
   }
   const outcome = await readRunResult(client, name, answer, host);
@@ -258,6 +273,15 @@ async function runOnce(
 }
 
 type Started = ApiAnswer<Answer<'POST /v1/jobs/{job}/run'>>;
+
+const describeQueued = (name: string): string => `Queued ${name}. To see its progress: carillon status ${name}`;
+
+/** Waits for a queued run, and returns the same text as a request with `?wait`. */
+async function readJobAfterRun(client: ApiClient, name: string, answer: Started, host: CliHost): Promise<string> {
+  await awaitQueuedRun(client, answer.launch, host);
+  const job = await client.send({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` });
+  return job.status === 200 ? job.text : answer.text;
+}
 
 /** Prints the output of the started run until it ends. Throws an error if the run doesn't succeed. */
 async function showRun(client: ApiClient, name: string, answer: Started, host: CliHost): Promise<void> {

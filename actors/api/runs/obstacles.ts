@@ -1,0 +1,83 @@
+import type { NodeName } from '../../../src/common/units.ts';
+import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
+import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
+import { liveTags, noNodeReason, type TaggedNode } from '../../../src/state/nodes/live-tags.ts';
+import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
+import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
+import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { runId } from '../../../src/state/runs/runs.ts';
+import { formatInZone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { openingTimeOf } from '../schedules/opening-time.ts';
+import { route } from '../server/route.ts';
+import { findJobOrInstance, type Services } from '../server/services.ts';
+
+/* Lets the command line and the web interface offer `queue` before they start a manual run. */
+
+type Sources = Pick<Services, 'state' | 'cluster' | 'rules' | 'nowMs'>;
+
+const getObstacles = route('GET /v1/jobs/:job/obstacles', {
+  id: 'getRunObstacles',
+  summary: 'Show what a manual run with `queue` would wait for.',
+  access: 'viewer of the job',
+  answers: {
+    200: [
+      'The obstacles at this moment.',
+      objectOf({
+        opens_at: optional({ ...time, description: "Only outside the job's `hours`: when they open." }),
+        overlaps: {
+          ...listOf(objectOf({ run: text, node: text, started_at: time })),
+          description: 'The running attempts, unless `concurrency` allows overlaps.',
+        },
+        away_nodes: { ...listOf(text), description: 'The nodes of the job that are offline or cordoned.' },
+        all_nodes_away: { ...flag, description: 'Whether no other node can run the job, so that a run is refused.' },
+        can_queue: { ...flag, description: 'False until all servers are upgraded.' },
+      }),
+    ],
+  },
+  errors: ['job_not_found'],
+  handle({ path }, services: Sources) {
+    const job = findJobOrInstance(services, path.job);
+    const { away, hasOthers } = findAwayNodes(services, job);
+    return {
+      opens_at: openingTimeOf(services.rules, job, services.nowMs()),
+      overlaps: findOverlaps(services, job),
+      away_nodes: away,
+      all_nodes_away: away.length > 0 && !hasOthers,
+      can_queue: hasCurrentRules(services.state) && !job.disabled,
+    };
+  },
+});
+
+function findOverlaps({ state, rules }: Sources, job: JobRecord) {
+  if (!isExclusive(job)) return [];
+  const zone = zoneOfJob(rules, job);
+  return withInstances(state, job.name)
+    .filter((name) => (state.get('progress', name)?.openRuns ?? 0) > 0)
+    .flatMap((name) => state.openExecutions(name))
+    .map(({ runStamp, node, startedAtNs }) => ({
+      run: runId(runStamp),
+      node,
+      started_at: formatInZone(zone, Number(startedAtNs / 1_000_000_000n) * 1_000),
+    }));
+}
+
+const isAvailable = ({ status, cordon }: TaggedNode): boolean => status === 'alive' && cordon === undefined;
+
+function findAwayNodes({ state, cluster }: Sources, job: JobRecord): { away: readonly NodeName[]; hasOthers: boolean } {
+  const members = cluster.regionMembers();
+  if (job.perNode === true) {
+    const available = new Set(members.filter(isAvailable).map(({ name }) => name));
+    const nodes = rowsOf(state, job.name).map(({ node }) => node);
+    const away = nodes.filter((node) => !available.has(node));
+    return { away, hasOthers: away.length < nodes.length };
+  }
+  if (followsParentNodes(job)) return { away: [], hasOthers: true };
+  const matches = ({ name, tags }: TaggedNode): boolean =>
+    noNodeReason(job, liveTags([{ name, tags, status: 'alive' }])) === null;
+  const away = members.filter((member) => !isAvailable(member) && matches(member)).map(({ name }) => name);
+  return { away, hasOthers: noNodeReason(job, liveTags(members)) === null };
+}
+
+export const obstacleRoutes = [getObstacles];
