@@ -1,11 +1,7 @@
-import type { RunInput } from '../../../dist/api-types.d.ts';
 import { request } from './client.ts';
 
 /** Actions on a single job. */
 export const jobActions = {
-  run: async (job: string, input?: RunInput): Promise<void> => {
-    await request('POST /v1/jobs/{job}/run', { path: { job }, ...(input && { body: input }) });
-  },
   /** Runs the job again on the nodes where its latest run has not succeeded. */
   runFailed: async (job: string): Promise<void> => {
     await request('POST /v1/jobs/{job}/run-failed', { path: { job } });

@@ -16,16 +16,19 @@ interface Props {
   readonly zone: string;
   /** Times that match the schedule but are skipped. */
   readonly leftOut?: readonly LeftOutTime[];
+  /** Due times whose runs wait for the hours of the job. */
+  readonly waiting?: readonly WaitingTime[] | undefined;
 }
 
 /**
  * Shows due times in the job's time zone and, if it differs, also in that of the browser. If the clocks change between
  * two due times, the change is shown as well.
  */
-export function DueTimes({ times, zone, leftOut = [] }: Props) {
+export function DueTimes({ times, zone, leftOut = [], waiting = [] }: Props) {
   const nowMs = useNow(1_000);
   const timeZone = useShownZone(zone);
   const reasons = new Map(leftOut.map((time) => [Date.parse(time.time), time]));
+  const starts = new Map(waiting.map(({ time, starts_at: start }) => [Date.parse(time), Date.parse(start)]));
   const instants = [...times.map((time) => Date.parse(time)), ...reasons.keys()].sort((a, b) => a - b);
   const isOwn = instants.every((at) => sameClock(at, timeZone));
   return (
@@ -33,6 +36,8 @@ export function DueTimes({ times, zone, leftOut = [] }: Props) {
       {instants.map((at, index) => {
         const change = clockChange(index === 0 ? nowMs : (instants[index - 1] ?? at), at, timeZone);
         const skipped = reasons.get(at);
+        const startMs = starts.get(at);
+        const ownTime = isOwn ? '' : `${ownClock(at, timeZone)} your time`;
         return (
           <Fragment key={at}>
             {change !== null && <Shift change={change} timeZone={timeZone} />}
@@ -41,8 +46,10 @@ export function DueTimes({ times, zone, leftOut = [] }: Props) {
               {skipped === undefined ? (
                 <>
                   <span>{clock(at, timeZone)}</span>
-                  <span className="quiet one-line">{isOwn ? '' : `${ownClock(at, timeZone)} your time`}</span>
-                  <span className="quiet">{fromNow(Math.max(0, at - nowMs))}</span>
+                  <span className="quiet one-line">
+                    {startMs === undefined ? ownTime : `waits until ${laterClock(startMs, at, timeZone)}`}
+                  </span>
+                  <span className="quiet">{fromNow(Math.max(0, (startMs ?? at) - nowMs))}</span>
                 </>
               ) : (
                 <>
@@ -50,7 +57,10 @@ export function DueTimes({ times, zone, leftOut = [] }: Props) {
                   <span className="state skipped">
                     <Icon name="skipped" />
                     <span className="one-line">
-                      Skipped: <Reason of={skipped} />
+                      {skipped.until === undefined
+                        ? 'Skipped'
+                        : `To ${laterClock(Date.parse(skipped.until), at, timeZone)}`}
+                      : <Reason of={skipped} />
                     </span>
                   </span>
                 </>
@@ -63,12 +73,14 @@ export function DueTimes({ times, zone, leftOut = [] }: Props) {
   );
 }
 
+export type WaitingTime = NonNullable<Preview['waiting']>[number];
 export type LeftOutTime = NonNullable<Preview['left_out']>[number];
 
 /** Explains why a time is skipped. If the reason is a calendar that has a name for the day, that name is displayed. */
 function Reason({ of: { time, by, calendar } }: { readonly of: LeftOutTime }) {
   const day = useCalendars().find(({ name }) => name === calendar)?.days[time.slice(0, 10)];
-  return day || { calendar: `calendar ${calendar}`, clock_change: 'daylight saving time', user: 'a user' }[by];
+  const others = { clock_change: 'daylight saving time', user: 'a user', hours: 'outside the hours' };
+  return by === 'calendar' ? day || `calendar ${calendar}` : others[by];
 }
 
 function Shift({ change: { atMs, byMs }, timeZone }: { readonly change: ClockChange; readonly timeZone: string }) {
@@ -119,6 +131,12 @@ function clock(at: number, timeZone: string): string {
   const second = at % 60_000 === 0 ? {} : ({ second: '2-digit' } as const);
   return dateFormat({ timeZone, hour: '2-digit', minute: '2-digit', ...second }).format(at);
 }
+
+/** Formats a time within a week after `fromMs`, with its weekday if it is on another day. */
+const laterClock = (at: number, fromMs: number, timeZone: string): string =>
+  day(at, timeZone) === day(fromMs, timeZone)
+    ? clock(at, timeZone)
+    : `${dateFormat({ timeZone, weekday: 'short' }).format(at)} ${clock(at, timeZone)}`;
 
 const ownClock = (at: number, timeZone: string): string =>
   day(at, timeZone) === day(at, ownZone)

@@ -13,6 +13,7 @@ import { choicesOf, type Param } from '../format/run-params.ts';
 import { fieldTime } from '../format/time-of-day.ts';
 import { Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
+import { runAfterAsking } from './run-obstacles.tsx';
 import { Segments } from './segments.tsx';
 import { useAttempt } from './use-attempt.ts';
 
@@ -56,8 +57,9 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
       const hasMark = (text: string | undefined): boolean => text?.includes('***') === true;
       if (job.metadata?.crontab !== undefined && (hasMark(body.command) || hasMark(body.env)))
         throw new Error('Replace *** with the password, or undo your change');
-      if (start === null) await request('POST /v1/jobs/{job}/run', { path, body });
-      else {
+      if (start === null) {
+        if ((await runAfterAsking(job.name, body, job.per_node === true)) === null) return;
+      } else {
         const plan = { at: new Date(start).toISOString(), params: values };
         await request('POST /v1/jobs/{job}/planned-runs', { path, body: plan });
         client.invalidateQueries({ queryKey: ['GET /v1/jobs/{job}/planned-runs'] }).catch(() => undefined);

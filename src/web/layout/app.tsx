@@ -2,6 +2,7 @@ import { lazy, Suspense } from 'react';
 import { Redirect, Route, Switch, useLocation } from 'wouter';
 import { useConnection } from '../api/live.ts';
 import { Notice } from '../components/notice.tsx';
+import { ObstacleQuestion } from '../components/run-obstacles.tsx';
 import { StopRunDialog } from '../components/stop-run.tsx';
 import { useNow } from '../components/use-now.ts';
 import { duration } from '../format/duration.ts';
@@ -63,6 +64,7 @@ export function App() {
         <StopRunDialog />
         <RerunDialog />
         <RunNowQuestion />
+        <ObstacleQuestion />
       </ErrorBoundary>
       <main id="main" tabIndex={-1}>
         <OpenNotice />

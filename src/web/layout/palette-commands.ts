@@ -6,6 +6,7 @@ import { request } from '../api/client.ts';
 import { allows } from '../api/job-actions.ts';
 import { type Role, refusalOf, useWho } from '../api/session.ts';
 import type { IconName } from '../components/icon.tsx';
+import { runAfterAsking } from '../components/run-obstacles.tsx';
 import { askToStop, askToStopJob } from '../components/stop-run.tsx';
 import { countText, locale } from '../format/formats.ts';
 import { jobPath, jobState, runPath, whyPath } from '../format/job-state.ts';
@@ -169,7 +170,7 @@ function actionsOn(job: ListedJob, renew: () => void, go: Go): readonly Command[
   const toggle = () => jobActions.setDisabled(name, !disabled).then(renew);
   return [
     allows(job, 'run') &&
-      action(`Run ${name} now`, 'run', async () => runOrAsk(job, () => jobActions.run(name).then(renew)), 'runner'),
+      action(`Run ${name} now`, 'run', async () => runOrAsk(job, () => runAfterAsking(name).then(renew)), 'runner'),
     allows(job, 'rerun') &&
       unrepeated !== undefined &&
       action(`Rerun ${countText(unrepeated, 'run')} of ${name}…`, 'unrepeated', rerun, 'runner'),

@@ -10,6 +10,7 @@ import { toggled } from '../../components/toggled.ts';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { withLocalTimes } from '../../format/time-of-day.ts';
+import { ClosedJobs, closedJobsOf } from './closed-jobs.tsx';
 import { detailsOf, followingText, limitedTo, type PlanRow, rowsOf, summaryOf } from './plan-rows.ts';
 import { type PlanSum, runsByJob, sumOf } from './plan-sum.ts';
 import { RerunProgress, StopRerun, useRerun } from './progress.tsx';
@@ -51,6 +52,7 @@ function tally(asked: Asked, whole: Plan | undefined, chosen: Plan | undefined) 
 function Choice({ asked }: { readonly asked: Asked }) {
   const [unchecked, setUnchecked] = useState<ReadonlySet<string>>(new Set());
   const [latest, setLatest] = useState(false);
+  const [isAnyway, setAnyway] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
   const whole = usePlan(asked);
   const scoped = latest ? { ...asked, latest } : asked;
@@ -68,8 +70,9 @@ function Choice({ asked }: { readonly asked: Asked }) {
   const details = all === undefined || !isListed ? undefined : detailsOf(asked, all);
   const starting = new Set(plan?.steps.map(({ job }) => job));
   const { sum, counts } = tally(asked, whole.data, plan);
+  const closed = closedJobsOf(plan);
   const submit = async (shown: Plan): Promise<void> => {
-    const id = await start(wanted, shown).catch(async (refusal: unknown) => {
+    const id = await start(wanted, shown, isAnyway && closed.length > 0).catch(async (refusal: unknown) => {
       if (codeOf(refusal) !== 'plan_changed') throw refusal;
       await Promise.all([whole.refetch(), current.refetch()]);
       throw new Error('The runs have changed in the meantime. Check the list, and start them again.');
@@ -123,8 +126,9 @@ function Choice({ asked }: { readonly asked: Asked }) {
       {plan !== undefined && plan.hidden_runs > 0 && (
         <p>Followed by {countText(plan.hidden_runs, 'run')} of jobs that you may not see.</p>
       )}
-      {sum !== null && <Total sum={sum} />}
+      {sum !== null && <Total sum={sum} waits={closed.length > 0 && !isAnyway} />}
       <Notes notes={isSummarized ? [] : (plan?.notes ?? [])} />
+      <ClosedJobs closed={closed} isAnyway={isAnyway} setAnyway={setAnyway} />
       <Problem error={error ?? current.error?.message ?? null} />
       <div className="dialog-buttons">
         <DialogDismiss className="button">Cancel</DialogDismiss>
@@ -186,14 +190,14 @@ function labelOf(sum: PlanSum | null): string {
   return `Rerun ${runs.toLocaleString(locale)} of ${sum.total.toLocaleString(locale)}`;
 }
 
-function Total({ sum }: { readonly sum: PlanSum }) {
+function Total({ sum, waits }: { readonly sum: PlanSum; readonly waits: boolean }) {
   const parts = [
     ['Start after their parents', sum.following],
     ['Left out', sum.leftOut],
     ['Not selected', sum.unselected],
   ] as const;
   const lines = [
-    ['Start now', sum.starting],
+    [waits ? 'Start in their hours' : 'Start now', sum.starting],
     ...parts.filter(([, runs]) => runs > 0),
     ['Runs not done', sum.total],
   ] as const;

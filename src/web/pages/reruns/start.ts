@@ -80,14 +80,14 @@ async function runNow(names: readonly string[]): Promise<void> {
 }
 
 /** Starts the runs of a plan. Returns the ID of the rerun, or null if there are only new runs. */
-export async function start(asked: Asked, plan: Plan): Promise<number | null> {
+export async function start(asked: Asked, plan: Plan, anyway = false): Promise<number | null> {
   const jobs = newRunsOf(asked);
   // If nothing can start, the server's error says why.
   const isRerun = plan.steps.length > 0 || jobs.length === 0;
   const rerun = isRerun
     ? await request('POST /v1/reruns', {
         query: { steps: 'none', fold: true },
-        body: { ...wishOf(asked), plan: plan.id },
+        body: { ...wishOf(asked), plan: plan.id, ...(anyway && { anyway }) },
       })
     : null;
   if ('runs' in asked && jobs.length > 0) await (asked.startNew ?? runNow)(jobs);
@@ -96,7 +96,8 @@ export async function start(asked: Asked, plan: Plan): Promise<number | null> {
 
 /**
  * Starts a single run immediately, and returns true. If more would start, including the jobs that follow in a chain,
- * or if the plan has notes, or if the user should see the key or the parameters first, this opens the dialog instead.
+ * or if it would wait for its hours, or if the plan has notes, or
+ * if the user should see the key or the parameters first, this opens the dialog instead.
  */
 export async function rerunOrAsk(asked: Asked): Promise<boolean> {
   const plan = 'runs' in asked && asked.runs.length === 1 ? await loadPlan(asked) : null;
@@ -108,7 +109,7 @@ export async function rerunOrAsk(asked: Asked): Promise<boolean> {
     plan.steps.length < 2 &&
     plan.notes.length === 0 &&
     plan.hidden_runs === 0 &&
-    !plan.jobs.some(({ follows }) => follows);
+    !plan.jobs.some(({ follows, opens_at: opensAt }) => follows || opensAt !== undefined);
   if (isAlone) await start(asked, plan);
   else dialog.ask(asked);
   return isAlone;

@@ -1,7 +1,9 @@
 import type { Job } from '../../../../../dist/api-types.d.ts';
+import { endOfHours } from '../../../../state/jobs/job-fields.ts';
 import { headerRows, type Row, variableRows } from '../../../../state/jobs/spelling/rows.ts';
 import { catchupCap, executionsPerJob } from '../../../api/server-limits.ts';
 import { capital, locale } from '../../../format/formats.ts';
+import { hoursWords } from '../../../format/hours.ts';
 import {
   type Draft,
   isHeartbeat,
@@ -45,6 +47,8 @@ export interface Field {
   readonly example?: string;
   /** Whether the field has an effect. If not, it is only shown while it has a value. */
   readonly applies?: (draft: Draft) => boolean;
+  /** Whether the field is left out even if it has a value, because it can't show this value. */
+  readonly isHidden?: (draft: Draft) => boolean;
   readonly options?: readonly (readonly [value: string, label: string])[];
   readonly width?: 'half' | 'wide' | 'full';
   /** The executors for which this field is shown. If undefined, the field is shown for all jobs. */
@@ -96,6 +100,16 @@ export const windowField: Field = {
   label: 'Catch-up window',
   kind: 'duration',
   empty: 'default',
+};
+
+export const hoursField: Field = {
+  path: 'hours',
+  label: 'Allowed hours, one per line',
+  kind: 'area',
+  width: 'full',
+  empty: 'any time',
+  example: '22:00-05:00, or MON-FRI 08:00-18:00, or except SUN 02:00-04:00',
+  words: hoursWords,
 };
 
 export const poolField: Field = { path: 'pool', label: 'Pool', empty: 'none' };
@@ -671,6 +685,25 @@ const sections: readonly Section[] = [
     ],
   },
   {
+    title: 'Hours',
+    none: 'Runs may start at any time',
+    fields: [
+      hoursField,
+      {
+        path: 'run_timeout',
+        label: 'When the hours end',
+        kind: 'choice',
+        width: 'half',
+        options: [
+          ['', 'Let running attempts finish'],
+          [endOfHours, 'Stop running attempts'],
+        ],
+        applies: (draft) => textAt(draft, 'hours') !== '',
+        isHidden: (draft) => !['', endOfHours].includes(textAt(draft, 'run_timeout')),
+      },
+    ],
+  },
+  {
     title: 'Dates and outages',
     none: 'No end date; late runs start within the default window',
     noneIfWatched: 'No end date',
@@ -733,7 +766,8 @@ export function sectionsFor(draft: Draft): readonly Section[] {
   const executor = textAt(draft, 'executor');
   const isFor = (one: Section | Field): boolean =>
     one.executor === undefined || [one.executor].flat().some((name) => name === executor);
-  const own = sections.filter(isFor).map((section) => ({ ...section, fields: section.fields.filter(isFor) }));
+  const isOffered = (field: Field): boolean => isFor(field) && field.isHidden?.(draft) !== true;
+  const own = sections.filter(isFor).map((section) => ({ ...section, fields: section.fields.filter(isOffered) }));
   if (!isHeartbeat(draft)) return own;
   return own
     .map(({ hasProcessors: _, fields, ...section }) => ({

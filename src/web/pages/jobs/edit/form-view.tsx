@@ -6,6 +6,7 @@ import {
   descriptionField,
   eventsField,
   type Field,
+  hoursField,
   isShown,
   metadataField,
   ownerField,
@@ -20,6 +21,7 @@ import {
   windowField,
 } from './fields.ts';
 import { Folded } from './folded.tsx';
+import { HoursField } from './hours-field.tsx';
 import { OwnerName, PoolName } from './job-names.tsx';
 import { Line } from './parts.tsx';
 import { ProcessorFields } from './processor-fields.tsx';
@@ -121,6 +123,7 @@ function PickedField({ field, form }: { readonly field: Field; readonly form: Jo
   if (field === poolField) return <PoolName form={form} />;
   if (field === ownerField) return <OwnerName form={form} />;
   if (field === recipientsField) return <Recipients form={form} />;
+  if (field === hoursField) return <HoursField form={form} />;
   if (field === windowField) return <WindowField form={form} />;
   if (field === shellField) return <ShellField form={form} />;
   if (field === eventsField) return <AlertEvents form={form} />;

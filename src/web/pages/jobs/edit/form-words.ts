@@ -4,7 +4,8 @@ import { type Field, labelledFields } from './fields.ts';
 
 function fieldAt(key: string): Field | undefined {
   const paths = [key.charAt(0).toLowerCase() + key.slice(1), `executor_config.${key}`];
-  return labelledFields.find(({ path }) => paths.includes(path));
+  // A field that only shows some values of its key doesn't name the key.
+  return labelledFields.find(({ path, isHidden }) => paths.includes(path) && isHidden === undefined);
 }
 
 const nameOf = ({ label }: Field): string => `"${label.replace(/,.*/, '')}"`;
@@ -28,6 +29,7 @@ export const inWordsOfForm = (sentence: string): string =>
     .replace(/\bset "(\w+)": "([^"]*)"/g, settingWords)
     .replace(/\badd \{"name": "(\w+)", "default": (".*?")\} to params/g, parameterWords)
     .replace(/\badd "offsets: \{(\S+): (\S+)\}"(?: to after)?/g, 'add $1=$2 to "Offsets"')
+    .replace(/\brun_timeout "end_of_hours"/i, '"Stop running attempts"')
     .replace(/\bWith per_node: true\b/, 'With "On each, independently"')
     .replace(/, or export the job with GET \S+?(?=\.?$)/, '')
     .replace(/\b(To create it|To set a size): carillon .*$/, '$1, open Settings')

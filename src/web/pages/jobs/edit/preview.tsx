@@ -36,7 +36,7 @@ export function NextRuns({ draft }: { readonly draft: Draft }) {
       {preview !== null && preview.error === null && (
         <>
           <p className="says">{specWords(textAt(draft, 'schedule')) ?? 'Custom schedule'}</p>
-          <DueTimes times={preview.times} zone={zone} leftOut={preview.leftOut} />
+          <DueTimes times={preview.times} zone={zone} leftOut={preview.leftOut} waiting={preview.waiting} />
         </>
       )}
       {preview?.error === null && preview.times.length === 0 && (
@@ -115,8 +115,10 @@ function Around({ draft }: { readonly draft: Draft }) {
 
 /** On phones, a button below the form that shows the next run. Clicking on it scrolls to the preview. */
 export function NextLine({ draft }: { readonly draft: Draft }) {
-  const [next] = usePreview(draft, previewed)?.times ?? [];
-  if (next === undefined) return null;
+  const preview = usePreview(draft, previewed);
+  const [due] = preview?.times ?? [];
+  if (due === undefined) return null;
+  const next = preview?.waiting?.find(({ time }) => time === due)?.starts_at ?? due;
   return (
     <button
       className="next-line only-narrow"

@@ -6,7 +6,7 @@ import { withJsonContentType } from '../../../../state/jobs/spelling/json-body.t
 import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
-import type { LeftOutTime } from '../../../components/due-times.tsx';
+import type { LeftOutTime, WaitingTime } from '../../../components/due-times.tsx';
 import { useDebounced } from '../../../components/use-debounced.ts';
 import { scheduleGap } from '../../../format/schedule-text.ts';
 import {
@@ -251,6 +251,7 @@ async function takenName(draft: Draft, signal: AbortSignal): Promise<Mistake | n
 interface Preview {
   readonly times: readonly string[];
   readonly leftOut: readonly LeftOutTime[];
+  readonly waiting?: readonly WaitingTime[] | undefined;
   readonly error: string | null;
 }
 
@@ -263,6 +264,8 @@ const timedBy = [
   ['clock_change', 'clock_change'],
   ['calendars.except', 'except'],
   ['calendars.only', 'only'],
+  ['hours', 'hours'],
+  ['latest_only', 'latest_only'],
 ] as const;
 
 /** Returns the next due times as computed by the server. */
@@ -280,7 +283,7 @@ export function usePreview(draft: Draft, count: number): Preview | null {
       const query = { ...Object.fromEntries(JSON.parse(asked) as [string, string][]), n: count };
       try {
         const { body } = await request('GET /v1/schedule/preview', { query, signal });
-        return { times: body.next, leftOut: body.left_out ?? [], error: null };
+        return { times: body.next, leftOut: body.left_out ?? [], waiting: body.waiting, error: null };
       } catch (error) {
         if (error instanceof ApiError && error.status === 400)
           return { times: [], leftOut: [], error: withShortSchedules(plainSentence(error.message)) };

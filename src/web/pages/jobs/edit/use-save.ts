@@ -5,6 +5,7 @@ import type { Job } from '../../../../../dist/api-types.d.ts';
 import { idOfStamp, stamp } from '../../../../common/units.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { messageOf, request } from '../../../api/client.ts';
+import { runAfterAsking } from '../../../components/run-obstacles.tsx';
 import { needsValues } from '../../../components/run-with.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { jobPath, runPath } from '../../../format/job-state.ts';
@@ -82,8 +83,9 @@ async function startRun(saved: Job): Promise<NextPage> {
   if (needsValues(saved)) return { path: `${jobPath(job)}?with` };
   let run: string;
   try {
-    const { headers } = await request('POST /v1/jobs/{job}/run', { path: { job } });
-    run = idOfStamp(stamp(BigInt(headers.get('Carillon-Launch') ?? 0)));
+    const response = await runAfterAsking(job);
+    if (response === null) return { path: jobPath(job) };
+    run = idOfStamp(stamp(BigInt(response.headers.get('Carillon-Launch') ?? 0)));
   } catch (error) {
     return { path: jobPath(job), notRun: messageOf(error) };
   }

@@ -12,6 +12,7 @@ import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { State } from '../../../components/state.tsx';
 import { countText } from '../../../format/formats.ts';
+import { hoursWords } from '../../../format/hours.ts';
 import { definingJob, jobPath, jobStateWords } from '../../../format/job-state.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
@@ -83,6 +84,14 @@ export function JobHead({ job, state, hasNodes, start, runWith, backfill, rename
             )}
             <span title={shortSchedule(job.schedule)}>{scheduleWords(job)}</span>
             {zone !== '' && <>, {zone}</>}
+            {job.hours && (
+              <>
+                {' · Hours '}
+                <span className="short" title={job.hours}>
+                  {hoursWords(job.hours)}
+                </span>
+              </>
+            )}
             {owner !== '' && (
               <>
                 {' · Owner '}

@@ -32,6 +32,8 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
       job.expires_at,
       job.calendars,
       job.skips_next,
+      job.hours,
+      job.latest_only,
     ],
     enabled: isScheduled,
     queryFn: async ({ signal }) => {
@@ -55,7 +57,7 @@ export function NextRuns({ job, renew }: Omit<SkipProps, 'next'>) {
         <span className="push" />
         {times.length > 0 && next !== null && <SkipNext job={job} next={job.first_due ?? next} renew={renew} />}
       </div>
-      {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} />}
+      {times.length > 0 && <DueTimes times={times} zone={timezone} leftOut={leftOut} waiting={data?.waiting} />}
       <p className="quiet small">
         <ZoneWords times={times} zone={timezone} />
       </p>

@@ -16,6 +16,7 @@ import { type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../.
 import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useWho } from '../../../api/session.ts';
 import { loadActiveRuns } from '../../../api/stop-runs.ts';
+import { runAfterAsking } from '../../../components/run-obstacles.tsx';
 import { locale } from '../../../format/formats.ts';
 import { runOrAskIfChild } from '../../reruns/run-now.tsx';
 import { type RunToStart, rerunOrAsk } from '../../reruns/start.ts';
@@ -120,7 +121,7 @@ export function useJobActions() {
     setBusy(true);
     try {
       if (kind === 'runFailed') await jobActions.runFailed(first);
-      else if (kind === 'run' && isOne) await jobActions.run(first, input);
+      else if (kind === 'run' && isOne) return (await runAfterAsking(first, input)) !== null;
       else await change(kind, jobs, selection, settings);
       return true;
     } catch (error) {
