@@ -64,6 +64,7 @@ import { nightRoutes } from './runs/nights/routes.ts';
 import { obstacleRoutes } from './runs/obstacles.ts';
 import { plannedRunListRoutes } from './runs/planned-run-lists.ts';
 import { plannedRunRoutes } from './runs/planned-runs.ts';
+import { plannedWorkRoutes } from './runs/planned-work.ts';
 import { runReportRoutes } from './runs/report/routes.ts';
 import { runDetailRoutes } from './runs/run-details.ts';
 import { runRoutes } from './runs/runs.ts';
@@ -141,6 +142,7 @@ export const routes: readonly Route[] = [
   ...backfillRoutes,
   ...busyRoutes,
   ...plannedRunRoutes,
+  ...plannedWorkRoutes,
   ...plannedRunListRoutes,
   ...executionRoutes,
   ...stopRoutes,

@@ -156,7 +156,7 @@ export class BulkChanges {
 
   #nextJobs(change: BulkChange): Batch<JobRecord> {
     const latestBulkChange = (name: JobName): string => this.#reader.jobChanges(name)[0]?.bulkChange ?? '';
-    const isWanted = (job: JobRecord): boolean => needsBulkChange(change, job, latestBulkChange);
+    const isWanted = (job: JobRecord): boolean => needsBulkChange(change, job, latestBulkChange, this.#reader);
     if (change.names.length > 0) {
       const from = change.names.indexOf(jobName(change.handledTo)) + 1;
       const names = change.names.slice(from, from + schedulerLimits.jobsPerSchedulerTurn);

@@ -1,4 +1,4 @@
-import { writeValues } from './wrapped-ranges.ts';
+import { writeValues } from '../common/wrapped-ranges.ts';
 
 /*
  * A plus before the name of a weekday means that the day of the month and the weekday must both match. Before a number,

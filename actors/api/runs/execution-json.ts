@@ -21,6 +21,7 @@ import { hasRunDates } from '../../../src/state/runs/placeholders/run-dates.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
+import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { repetitionsOf } from '../reruns/repetitions.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
@@ -35,7 +36,7 @@ import type {
 import { failureJson, latenessMs, stateOf, usualDurations } from './execution-texts.ts';
 import { nextAttempts, shownAttempt } from './next-attempts.ts';
 import { inputJson } from './run-input.ts';
-import { runOf } from './run-members.ts';
+import { plannedKeyOf, runOf } from './run-members.ts';
 import type { HeldTimes } from './running.ts';
 import { waitCodeOf, waitReasonOf } from './wait-reasons.ts';
 
@@ -221,9 +222,11 @@ export function waitingJson(
     attempt: work.attempt,
     attempts: next?.attempts,
     run: runId(work.runStamp),
+    key: plannedKeyOf(services, work),
     node_name: work.node ?? undefined,
     reason: next?.text ?? waitReasonOf(services.state, work, services.nowMs()),
     waits_for: waitCodeOf(work, services.nowMs()),
+    starts_at: awaitsItsTime(work, services.nowMs()) ? timeOf(work.dueAtMs) : undefined,
     owner: owner || undefined,
   };
 }

@@ -16,7 +16,8 @@ import type { Change } from '../../../src/state/machine/changes.ts';
 import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
-import { neededTags, UNLIMITED, type Worker } from '../../../src/state/nodes/targets.ts';
+import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
+import { neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
 import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
 import { calledHost } from '../../../src/state/runs/calls/called-hosts.ts';
 import { findParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
@@ -31,6 +32,7 @@ import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { keyOfRun, workKey } from '../../../src/state/runs/records.ts';
+import { requestedMsOf } from '../../../src/state/runs/timing/held-work.ts';
 import type { ZoneRules } from '../../../src/state/runs/timing/may-start.ts';
 import { hasDefaultWindow } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
@@ -254,7 +256,7 @@ export class Placement {
 
   #watchExpiry(now: Now, { work }: WaitingWorkInput): void {
     if (this.#queuedUntilMs.has(work.job) || !this.#isQueued(work)) return;
-    const restMs = msUntil(work.scheduledAtMs, now.wallNs) + runLimits.queuedRunMs;
+    const restMs = msUntil(requestedMsOf(work), now.wallNs) + runLimits.queuedRunMs;
     this.#queuedUntilMs.set(work.job, monoMs(now.monoMs + Math.max(restMs, scheduleLimits.punctualMs)));
   }
 
@@ -501,7 +503,7 @@ export class Placement {
         ? all
         : all.filter(({ isCordoned }) => !isCordoned);
     const job = absent.length === 0 ? undefined : this.#stored.job(name);
-    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes.isHandingOver);
+    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes);
     if (absentNodes.length === 0) return { targets: chosen, absentNodes };
     const awaited = new Set(absentNodes);
     const targets = chosen.filter(({ node }) => !awaited.has(node));

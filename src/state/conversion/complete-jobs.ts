@@ -13,6 +13,7 @@ import { recordPastTroubles } from '../problems/past-troubles.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { runLimits } from '../runs/limits.ts';
 import { convertBegunPlans, convertOwnPlans } from '../runs/planned/convert-plans.ts';
+import { takeRefusedEvents } from '../runs/planned/plan-ledger.ts';
 import type { Run } from '../runs/records.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { deriveDecision } from '../runs/verdict/decisions.ts';
@@ -70,7 +71,7 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     ? (['check', 'convertedJob', 'convertedPlan', 'convertedWork', 'lacksProblems'] as const)
     : (['check'] as const);
   const writes = stateWrites({ tables, singles: { ...singles, counters } }, reader.appliedIndex());
-  const refusals = ledger.runs.plans.takeRefusals();
+  const refusals = takeRefusedEvents(ledger);
   return { writes: [...deleted.map((name) => ({ key: singleKey(name), value: null })), ...writes], jobs, refusals };
 }
 

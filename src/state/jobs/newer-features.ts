@@ -1,5 +1,6 @@
 import { requiresBothDays } from '../../schedule/both-days.ts';
 import { countsWorkingDays } from '../../schedule/working-days.ts';
+import { selectorOf } from '../nodes/node-selector.ts';
 import { hasPartitioner } from './definition/kafka-config.ts';
 import { endOfHours } from './job-fields.ts';
 import type { JobDefinition } from './records.ts';
@@ -32,6 +33,14 @@ const newerFeatures: readonly NewerFeature[] = [
       const { partitioner: _, ...others } = executorConfig ?? {};
       return { executorConfig: others };
     },
+  },
+  {
+    settingOf({ tags }) {
+      const selector = selectorOf(tags);
+      return selector.hasWords ? `tags: ${selector.describe(', ')}` : null;
+    },
+    // The previous release accepts any text as a tag. Without its tags, the job could run on all nodes once it is enabled.
+    replacement: () => ({}),
   },
 ];
 

@@ -1,13 +1,19 @@
 import { stamp, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { maxNodesOf, neededTags, UNLIMITED } from '../nodes/targets.ts';
+import { selectorInForce } from '../nodes/node-selector.ts';
+import { UNLIMITED } from '../nodes/tag-conditions.ts';
+import { neededTags } from '../nodes/targets.ts';
 import type { RunRequest } from '../runs/command-fields.ts';
 import type { NewRun } from '../runs/entrance/requests.ts';
 import { forRequest, partOf, purposeOf, repairing, repeating, wholeOf } from '../runs/launch/purposes.ts';
 import type { RunInput } from '../runs/records.ts';
 import { isRequestedRun, isTrialRun } from '../runs/runs.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
+
+/** A queued run has no target while its node is away. */
+const nodesOf = ({ targets }: RunRequest, input: RunInput | undefined) =>
+  input?.node === undefined ? targets.map(({ node }) => node) : [input.node];
 
 /**
  * Returns how a manual run continues the latest run of its job, if it is only for some of the job's nodes. Otherwise, a
@@ -19,9 +25,9 @@ export function continueLatestRun(
   request: RunRequest,
   input: RunInput | undefined,
 ): Partial<NewRun> {
-  const { series, targets, nowNs } = request;
-  const nodes = targets.map(({ node }) => node);
-  const maxNodes = maxNodesOf(neededTags(job), ledger.untagged ?? 'all');
+  const { series, nowNs } = request;
+  const nodes = nodesOf(request, input);
+  const maxNodes = selectorInForce(neededTags(job), ledger).maxNodes(ledger.untagged ?? 'all');
   if (isTrialRun({ input }) || (series === undefined && (input?.node === undefined || maxNodes === 1))) return {};
   const latest = ledger.runs.get({ job: job.name, runStamp: job.latestRun });
   const work = latest && purposeOf(latest);

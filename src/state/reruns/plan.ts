@@ -29,6 +29,7 @@ import { findLaterWork, latestForEachNode } from '../runs/unrepeated/later-work.
 import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
 import { findManualSuccess } from '../runs/unrepeated/manual-success.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
+import { findUndonePlan } from '../runs/unrepeated/undone-plans.ts';
 import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
@@ -114,7 +115,7 @@ export function* planRerun(
   for (const names of jobNamesOf(given.state, planner, request)) {
     for (const name of names) {
       const job = mayRun(planner, name) ? given.state.job(name) : undefined;
-      if (job === undefined || !selectsJob(request.selector, job) || !mayHaveRuns(job, request)) continue;
+      if (job === undefined || !selectsJob(request.selector, job, given.state) || !mayHaveRuns(job, request)) continue;
       yield* draft.add(job, yield* findPastRuns(draft.sources, job, request));
       if (draft.size > rerunLimits.rerunSteps) return tooMany;
     }
@@ -155,7 +156,14 @@ function* addChosenRuns(draft: PlanDraft, job: JobRecord, chosen: readonly Chose
   const { sources, leftOut } = draft;
   const times = chosen.map(({ atMs }) => atMs);
   const period = { fromMs: wallMs(Math.min(...times)), toMs: wallMs(Math.max(...times)) };
-  const listed = yield* readListed(sources.state, job, period);
+  // Thousands of planned runs can have the same time, so they are looked up if all chosen runs are listed as such.
+  const plans = chosen.flatMap(
+    ({ atMs, id }) => (id !== undefined && findUndonePlan(sources.state, job.name, { forMs: atMs, id })) || [],
+  );
+  const listed =
+    plans.length === chosen.length
+      ? [...new Map(plans.map((run) => [`${run.atMs} ${run.purpose.id}`, run])).values()]
+      : yield* readListed(sources.state, job, period);
   const isRunning = [...sources.openWorkOf(job.name).values()].some((run) => planKeyOf(run) === undefined);
   for (const [at, one] of chosen.entries()) {
     const found = yield* findChosenRun(sources, job, one, listed);
@@ -407,7 +415,11 @@ class PlanDraft {
     if (listed?.nodes === undefined) return isEarlierWork(purpose, this.#latestStartOf(job.name));
     const { state, nowMs } = this.sources;
     const isForEachNode = needsEachNode(
-      { job: (name) => state.job(name), untagged: state.single('counters')?.untagged ?? null },
+      {
+        job: (name) => state.job(name),
+        single: (name) => state.single(name),
+        untagged: state.single('counters')?.untagged ?? null,
+      },
       job,
     );
     const later = findLaterWork(state, job, isForEachNode, purpose, nowMs);
@@ -647,7 +659,7 @@ function* addDeletedJobs(
   for (const { name, by, former } of state.list('deletedJobs')) {
     if (by.atMs < request.fromMs || !mayRun(planner, name) || state.job(name) !== undefined) continue;
     const job = readVersion(former);
-    if (!selectsJob(request.selector, job)) continue;
+    if (!selectsJob(request.selector, job, state)) continue;
     const past = { ...job, openRuns: 0, unrepeated: null, lastDone: null, anchorMs: wallMs(0) };
     for (const { scheduledAtMs, settled } of yield* findPastRuns(sources, past, request))
       if (settled === null) leftOut.add(name, scheduledAtMs, `can't be repeated: the job was deleted${byWhom(by)}`);

@@ -17,14 +17,9 @@ import { isInstanceName } from '../../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
 import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
-import {
-  describeCaseMismatch,
-  isReservedTag,
-  matchesTags,
-  neededTags,
-  parseTags,
-  tagsWithName,
-} from '../../../../src/state/nodes/targets.ts';
+import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
+import { bindingTag, isReservedTag, neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
+import { describeCaseMismatch, describeExcludedNodes } from '../../../../src/state/nodes/unmatched-nodes.ts';
 import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import { runsAfterPause } from '../../../../src/state/pauses/run-after-pause.ts';
 import { pausedJobKey } from '../../../../src/state/pauses/schedule-pauses.ts';
@@ -43,6 +38,7 @@ import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../../src/state/runs/storage/attempt-reads.ts';
+import { firstAllowedMs, openingsOf } from '../../../../src/state/runs/timing/may-start.ts';
 import { periodOf } from '../../../../src/state/runs/timing/period.ts';
 import { findUnrepeatedFor, latestUnrepeated } from '../../../../src/state/runs/unrepeated/long-lists.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
@@ -283,6 +279,7 @@ export class JobTimes {
       pausedAfterFailures: job !== undefined && isPausedByFailures(job) ? job.failuresInRow : null,
       isDismissed:
         isSettled && record?.result !== 'succeeded' && this.#outcomes.settlementOf(atMs)?.code === 'dismissed',
+      startsMs: job === undefined ? atMs : firstAllowedMs(openingsOf(this.#sources.rules, job), atMs),
       isSkipped:
         skippedDueMs(this.#sources.rules, job, this.#nowMs) === atMs ||
         this.#outcomes.settlementOf(atMs)?.code === 'skipped_by_user',
@@ -292,7 +289,8 @@ export class JobTimes {
       awaitedParents: job === undefined ? [] : (awaitedParents(job)?.jobs ?? []),
       nodeProblem: placed === null ? null : noNodeReason(placed, live),
       offline: new Set(expectedMembers(cluster).flatMap(({ name, status }) => (status === 'alive' ? [] : [name]))),
-      caseMismatch: describeCaseMismatch(tags, live.all),
+      caseMismatch: describeCaseMismatch(selectorOf(tags), live.all),
+      exclusions: placed?.placement === 'parent' ? [] : this.#exclusions(tags),
       nodes: inForce?.heartbeat ? null : this.#nodesAt(atMs, tags),
       pings: job && shownPings(state, job),
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
@@ -519,15 +517,26 @@ export class JobTimes {
    */
   #nodesAt(atMs: WallMs, tags: JobDefinition['tags']): Situation['nodes'] {
     const { cluster } = this.#sources;
-    const wanted = parseTags(tags);
-    const nodes = expectedMembers(cluster).filter((member) =>
-      matchesTags(wanted, tagsWithName(member.name, member.tags)),
-    );
+    const wanted = selectorOf(tags);
+    const nodes = expectedMembers(cluster).filter((member) => wanted.matches(tagsWithName(member.name, member.tags)));
     const isKnown = atMs > this.#nowMs || nodes.every(({ name }) => (cluster.statusSince(name) ?? Infinity) <= atMs);
     if (!isKnown || nodes.length === 0) return null;
     const offline = nodes.filter(({ status }) => status !== 'alive').map(({ name }) => name);
-    const shownTags = wanted.tags.filter(([key]) => !isReservedTag(key)).map(([key, value]) => `${key}=${value}`);
+    const shownTags = wanted.conditions
+      .filter(({ key }) => !isReservedTag(key))
+      .map(({ key, text }) => `${key}=${text}`);
     return { live: nodes.length - offline.length, all: nodes.length, tags: shownTags, offline };
+  }
+
+  /** For a job with `per_node`, one instance stands for all, so its own node doesn't matter here. */
+  #exclusions(tags: JobDefinition['tags']): readonly string[] {
+    const { [bindingTag]: _, ...ofJob } = tags ?? {};
+    const selector = selectorOf(ofJob);
+    const members = selector.hasExclusions ? expectedMembers(this.#sources.cluster) : [];
+    return describeExcludedNodes(
+      selector,
+      members.map((member) => tagsWithName(member.name, member.tags)),
+    );
   }
 
   #pausesAt(atMs: WallMs, job: JobDefinition): Situation['pauses'] {

@@ -15,8 +15,17 @@ import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
 import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
 import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
-import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
+import {
+  instanceName,
+  isInstanceName,
+  jobOfInstance,
+  nodeOfInstance,
+} from '../../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
+import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
+import { neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
+import { describeUnmetTag } from '../../../../src/state/nodes/unmatched-nodes.ts';
+import { planKeyOf } from '../../../../src/state/runs/launch/purposes.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
 import { judgeJob } from '../../../../src/state/runs/verdict/judge.ts';
@@ -59,6 +68,7 @@ const runSchema = {
 const explanation = objectOf({
   job: text,
   at: time,
+  key: optional({ ...text, description: 'Set if the answer is about a planned run. Other keys may have its time.' }),
   timezone: { ...text, description: 'The texts show times in this time zone.' },
   answer: { ...text, description: 'The answer in one sentence.' },
   detail: { ...text, description: 'The reason in more detail. Empty if there is nothing to add.' },
@@ -159,10 +169,12 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
       job: name,
       at: timeOf(situation.atMs),
+      key: planKeyOf(situation.record ?? situation.unrepeated ?? {}),
       timezone: job.zone.name,
       answer: name === path.job ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
       detail: [
         detail,
+        stored === undefined ? leftOutNote(services, name) : '',
         trouble === undefined ? verdictNote(outcome, verdict) : `In all: ${trouble.text}`,
         name === path.job
           ? isolationHint(services.state, name, situation, decidedBy)
@@ -200,6 +212,15 @@ const explainRun = route('GET /v1/jobs/:job/why', {
 });
 
 export const whyRoutes = [explainRun];
+
+/** People ask about `JOB@NODE` to learn why the job doesn't run on that node. Empty if its tags select the node. */
+function leftOutNote({ state, cluster }: Pick<Services, 'state' | 'cluster'>, name: JobName): string {
+  const job = isInstanceName(name) ? state.job(jobOfInstance(name)) : undefined;
+  if (job === undefined || job.heartbeat !== null || job.placement === 'parent') return '';
+  const member = cluster.regionMembers().find((one) => one.name === nodeOfInstance(name));
+  const reason = member && describeUnmetTag(selectorOf(neededTags(job)), tagsWithName(member.name, member.tags));
+  return reason ? `At the moment, ${reason}` : '';
+}
 
 /** The latest run can have succeeded although later work is not done, for example because a parent was paused. */
 function verdictNote(outcome: Explanation['outcome'], verdict: Verdict | undefined): string {

@@ -92,6 +92,8 @@ export interface Situation {
   readonly pausedAfterFailures: number | null;
   /** Whether a user has skipped the run for this time: the next due time, or the run after a pause. */
   readonly isSkipped: boolean;
+  /** When the current hours of the job would let a run start that is due at `atMs`. */
+  readonly startsMs: WallMs;
   /** Whether a user has removed the work of this time from the list of what is not done. */
   readonly isDismissed: boolean;
   /** The latest run of each parent job before the requested time. */
@@ -123,6 +125,8 @@ export interface Situation {
   readonly offline: ReadonlySet<NodeName>;
   /** Describes a node that doesn't run the job only because a tag differs in upper and lower case. Null if there is none. */
   readonly caseMismatch: string | null;
+  /** A sentence for each exclusion in the job's tags that leaves out nodes. */
+  readonly exclusions: readonly string[];
   /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */
   readonly poolSize: number | null;
   /** Set if runs of the job wait for a host that refuses calls. */

@@ -7,6 +7,7 @@ import { impliedPartsOf, impliedSettings } from './implied-settings.ts';
 import { readJob } from './read-job.ts';
 import { headerRows, variableRows } from './rows.ts';
 import { shortKeys } from './short-keys.ts';
+import { withTagLists } from './tag-lists.ts';
 import { mainParts } from './usual-forms.ts';
 
 /** Proposes a shorter spelling of a job. It may have another meaning. */
@@ -49,6 +50,7 @@ function shorteningsFor(job: JsonObject): readonly Shortening[] {
     hoursAsList,
     timeoutWithUnit,
     commandAsScript,
+    withTagLists,
     nodeByName,
     scheduleWithoutSeconds,
     ...Object.keys(job).map(partsWithoutDefaults),
@@ -112,7 +114,7 @@ const commandAsScript: Shortening = (job) =>
 
 function nodeByName(job: JsonObject): JsonObject {
   const { tags } = job;
-  if (!isJsonObject(tags) || textOf(tags, 'node') === '') return job;
+  if (!isJsonObject(tags) || (tags.node ?? '') === '') return job;
   return { ...withMap(job, 'tags', without(tags, 'node')), node: tags.node };
 }
 

@@ -70,7 +70,7 @@ function endsWithHours({ runs }: Ledger, ended: ExecutionRecord, retryAtMs: Wall
 
 /** Whether only the node that has lost an attempt can repeat it. */
 function needsLostNode(ledger: Ledger, job: JobRecord, lost: ExecutionRecord): boolean {
-  return boundToNode(job, { node: lost.node, reason: 'rerun' }, ledger.runs.open(lost)).needsItsNode === true;
+  return boundToNode(job, { node: lost.node, reason: 'rerun' }, ledger.runs.open(lost), ledger).needsItsNode === true;
 }
 
 /** An application that never reports must not be called for ever without an alarm. */

@@ -1,5 +1,5 @@
-import type { WallMs } from '../../../common/units.ts';
-import type { Run, UnplacedWork } from '../records.ts';
+import { type WallMs, wallMsOf, wallNs } from '../../../common/units.ts';
+import type { Run, RunRef, UnplacedWork } from '../records.ts';
 
 /*
  * Work that waits for its hours, for its turn in a spread, or as a queued run for its node, is *held*. Its run is open, but
@@ -13,9 +13,18 @@ export const hasAnyAttempt = ({ attempts, more, succeeded, failed }: Run): boole
 export const releasedMsOf = (of: { readonly scheduledAtMs: WallMs; readonly heldUntilMs?: WallMs }): WallMs =>
   of.heldUntilMs ?? of.scheduledAtMs;
 
+/** A run for one node can have the due time of the run that it continues, but its stamp is always that of the request. */
+export const requestedMsOf = ({ runStamp }: RunRef): WallMs => wallMsOf(wallNs(runStamp));
+
 /** Whether the work waits for a time, until which nothing is wrong with it. */
 export const awaitsItsTime = ({ awaits, dueAtMs }: UnplacedWork, nowMs: WallMs): boolean =>
   (awaits === 'hours' || awaits === 'spread') && dueAtMs > nowMs;
+
+/** Returns what the work waits for by design, and not because something is full or away. Null if there is no such thing. */
+export function findPlannedWait(work: UnplacedWork, nowMs: WallMs): 'hours' | 'spread' | 'turn' | null {
+  if (work.waits?.isTurn === true) return 'turn';
+  return work.awaits !== 'node' && awaitsItsTime(work, nowMs) ? (work.awaits ?? null) : null;
+}
 
 export function withoutHold(work: UnplacedWork): UnplacedWork {
   if (work.awaits === undefined) return work;

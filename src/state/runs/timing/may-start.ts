@@ -6,7 +6,7 @@ import { LocalTimes, zoneOfJob } from '../../schedules/local-time.ts';
 import type { OriginType } from '../entrance/requests.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import type { Run, UnplacedWork } from '../records.ts';
-import { hasAnyAttempt, releasedMsOf } from './held-work.ts';
+import { hasAnyAttempt, releasedMsOf, requestedMsOf } from './held-work.ts';
 import { originOfRun, timeRules } from './origins.ts';
 import { findPeriodReason } from './period.ts';
 
@@ -16,6 +16,7 @@ import { findPeriodReason } from './period.ts';
  */
 
 export type ZoneRules = Parameters<typeof zoneOfJob>[0];
+export const inUtc: ZoneRules = { defaultTimezone: () => 'UTC', offsetSeconds: () => 0 };
 type TimedJob = Pick<JobRecord, 'schedule' | 'timezone' | 'hours'>;
 
 /** Null if the job may start at any time. */
@@ -55,7 +56,9 @@ export type Prediction =
 export function predictStart(outlook: Outlook, origin: OriginType, atMs: WallMs, ignoresPauses = false): Prediction {
   const { job, openings } = outlook;
   const rules = timeRules[origin];
-  if (job.disabled || (rules.period !== 'ignored' && findPeriodReason(job, atMs) !== null)) return { type: 'never' };
+  // A delivery that has waited was accepted within the period.
+  const isDated = rules.period !== 'ignored' && origin !== 'held_delivery';
+  if (job.disabled || (isDated && findPeriodReason(job, atMs) !== null)) return { type: 'never' };
   if (rules.pause === 'applies' && !ignoresPauses && atMs < outlook.pausedUntilMs) return { type: 'paused' };
   const freeMs = rules.pause === 'if_held' ? Math.max(atMs, outlook.heldUntilMs) : atMs;
   return { type: 'starts', atMs: firstAllowedMs(rules.hours === 'ignored' ? null : openings, freeMs) };
@@ -95,7 +98,8 @@ export function mayAssign(openings: Openings | null, { run, work, windowMs }: At
   }
   if (run.permission === 'queue' || timeRules[origin].hours !== 'first_opening') return permission;
   // If the hours were edited before the promised opening, the work still waits for its first one.
-  const dueMs = firstAllowedMs(openings, releasedMsOf(work));
-  const isLaterOpening = nowMs >= releasedMsOf(work) && opening.fromMs > dueMs;
+  const releasedMs = Math.max(releasedMsOf(work), origin === 'manual' ? requestedMsOf(run) : 0);
+  const dueMs = firstAllowedMs(openings, releasedMs);
+  const isLaterOpening = nowMs >= releasedMs && opening.fromMs > dueMs;
   return isLaterOpening && opening.fromMs > dueMs + windowMs ? { type: 'ended' } : permission;
 }
