@@ -85,7 +85,7 @@ export function addRerunCommand(parent: Command, host: CliHost): void {
     if (options.retrying) return retryNow(rerun, jobs, options, host);
     if (repeatsOneRun(options)) return repeatRun(rerun, jobs, options, host);
     if (options.key !== undefined) {
-      refuseOtherOptions(rerun, '--key', ['--key', '--run', '--wait', '--not-done']);
+      refuseOtherOptions(rerun, '--key', ['--key', '--run', '--wait', '--not-done', '--anyway']);
       if (new Set(jobs).size !== 1 || jobs.includes(''))
         throw new CliError('rerun: --key requires the name of one job');
       return withApi(options.api, host, (client) => planOrRun(client, { ...options, job: jobs.slice(0, 1) }, host));

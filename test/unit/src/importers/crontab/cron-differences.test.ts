@@ -3,7 +3,7 @@ import { chmodSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { needsOf } from '../../../../../src/importers/crontab/job-needs.ts';
-import { withoutLock } from '../../../../../src/importers/crontab/machine-lock.ts';
+import { withAnacronLock, withoutLock } from '../../../../../src/importers/crontab/machine-lock.ts';
 import { system } from '../../../../../src/platform/system.ts';
 import { findServerZone } from '../../../../../src/schedule/time-zones.ts';
 import { withoutGuards } from '../../../../../src/state/crontabs/line-conditions.ts';
@@ -20,6 +20,7 @@ const cronieOnDebian = { '/var/lib/dpkg/info/cronie.list': '' };
 interface ImportedJob {
   readonly schedule: string;
   readonly timezone: string;
+  readonly hours?: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly executor_config: Readonly<Record<string, string>>;
 }
@@ -44,7 +45,14 @@ async function importOf(
   const result = await cli(['jobs', 'import', '-', ...flags], machine, 0, noTerminal, crontab);
   const documents: readonly object[] = jobsIn(result.out);
   const jobs = documents.filter((document): document is ImportedJob => 'executor_config' in document);
-  return { ...result, jobs };
+  return { ...result, jobs: jobs.map(withoutAnacronLock) };
+}
+
+/** All commands from an anacrontab have this lock, so only one test looks at it. */
+function withoutAnacronLock(job: ImportedJob): ImportedJob {
+  const { command = '' } = job.executor_config;
+  const inner = withoutLock(command);
+  return withAnacronLock(inner) === command ? { ...job, executor_config: { ...job.executor_config, command: inner } } : job;
 }
 
 const commandOf = async (command: string, ...flags: readonly string[]): Promise<string | undefined> =>
@@ -641,33 +649,25 @@ describe('options and settings in a crontab', () => {
   });
 });
 
-describe('a missed job of anacron', () => {
-  /** Runs the job at this hour, with a clock that each `sleep` advances by an hour. Returns when its command starts. */
-  async function startHourOf(settings: string, period: string, hour: number): Promise<string> {
-    const { jobs } = await importOf(`${settings}\n${period} 5 report date +%H\n`);
-    const clock = `now=${hour}; date() { printf %02d "$now"; }; sleep() { now=$(((now + 1) % 24)); }; `;
-    const script = `${clock}${jobs[0]?.executor_config.command}`;
-    const { stdout, stderr } = spawnSync('/bin/sh', ['-c', script], { encoding: 'utf8', timeout: 30_000 });
-    return stdout + stderr;
-  }
-
+describe('the jobs of anacron', () => {
   it.each([
-    ['START_HOURS_RANGE=3-22', '7', 2, '03'],
-    ['START_HOURS_RANGE=3-22', '7', 3, '03'],
-    ['START_HOURS_RANGE=3-22', '7', 8, '08'],
-    ['START_HOURS_RANGE=3-22', '7', 21, '21'],
-    ['START_HOURS_RANGE=3-22', '@monthly', 22, '03'],
-    ['PREFERRED_HOUR=9', '7', 10, '09'],
-    ['TZ=Asia/Tokyo\nSTART_HOURS_RANGE=9-24', '@yearly', 0, '09'],
-    ['MAILTO=root', '7', 23, '23'],
-  ])('with %j and the period %s, a catch-up at hour %i starts at hour %s', async (settings, period, hour, start) => {
-    expect(await startHourOf(settings, period, hour)).toBe(start);
+    ['START_HOURS_RANGE=3-22', '7', '03:00-22:00'],
+    ['START_HOURS_RANGE=3-22', '1', '03:00-22:00'],
+    ['PREFERRED_HOUR=9', '@monthly', '09:00-10:00'],
+    ['START_HOURS_RANGE=9-24', '@yearly', '09:00-24:00'],
+    ['START_HOURS_RANGE=0-24', '7', undefined],
+    ['MAILTO=root', '7', undefined],
+  ])('with %j and the period %s, a job has the hours %s', async (settings, period, hours) => {
+    const { jobs } = await importOf(`${settings}\n${period} 5 report /srv/report\n`);
+    expect(jobs.map((job) => [job.hours, job.executor_config.command])).toEqual([[hours, '/srv/report']]);
   });
 
-  it('needs no note, and the check before a switch still finds its program', async () => {
-    const { jobs, error } = await importOf('START_HOURS_RANGE=3-22\n1 5 daily /srv/a\n7 25 weekly /srv/b\n');
+  it('share one lock, and the check before a switch still finds their programs', async () => {
+    const crontab = 'START_HOURS_RANGE=3-22\n1 5 daily /srv/a\n7 25 weekly /srv/b\n';
+    const { out, error } = await importOf(crontab);
+    const jobs = jobsIn(out).filter((job) => 'executor_config' in job);
     expect(error).not.toContain('START_HOURS_RANGE');
-    expect(jobs[0]?.executor_config.command).toBe('/srv/a');
+    expect(jobs.map((job) => job.executor_config.command)).toEqual(['/srv/a', '/srv/b'].map(withAnacronLock));
     expect(needsOf({ ...jobs[1] }).map(({ what }) => what)).toContain('the program /srv/b');
   });
 });

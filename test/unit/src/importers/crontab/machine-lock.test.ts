@@ -1,7 +1,8 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync, statSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { withLock } from '../../../../../src/importers/crontab/machine-lock.ts';
+import { withAnacronLock, withLock } from '../../../../../src/importers/crontab/machine-lock.ts';
 import { needs } from '../../../../support/processes/programs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
@@ -25,6 +26,20 @@ describe('a command with a lock', needs('flock'), () => {
     first.stdin.end();
     expect(await once(first, 'exit')).toEqual([3, null]);
     expect(run(command)).toMatchObject({ status: 3, stdout: 'started\n' });
+  });
+
+  it('a job of anacron waits until another one has ended', async () => {
+    const start = (command: string) =>
+      spawn('/bin/sh', ['-c', withAnacronLock(command).replace('9>>/run/', `9>>${folder.path}/`)]);
+    const daily = start(`echo started; read answer; echo daily > ${folder.path}/result`);
+    await once(daily.stdout, 'data');
+    const weekly = start(`cat ${folder.path}/result`);
+    const output = once(weekly.stdout, 'data');
+    // The kernel lists a process that waits for a lock with an arrow, and the inode of the file.
+    const waiter = new RegExp(`-> FLOCK.*:${statSync(`${folder.path}/carillon-anacron.lock`).ino} `);
+    await expect.poll(() => readFileSync('/proc/locks', 'utf8'), { timeout: 10_000 }).toMatch(waiter);
+    daily.stdin.end();
+    expect(String(await output)).toBe('daily\n');
   });
 
   it('a job can run again while a daemon that it has started is still running', () => {

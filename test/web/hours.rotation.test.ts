@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import { barriersOf } from './support/axe.ts';
+import { needsBrowser } from './support/browser.ts';
+import { startInterface } from './support/interface.ts';
+import { open } from './support/job-form.ts';
+import { takePicture } from './support/pictures.ts';
+
+/** The time of day in UTC, some hours from now. */
+const inHours = (hours: number): string => `${String((new Date().getUTCHours() + hours) % 24).padStart(2, '0')}:00`;
+
+describe('hours and queued runs', needsBrowser, () => {
+  const { node, visit, create } = startInterface();
+  const get = async (path: string) => JSON.parse((await node().request({ method: 'GET', path })).text);
+  const count = async (job: string, state: string): Promise<number> =>
+    (await get(`/v1/executions?job=${job}&state=${state}`)).length;
+  const opening = inHours(3);
+  const hours = `${opening}-${inHours(5)}`;
+
+  it('Run now offers to run the job after its active run', async () => {
+    await create({ name: 'sync', concurrency: 'forbid', executor_config: { command: 'sleep 600' } });
+    await node().request({ method: 'POST', path: '/v1/jobs/sync/run' });
+    await visit('/ui/jobs/sync', async (page) => {
+      await page.getByRole('button', { name: 'Run now' }).click();
+      await page.getByRole('dialog', { name: 'Run sync afterwards?' }).getByText('has been active on').waitFor();
+      await page.locator('button:focus', { hasText: 'Run afterwards' }).waitFor();
+      await page.keyboard.press('Enter');
+      await expect.poll(() => count('sync', 'waiting'), { timeout: 10_000 }).toBe(1);
+      expect(await count('sync', 'running')).toBe(1);
+    });
+  });
+
+  it('outside the hours, a run and a rerun can start anyway, and a run can wait for them', async () => {
+    await create({ name: 'reindex', timezone: 'UTC', hours, executor_config: { command: 'false' } });
+    await visit('/ui/jobs/reindex', async (page) => {
+      await page.getByText(`Hours ${hours}`).first().waitFor();
+      await page.getByRole('button', { name: 'Run now' }).click();
+      const question = page.getByRole('dialog', { name: /^Run reindex at / });
+      await question.waitFor();
+      expect(await barriersOf(page, 'outside the hours')).toEqual([]);
+      await takePicture(page, 'hours-question');
+      await question.getByRole('button', { name: 'Run anyway' }).click();
+      await expect.poll(() => count('reindex', 'failed'), { timeout: 10_000 }).toBe(1);
+
+      await page.getByRole('button', { name: /^Rerun/ }).first().click();
+      await page.getByRole('checkbox', { name: 'Start now anyway' }).check();
+      await takePicture(page, 'hours-rerun');
+      await page.getByRole('dialog').getByRole('button', { name: /^(?:Rerun|Start)/ }).click();
+      await expect.poll(() => count('reindex', 'failed'), { timeout: 10_000 }).toBe(2);
+
+      await page.goto('/ui/jobs/reindex?with');
+      const options = page.getByRole('dialog', { name: 'Run reindex with options' });
+      await options.getByRole('button', { name: 'Run', exact: true }).click();
+      await question.getByRole('button', { name: 'Cancel' }).click();
+      await options.getByRole('button', { name: 'Run', exact: true }).click();
+      await question.getByRole('button', { name: /^Run at / }).click();
+      await options.waitFor({ state: 'detached' });
+      await expect.poll(() => count('reindex', 'waiting'), { timeout: 10_000 }).toBe(1);
+    });
+  });
+
+  it('the form corrects the spelling of hours, says which runs wait, and saves them', async () => {
+    await create({ name: 'report', schedule: '0 0 9 * * *', timezone: 'UTC' });
+    await visit('/ui/jobs/report/edit', async (page) => {
+      await open(page, 'Hours');
+      const field = page.getByRole('textbox', { name: 'Allowed hours' });
+      await field.fill('22-5');
+      await field.blur();
+      await page.locator('.field', { has: field }).getByText('did you mean "22:00-05:00"?').waitFor();
+      await field.fill('22:00-05:00');
+      await page.getByText('Each run waits until 22:00').first().waitFor();
+      await page.locator('.next-runs').getByText('waits until').first().waitFor();
+      await page.getByRole('combobox', { name: 'When the hours end' }).selectOption('Stop running attempts');
+      await takePicture(page, 'hours-form');
+      await page.getByRole('button', { name: /^Save(?! and run)/ }).click();
+      await expect
+        .poll(() => get('/v1/jobs/report'), { timeout: 10_000 })
+        .toMatchObject({ hours: '22:00-05:00', run_timeout: 'end_of_hours' });
+    });
+  });
+});
