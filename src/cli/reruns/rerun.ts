@@ -13,6 +13,7 @@ import { singleRows } from '../show/groups.ts';
 import { type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import { remainingText } from '../show/words.ts';
 import { keyOption, onlyOption, readChosenRun, selectionOf } from './chosen-run.ts';
+import { describeClosedJobs } from './closed-jobs.ts';
 import { dateHelp } from './done.ts';
 import { awaitRerun, type Rerun, readRerun, rerunPath } from './progress.ts';
 import { addRepeatOptions, type RepeatOptions, refuseOtherOptions, repeatRun, repeatsOneRun } from './repeat-run.ts';
@@ -84,7 +85,7 @@ export function addRerunCommand(parent: Command, host: CliHost): void {
     if (options.retrying) return retryNow(rerun, jobs, options, host);
     if (repeatsOneRun(options)) return repeatRun(rerun, jobs, options, host);
     if (options.key !== undefined) {
-      refuseOtherOptions(rerun, '--key', ['--key', '--run', '--wait', '--not-done']);
+      refuseOtherOptions(rerun, '--key', ['--key', '--run', '--wait', '--not-done', '--anyway']);
       if (new Set(jobs).size !== 1 || jobs.includes(''))
         throw new CliError('rerun: --key requires the name of one job');
       return withApi(options.api, host, (client) => planOrRun(client, { ...options, job: jobs.slice(0, 1) }, host));
@@ -174,6 +175,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   const steps = objectsOf(plan, 'steps');
   if (json && (run === undefined || steps.length === 0)) host.output.out(`${answer.text}\n`);
   else if (!json) showPlan(plan, host);
+  host.output.error(describeClosedJobs(plan, options));
   const id = textOf(plan, 'id');
   const unplanned = options.job?.filter((name) => steps.every(({ job }) => job !== name)) ?? [];
   await warnOfUnknownJobs(client, unplanned, host);
@@ -189,7 +191,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
     // The request contains the exact times from the plan. A relative time such as `01:00` could meanwhile refer to
     // another day.
     const times = from === undefined ? {} : { from: textOf(plan, 'from'), to: textOf(plan, 'to') };
-    const body = JSON.stringify({ ...wish, ...times, plan: id });
+    const body = JSON.stringify({ ...wish, ...times, plan: id, anyway: options.anyway });
     const started = await client.ask({
       method: 'POST',
       path: `v1/reruns?steps=${json && !wait ? 'all' : 'none'}&fold=${isFolded}`,
