@@ -9,6 +9,7 @@ import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { skippedDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { describeReason, pauseReasonOf } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { isPause, type Reason } from '../../../src/state/runs/reasons/reasons.ts';
+import { firstAllowedMs, openingsOf } from '../../../src/state/runs/timing/may-start.ts';
 import { shownRepetition } from '../reruns/repetitions.ts';
 import { durationMs, usualDurations } from '../runs/execution-texts.ts';
 import { explainedJson } from '../runs/launch-schemas.ts';
@@ -201,10 +202,18 @@ function itemJson(
     after_pause: isAfterPause,
     paused_until: pause && timeOf(pause.untilMs),
     paused_after_failures: upcoming !== null && !isPlanned && isPausedByFailures(job) ? job.failuresInRow : undefined,
-    skipped:
-      (upcoming !== null && !isPlanned && !isAfterPause && skippedDueMs(rules, job, services.nowMs()) === atMs) ||
-      undefined,
+    skipped: (upcoming !== null && !isPlanned && !isAfterPause && isLeftOutByUser(services, job, atMs)) || undefined,
   };
+}
+
+/** A job that was moved to a later time doesn't run again for the work that it has done at its former time. */
+function isLeftOutByUser(
+  { rules, nowMs }: Pick<AgendaServices, 'rules' | 'nowMs'>,
+  job: JobRecord,
+  startMs: WallMs,
+): boolean {
+  const lastMs = skippedDueMs(rules, job, nowMs()) ?? job.movedUntilMs;
+  return lastMs >= nowMs() && startMs <= firstAllowedMs(openingsOf(rules, job), lastMs);
 }
 
 const getAgenda = route('GET /v1/agenda', {

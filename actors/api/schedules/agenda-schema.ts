@@ -48,7 +48,10 @@ const job = objectOf({
     description:
       'If the schedule is paused because of failed runs: their number. The job then only runs again after it was resumed, or after a manual run has succeeded.',
   }),
-  skipped: optional({ ...flag, description: 'Whether a user has skipped this upcoming run.' }),
+  skipped: optional({
+    ...flag,
+    description: 'Whether a user has skipped this upcoming run, or has moved the job after it had run for this time.',
+  }),
   usual_ms: optional({
     ...count,
     description: 'Median duration of the latest successful runs. Only for upcoming runs.',

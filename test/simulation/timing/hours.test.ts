@@ -84,6 +84,15 @@ describe('due times', () => {
     expect([starts(), alerts()]).toEqual([['12:00 for 09:00'], []]);
   });
 
+  it('a run that waits keeps its date if its job is moved, and is not repeated', full, async () => {
+    const { cluster, save, jumpTo, starts } = await scene();
+    await save({ schedule: '0 9 * * *', hours });
+    await jumpTo(at('09:01'));
+    await cluster.must('jobs move work --by 2h --yes');
+    for (const time of ['11:01', '22:01']) await jumpTo(at(time));
+    expect(starts()).toEqual(['22:00 for 09:00']);
+  });
+
   it('the run after a pause waits for the hours', full, async () => {
     const { cluster, save, jumpTo, starts, announced } = await scene();
     await save({ schedule: '0 3 * * *', hours });

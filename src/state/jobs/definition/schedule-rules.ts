@@ -27,6 +27,7 @@ import {
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import { checkTimezone, type ZoneSource } from '../../../schedule/zone-table.ts';
 import type { CalendarRecord } from '../../calendars/records.ts';
+import { hasExpired } from '../../runs/timing/period.ts';
 import { jobLimits } from '../limits.ts';
 import { readTimingText } from '../listed-job.ts';
 import type { JobRules, LeftOutTime, Preview, PreviewRange, TimedJobs, Timing, Wording } from './job-rules.ts';
@@ -115,7 +116,7 @@ export class ScheduleRules implements JobRules {
       timing.startsAt !== null && compareInstants(timing.startsAt, after) > 0 ? justBefore(timing.startsAt) : after;
     const timesOf = (schedule: Schedule, most: number): ZonedInstant[] => {
       const times = this.#dueTimes(schedule, timing.timezone, anchorMs, { after: from, count: most });
-      return times.filter(({ instant }) => expiresAt === null || compareInstants(instant, expiresAt) <= 0);
+      return times.filter(({ instant }) => !hasExpired({ expiresAt }, wallMsOfInstant(instant)));
     };
     const dueTimes = timesOf(compiled.schedule, count);
     const last = dueTimes.length < count ? null : (dueTimes.at(-1)?.instant ?? null);

@@ -65,7 +65,8 @@ class Play implements Stage {
     this.phase = phase;
     this.#action = actions[action];
     this.#audit = new Audit(cluster);
-    this.#movedMs = isScheduled(this.kind) ? (this.#action.movesByMs ?? 0) : 0;
+    // With hours, the job is due in two minutes of an hour, so the command leaves it alone.
+    this.#movedMs = isScheduled(this.kind) && !this.hasHours ? (this.#action.movesByMs ?? 0) : 0;
     const dueMs = phase === 'upcoming' ? times.upcomingMs : times.dueMs;
     this.#schedule = this.hasHours
       ? `${dueMs / 1_000} 0,1 0 * * *`
