@@ -15,6 +15,19 @@ const after = (...jobs: readonly string[]) => ({ ...onA1, after: { jobs } });
 
 export const savedHistories: readonly SavedHistory[] = [
   {
+    title: 'the failed manual run of a step that follows its parent is repeated',
+    pair: 'per_node',
+    history: {
+      jobs: { w: scheduled, c: { after: { jobs: ['$w'] }, placement: 'parent' } },
+      steps: [
+        [3, 'behaviour', 'c', 'fails'],
+        [3, 'carillon', 'run $c --param word=round-3 --detach --yes'],
+        [4, 'carillon', 'run $c --failed-nodes --detach --yes'],
+      ],
+      rounds: 5,
+    },
+  },
+  {
     title: 'a run on one node waits as long as the due time that it continues',
     pair: 'child',
     history: {

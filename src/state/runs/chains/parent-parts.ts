@@ -1,11 +1,12 @@
 import { jobName, type NodeName, type WallMs, type WallNs, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
 import { openParts } from '../absences/absent-parts.ts';
 import { startedByParents } from '../entrance/requests.ts';
-import { isPart, isSameWork, partOf, purposeOf, repairing, wholeOf } from '../launch/purposes.ts';
+import { isPart, isSameWork, partOf, purposeOf, repairing, sourceOf, wholeOf } from '../launch/purposes.ts';
 import type { EndedRun, Run, RunParent } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
@@ -49,6 +50,10 @@ export function nodesOfChild(ledger: Ledger, child: JobRecord, run: Run) {
   if (purpose === undefined) return { nodes: found, absent: [] };
   if (isPart(purpose)) return { nodes: purpose.nodes, absent: [] };
   const parentRun = findParentRun(ledger.reads, child, run);
+  // The parent never had the work of a manual run of its child. So that is repeated like a new one, where the parent last ran.
+  const isOwnRequest = parentRun === undefined && startedBy?.parents === undefined && sourceOf(purpose) === 'request';
+  if (isOwnRequest && ledger.hasRules(release013Level))
+    return { nodes: findParentNodes(ledger.reads, child, {}), absent: [] };
   // The backfill of a rollout may have chosen other nodes than the original run.
   const nodes = parentRun !== undefined && isWholeRollout(parentRun) ? nodesOfRun(ledger.reads, parentRun) : found;
   const isDivided = parentRun !== undefined && (parentRun.absentNodes !== undefined || isPart(parentRun.purpose));

@@ -1,5 +1,5 @@
 import { assert, assertNever } from '../../../common/assert.ts';
-import { type NodeName, stamp, type WallMs, wallMsOf, wallNs } from '../../../common/units.ts';
+import { type NodeName, stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release013Level } from '../../machine/command-levels.ts';
@@ -305,7 +305,10 @@ function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result
   const health = afterFailure(job, purpose, { result, runStamp: run.runStamp }, nowMs);
   // A backfill of earlier days must not pause today's schedule.
   const isLatest = purpose.forMs === Math.max(job.highWaterMs, job.lastDone?.forMs ?? 0);
-  const extendsRow = isLatest || !isForPast(job, purpose);
+  // A step has no due times of its own, so only its list shows that a later cycle has begun.
+  const laterMs = job.parentJob !== '' && ledger.hasRules(release013Level) ? (job.unrepeated?.latestMs ?? 0) : 0;
+  const extendsRow =
+    isLatest || !isForPast({ ...job, highWaterMs: wallMs(Math.max(job.highWaterMs, laterMs)) }, purpose);
   ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });
 }
 
