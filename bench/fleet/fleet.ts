@@ -113,6 +113,12 @@ export class Fleet {
     return counts.success_count + counts.error_count;
   }
 
+  async appliedIndex(): Promise<number> {
+    const { body } = await request(`${this.leader.url}/metrics`);
+    const [, index] = /^carillon_state_applied_index (\d+)$/m.exec(await body.text()) ?? [];
+    return Number(index);
+  }
+
   async hasOpenAttempts(): Promise<boolean> {
     const list = (state: string) => call<unknown[]>(this.leader, `/v1/executions?state=${state}&_end=1`);
     return (await list('waiting')).length + (await list('running')).length > 0;

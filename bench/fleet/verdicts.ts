@@ -49,16 +49,10 @@ async function prepare(scope: Scope, fleet: Fleet, jobs: number): Promise<void> 
   await untilQuiet([leader.pid]);
 }
 
-async function appliedIndexOf({ leader }: Fleet): Promise<number> {
-  const { body } = await request(`${leader.url}/metrics`);
-  const [, index] = /^carillon_state_applied_index (\d+)$/m.exec(await body.text()) ?? [];
-  return Number(index);
-}
-
 async function measureIdle(fleet: Fleet, idleMs: number): Promise<Pick<VerdictCost, 'idleMs' | 'idleEntries'>> {
-  const before = await appliedIndexOf(fleet);
+  const before = await fleet.appliedIndex();
   const usedMs = await processorMsOf([fleet.leader.pid], () => pause(idleMs), 'api');
-  return { idleMs: usedMs / (idleMs / 1_000), idleEntries: (await appliedIndexOf(fleet)) - before };
+  return { idleMs: usedMs / (idleMs / 1_000), idleEntries: (await fleet.appliedIndex()) - before };
 }
 
 /** The pages of a release don't request routes that it lacks. */
@@ -80,7 +74,8 @@ async function measurePage(fleets: readonly Fleet[], paths: readonly string[]): 
       const { leader } = fleet;
       const served = await servedPaths(fleet, paths);
       const visit = async (): Promise<void> => {
-        for (let visits = 0; visits < VISITS_PER_ROUND; visits += 1) for (const path of served) await call(leader, path);
+        for (let visits = 0; visits < VISITS_PER_ROUND; visits += 1)
+          for (const path of served) await call(leader, path);
       };
       times[at]?.push((await processorMsOf([leader.pid], visit)) / VISITS_PER_ROUND);
     }

@@ -1,5 +1,6 @@
 import { childCost, plainCost, rolloutCost, warmUp } from '../fleet/cost.ts';
 import { Fleet } from '../fleet/fleet.ts';
+import { type HoursOutcome, measureHours } from '../fleet/hours.ts';
 import { measurePerNode, type PerNodeOutcome } from '../fleet/per-node.ts';
 import { type Recovery, troubles } from '../fleet/trouble.ts';
 import { measureVerdicts, type VerdictCost } from '../fleet/verdicts.ts';
@@ -11,7 +12,7 @@ import type { Experiment, Suite } from '../frame/suite.ts';
 import { type System, systemsOf } from '../midnight/systems.ts';
 
 export const fleetName = 'fleet';
-export const fleetCases = ['cost', ...troubles.map(({ name }) => name), 'per-node', 'verdicts'];
+export const fleetCases = ['cost', ...troubles.map(({ name }) => name), 'per-node', 'hours', 'verdicts'];
 
 interface Setting {
   readonly scope: Scope;
@@ -50,6 +51,7 @@ export const fleetSuite = (options: ComparisonOptions): Suite => ({
       costExperiment(setting),
       ...troubles.map((trouble) => troubleExperiment({ ...setting, systems: troubled }, trouble)),
       ...(ours.length === 0 ? [] : [perNodeExperiment({ ...setting, systems: ours }, options.jobs)]),
+      ...(ours.length === 0 ? [] : [hoursExperiment({ ...setting, systems: ours })]),
       verdictExperiment(setting),
     ];
     const isSelected = (name: string): boolean => options.cases.some((one) => name.startsWith(`${one} `));
@@ -172,6 +174,36 @@ function perNodeExperiment({ scope, effort, profiles, systems, ...setting }: Set
     Fleet.with(scope, { system, servers: 3, hosts, seed: effort.seed, profiles }, (fleet) =>
       measurePerNode(fleet, load),
     ),
+  );
+}
+
+const hoursFigures: readonly Figure<HoursOutcome>[] = [
+  { what: 'log entries while they wait', unit: 'count', value: ({ waitingEntries }) => waitingEntries, bound: 0 },
+  { what: 'starts before the opening', unit: 'count', value: ({ earlyStarts }) => earlyStarts, bound: 0 },
+  {
+    what: 'an unrelated job, at most late by',
+    unit: 'ms',
+    value: ({ bystanderLateMs }) => bystanderLateMs,
+    bound: 2_000,
+  },
+  {
+    what: 'instances that did not start',
+    unit: 'count',
+    value: ({ unstartedInstances }) => unstartedInstances,
+    bound: 0,
+  },
+  {
+    what: 'reminders in each second',
+    unit: 'count',
+    value: ({ remindersPerSecond }) => Math.round(remindersPerSecond),
+  },
+];
+
+function hoursExperiment({ scope, effort, profiles, hosts: usual, systems }: Setting): Experiment {
+  const hosts = 2 * usual;
+  const load = { reminders: effort.amount(100_000, 100), periodMs: effort.amount(30, 5) * SECOND_MS };
+  return experiment(`hours (${hosts} instances, ${load.reminders} reminders)`, systems, hoursFigures, (system) =>
+    Fleet.with(scope, { system, servers: 1, hosts, seed: effort.seed, profiles }, (fleet) => measureHours(fleet, load)),
   );
 }
 
