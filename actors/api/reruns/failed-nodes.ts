@@ -7,7 +7,7 @@ import { neededTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
 import { isPart, purposeOf } from '../../../src/state/runs/launch/purposes.ts';
 import { leavesOutNodes } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, Run } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, Run, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
@@ -15,6 +15,10 @@ import { type Services, untaggedRule } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 
 export const stillRunning = 'is still running';
+
+/** Tonight's run may already wait for its hours, while last night's is still to be completed. */
+const isHeldForOtherWork = (state: Reads['state'], work: UnplacedWork): boolean =>
+  work.awaits !== undefined && state.run(work)?.series === undefined;
 
 type Reads = Pick<Services, 'cluster' | 'state' | 'rules'>;
 
@@ -58,7 +62,9 @@ export function findFailedNodes(services: Reads, job: JobRecord): FailedNodes | 
   const known = stored ?? { first: latest.runStamp, succeeded: [] };
   const { first } = known;
   const ofSeries = executions.filter(({ runStamp }) => runStamp >= first);
-  const isWaiting = state.waitingWork(job.name).some(({ runStamp }) => runStamp >= first);
+  const isWaiting = state
+    .waitingWork(job.name)
+    .some((work) => work.runStamp >= first && !isHeldForOtherWork(state, work));
   if (isWaiting || ofSeries.some(({ state }) => state.result === 'running')) return stillRunning;
 
   // A rerun doesn't store where the run has succeeded before it. Only the list of work that is not done knows the rest.

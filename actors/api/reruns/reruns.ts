@@ -258,7 +258,7 @@ const startRerun = route('POST /v1/reruns', {
           ...permission,
         });
         return proposeInOrder(writes, commands, () => {
-          // Two active reruns never have the same plan, because they can't have jobs in common. So the rerun with this
+          // Two active reruns never have the same plan, because they can't have work in common. So the rerun with this
           // plan is the new one.
           const started =
             rerunsOf(state, 'rerun').findLast((rerun) => rerun.plan === plan) ?? refuse('rerun_not_found');

@@ -14,6 +14,7 @@ import { shortLists, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.
 import { dropIfWaiting, dropWaiting } from '../runs/waiting/drop-work.ts';
 import type { DraftRerun, StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import { jobOfList, startFurtherRuns, withFurtherRuns, withoutLists } from './further-runs.ts';
+import { onlyClaimsItsSteps } from './held-reruns.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { isRerunActive, type NewRerun, plannedStepsOf } from './reruns.ts';
 import { requestOfStep } from './step-requests.ts';
@@ -30,7 +31,8 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
   const draft = command.draft && ledger.reruns.large.draftOf(plan);
   if (draft?.steps !== command.draft?.steps) return draftReplaced;
   const jobs = [...(draft === undefined ? [] : ledger.reruns.jobsOf(draft)), ...steps.map(({ job }) => job)];
-  const refusal = kind === 'rerun' ? refuseOverlap(ledger, jobs) : refuseSamePlan(ledger, plan);
+  const refusal =
+    kind === 'rerun' ? refuseOverlap(ledger, jobs, draft === undefined ? steps : null) : refuseSamePlan(ledger, plan);
   if (refusal !== null) return refusal;
   const { permission } = command;
   const given = { kind, plan, who, request, atOnce, ...runnableOf(ledger), ...(permission && { permission }) } as const;
@@ -48,9 +50,15 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
  * A job can only belong to one unfinished rerun. Otherwise, two users who repeat the failed runs of the same night would
  * repeat them twice.
  */
-function refuseOverlap(ledger: Ledger, jobs: readonly JobName[]): CommandResult | null {
-  for (const job of jobs) {
-    const other = ledger.reruns.activeOf(job);
+function refuseOverlap(
+  ledger: Ledger,
+  jobs: readonly JobName[],
+  steps: readonly PlannedStep[] | null,
+): CommandResult | null {
+  for (const job of new Set(jobs)) {
+    const other = ledger.reruns
+      .activeOf(job)
+      .find((rerun) => steps === null || !isBesideHeldRerun(ledger, rerun, job, steps));
     if (other !== undefined)
       return refused(
         'rerun_overlaps',
@@ -60,6 +68,15 @@ function refuseOverlap(ledger: Ledger, jobs: readonly JobName[]): CommandResult 
   if (ledger.reruns.all('rerun').filter(({ endedAtMs }) => endedAtMs === null).length >= limits.activeReruns)
     return refused('limit_reached', `there are already ${limits.activeReruns} unfinished reruns: stop one of them`);
   return null;
+}
+
+function isBesideHeldRerun(ledger: Ledger, rerun: Rerun, job: JobName, steps: readonly PlannedStep[]): boolean {
+  const { reruns, runs } = ledger;
+  const running = reruns.runningSteps(rerun);
+  if (!onlyClaimsItsSteps(rerun, running, (run) => runs.open(run))) return false;
+  const wanted = new Set(steps.filter((step) => step.job === job).map(({ scheduledAtMs }) => scheduledAtMs));
+  const open = [...running, ...[...reruns.waitingSteps(rerun)].map(([, step]) => step)];
+  return !open.some(({ planned }) => planned.job === job && wanted.has(planned.scheduledAtMs));
 }
 
 /** Runs on failed nodes may have jobs in common, because a node that hangs must not prevent another try on the others. */

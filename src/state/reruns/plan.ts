@@ -24,6 +24,8 @@ import { isEarlierWork, isPart, planKeyOf, purposeOf } from '../runs/launch/purp
 import type { Reason } from '../runs/reasons/reasons.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { RunInput, WorkRef } from '../runs/records.ts';
+import { keyOfRun, type RunRef } from '../runs/records.ts';
+import { mayBeHeld } from '../runs/timing/held-work.ts';
 import { needsEachNode } from '../runs/unrepeated/each-node.ts';
 import { findLaterWork, latestForEachNode } from '../runs/unrepeated/later-work.ts';
 import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
@@ -33,6 +35,7 @@ import { findUndonePlan } from '../runs/unrepeated/undone-plans.ts';
 import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
 import { findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
+import { onlyClaimsItsSteps } from './held-reruns.ts';
 import { rerunLimits } from './limits.ts';
 import { orderSteps } from './order.ts';
 import {
@@ -164,7 +167,9 @@ function* addChosenRuns(draft: PlanDraft, job: JobRecord, chosen: readonly Chose
     plans.length === chosen.length
       ? [...new Map(plans.map((run) => [`${run.atMs} ${run.purpose.id}`, run])).values()]
       : yield* readListed(sources.state, job, period);
-  const isRunning = [...sources.openWorkOf(job.name).values()].some((run) => planKeyOf(run) === undefined);
+  const isRunning = [...sources.openWorkOf(job.name).values()].some(
+    (run) => planKeyOf(run) === undefined && !mayBeHeld(run),
+  );
   for (const [at, one] of chosen.entries()) {
     const found = yield* findChosenRun(sources, job, one, listed);
     const runs = found.filter((run) => !isRunning || planKeyOf(run) !== undefined);
@@ -605,8 +610,11 @@ function* readPlannedSteps(state: PlanSources['state']): TimeSliced<ReadonlyMap<
   const owners = new Map<string, string>();
   for (const rerun of state.list('reruns').filter(isRerunActive)) {
     const owner = `${rerun.kind} ${rerun.id}`;
-    for (const { planned, state: step } of state.list('rerunSteps', stepsPrefix(rerun)))
-      if (rerun.kind === 'rerun') owners.set(planned.job, owner);
+    const steps = state.list('rerunSteps', stepsPrefix(rerun));
+    const runOf = ({ job, runStamp }: RunRef) => state.get('runs', keyOfRun(job, runStamp));
+    const claimsJobs = rerun.kind === 'rerun' && !onlyClaimsItsSteps(rerun, steps, runOf);
+    for (const { planned, state: step } of steps)
+      if (claimsJobs) owners.set(planned.job, owner);
       else if (step === 'waiting') owners.set(runKey(planned.job, planned.scheduledAtMs), owner);
     yield;
   }

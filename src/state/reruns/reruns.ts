@@ -96,9 +96,9 @@ export class RerunLedger {
   }
 
   /** Returns the active rerun of the kind `rerun` that includes this job. Undefined if there is none. */
-  activeOf(job: JobName): Rerun | undefined {
+  activeOf(job: JobName): readonly Rerun[] {
     const reruns = (this.#active.get(job) ?? []).flatMap((id) => this.get(id) ?? []);
-    return reruns.find(({ kind }) => kind === 'rerun');
+    return reruns.filter(({ kind }) => kind === 'rerun');
   }
 
   /** Returns the active reruns with steps of these jobs. `isShared`: other jobs have steps in it too. */

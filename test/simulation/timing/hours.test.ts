@@ -177,6 +177,37 @@ describe('other work', () => {
     expect(starts()).toEqual(['12:00 for 12:00', '22:00 for 12:00']);
   });
 
+  it('work that waits for its hours blocks no rerun of other work', full, async () => {
+    const { cluster, save, jumpTo, starts, notDone } = await scene();
+    cluster.script = () => ({ fails: true });
+    await save({ schedule: '0 1,2,9 * * *', hours, latest_only: false });
+    for (const time of ['01:01', '02:01', '09:01']) await jumpTo(at(time));
+    cluster.script = () => ({});
+    const rerun = (time: string, anyway: boolean) =>
+      cluster.request('POST', '/v1/reruns', { runs: [{ job: 'work', scheduled_at: timeText(at(time)) }], anyway });
+    const first = await rerun('01:00', false);
+    await cluster.runFor(1_000);
+    const second = await rerun('02:00', true);
+    expect([first.status, second.status], second.text).toEqual([201, 201]);
+    await cluster.runFor(1_000);
+    await jumpTo(at('22:01'));
+    expect([starts().slice(2), await notDone()]).toEqual([
+      ['09:01 for 02:00', '22:00 for 01:00', '22:00 for 09:00'],
+      [],
+    ]);
+  });
+
+  it("the failed nodes of last night can be repeated while tonight's run waits", full, async () => {
+    const { cluster, save, jumpTo, notDone } = await scene(2);
+    cluster.script = ({ node }) => ({ fails: node === 'o2' });
+    await save({ schedule: '0 9 * * *', hours, tags: { kind: 'agent' } });
+    for (const time of [at('09:01'), at('22:01'), at('09:01', 1)]) await jumpTo(time);
+    cluster.script = () => ({});
+    await cluster.must('rerun work --failed-nodes --anyway --run --wait');
+    const repair = cluster.starts.slice(2).map(({ node, scheduledMs }) => [node, scheduledMs]);
+    expect([repair, await notDone()]).toEqual([[['o2', at('09:00')]], []]);
+  });
+
   it('anyway covers the retries of a run, but not its later steps', full, async () => {
     const { cluster, jumpTo, starts } = await scene();
     await jumpTo(at('12:00'));

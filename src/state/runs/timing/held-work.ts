@@ -9,6 +9,10 @@ import type { Run, RunRef, UnplacedWork } from '../records.ts';
 export const hasAnyAttempt = ({ attempts, more, succeeded, failed }: Run): boolean =>
   attempts.length + succeeded + failed > 0 || more !== undefined;
 
+/** For code that only has the record of an open run. It may also wait for another run by now, which then counts instead. */
+export const mayBeHeld = (run: Run): boolean =>
+  !hasAnyAttempt(run) && (run.heldUntilMs !== undefined || run.permission === 'queue');
+
 /** Returns since when a run could have started. Its wait for its first opening is no delay. */
 export const releasedMsOf = (of: { readonly scheduledAtMs: WallMs; readonly heldUntilMs?: WallMs }): WallMs =>
   of.heldUntilMs ?? of.scheduledAtMs;
