@@ -742,7 +742,7 @@ function attemptsJson(services: Reads, run: PlannedRecord, zoned: (atMs: WallMs)
     attempts: tries?.count,
     last_error: tries?.failure && describeFailure(tries.failure),
     next_attempt_at: nextMs === undefined ? undefined : zoned(nextMs),
-    ended_by: enderOf(run),
+    ended_by: enderOf(run) || undefined,
   };
 }
 

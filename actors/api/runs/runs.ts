@@ -107,7 +107,7 @@ const runJob = {
   ...running,
   ...givenInput,
   summary: 'Run a job now.',
-  errors: [...running.errors, 'outside_hours'],
+  emptyErrors: [...running.emptyErrors, 'outside_hours'],
   handle(input: RunningInput, services: Running) {
     const job = findJobToStart(services, input.caller, input.path.job);
     const { wish, unknownKeys } = readWish(input.call, services, job);

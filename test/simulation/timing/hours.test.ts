@@ -167,8 +167,8 @@ describe('other work', () => {
     const { cluster, save, jumpTo, starts, waiting } = await scene();
     await jumpTo(at('12:00'));
     await save({ hours });
-    const refusal = await cluster.request('POST', '/v1/jobs/work/run');
-    expect([refusal.status, refusal.text]).toEqual([409, expect.stringContaining('which open at 22:00')]);
+    expect((await cluster.request('POST', '/v1/jobs/work/run')).status).toBe(409);
+    expect((await cluster.cli('run work')).text).toMatch(/which open at 22:00.*--queue/);
     await cluster.ask('POST', '/v1/jobs/work/run', { queue: true });
     await cluster.ask('POST', '/v1/jobs/work/run', { anyway: true });
     await cluster.runFor(2_000);

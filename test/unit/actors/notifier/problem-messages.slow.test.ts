@@ -174,7 +174,7 @@ it('an outage of the server is one message about its interrupted, missed and lat
   state.launch(late, 0, ['n0'], -30_000);
   expect(await pass(120)).toEqual([
     expect.stringMatching(
-      /^3 jobs were interrupted, did not run or started late: No server from \d\d:\d\d to \d\d:\d\d$/,
+      /^3 jobs were interrupted, did not run or started late: No server from \d\d:\d\d to \d\d:\d\d \(UTC\)$/,
     ),
   ]);
 });

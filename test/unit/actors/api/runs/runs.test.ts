@@ -58,7 +58,7 @@ describe('a run with parameters or other options', () => {
   it.each([
     ['load', undefined, 'the parameter day is required'],
     ['load', { params: { dya: '1' } }, 'there is no parameter "dya": the job has day, table'],
-    ['load', { day: '1' }, 'unknown key "day": expected params, command, env, node, nodes'],
+    ['load', { day: '1' }, 'unknown key "day": expected params, command, env, node, nodes, queue, anyway'],
     ['load', 'day=1', 'the body must be a JSON object, such as {"params":{}}'],
     ['load', { params: ['1'] }, 'params must be a map of strings, such as {"day":"2026-12-01"}'],
     [
@@ -88,7 +88,7 @@ describe('a run with parameters or other options', () => {
 
   it.each([
     ['plain', { parms: { day: '1' } }, 'unknown key "parms" is ignored: did you mean params?'],
-    ['plain', { delay: '1h' }, 'unknown key "delay" is ignored: expected one of params, command, env, node'],
+    ['plain', { delay: '1h' }, 'unknown key "delay" is ignored: expected one of params, command, env, node, queue, anyway'],
   ])('causes a warning about a key that has no effect: %s with %j', (name, body, warning) => {
     const answer = run(withJobs(), name, body);
     expect([answer.status, header(answer, 'Carillon-Warning')]).toEqual([200, warning]);

@@ -650,6 +650,7 @@ const runningCases = (path: (job: string) => string): Case[] => [
   { ask: path('ended'), body: '{"params":{},"command":"true","node":"n0"}' },
   { ask: path('ended'), body: '{"params":{"day":"1"}}', code: 'run_invalid' },
   ...failing(path('ended'), ['job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writes]),
+  ...failing(path('ended'), ['outside_hours']),
 ];
 
 const jobCases: Case[] = [
@@ -835,6 +836,13 @@ const withPlannedRun = (api: ApiHarness): void => {
   api.send('POST', '/v1/jobs/ended/planned-runs', { body: later });
 };
 
+function withRetryingPlan(api: ApiHarness): void {
+  const { state } = api;
+  state.setJob('ended', { retries: 1, retry: { interval: '1h', backoff: 1, maxInterval: '1h', elsewhere: false } });
+  withStartedPlan(api);
+  for (const attempt of state.running('ended')) state.finish(attempt, 'failed');
+}
+
 function withStartedPlan(api: ApiHarness): void {
   withPlannedRun(api);
   api.state.startPlans(Number.POSITIVE_INFINITY);
@@ -891,6 +899,10 @@ const plannedCases: Case[] = [
   { ask: 'POST /v1/jobs/ended/planned-retries', body: '{"key":1}', code: 'run_invalid' },
   { ask: 'POST /v1/jobs/ended/planned-retries', body: '{"key":"none"}', code: 'planned_run_not_found' },
   { ask: 'POST /v1/jobs/off/planned-retries', body: '{}', code: 'job_disabled' },
+  { ask: 'POST /v1/jobs/none/planned-retries', body: '{}', code: 'job_not_found' },
+  ...failing('POST /v1/jobs/ended/planned-retries', ['servers_too_old', ...writes], { body: '{}' }).map(
+    withGiven(withRetryingPlan),
+  ),
   { ask: 'DELETE /v1/jobs/none/planned-runs?prefix=3', code: 'job_not_found' },
   ...failing('DELETE /v1/jobs/ended/planned-runs?prefix=3', ['limit_reached', 'servers_too_old', ...writes]).map(
     withGiven(withPlannedRun),

@@ -54,7 +54,7 @@ describe('a list under script or run', () => {
 
 it('node selects a node by its name, together with other tags', () => {
   expect(readJob({ node: 'web1', tags: { role: 'web' } }).job).toEqual({ tags: { role: 'web', node: 'web1' } });
-  expect(readJob({ node: ['a', 'b'] }).problems).toEqual([expect.stringContaining('must have a single value')]);
+  expect(readJob({ node: ['a', 'b'] }).job).toEqual({ tags: { node: 'a or b' } });
 });
 
 it.each([

@@ -303,6 +303,8 @@ describe('log entries', () => {
       runInstances: 211,
       markDone: 213,
       cancelPlannedRuns: 212,
+      cancelPrefix: 231,
+      hurryRetries: 232,
       deleteJob: 2,
       setDisabled: 3,
       deleteExecutions: 4,
