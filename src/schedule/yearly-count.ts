@@ -53,6 +53,28 @@ export function countYearlyOn(schedule: string, given: readonly number[]): numbe
   return count;
 }
 
+/** Returns the share of the due times that a job's `hours` don't leave out. Both are in local time, so the zone doesn't matter. */
+export function shareInHours({ schedule, hours = null, latestOnly = null }: Omit<ScheduleSpec, 'timezone'>): number {
+  const yearly = countYearly(schedule);
+  if (hours === null || yearly === 0) return 1;
+  const key = `${schedule}\0${hours}\0${latestOnly}`;
+  const known = counts.get(key);
+  if (known !== undefined) return known;
+  // Hours repeat each week, but a monthly job needs much longer to meet each weekday.
+  const untilMs = (FIRST_DAY + 7 * Math.ceil(DAYS / yearly)) * DAY_MS;
+  const countMinutes = (given: string | null): number => {
+    const compiled = compileSchedule({ schedule, timezone: '', hours: given, latestOnly }, options);
+    const next = (afterMs: number) => (compiled.ok ? nextDueMs(compiled.schedule, wallMs(afterMs), wallMs(0)) : null);
+    let count = 0;
+    for (let atMs = next(FIRST_DAY * DAY_MS - 1); atMs !== null && atMs < untilMs; atMs = next(atMs + 59_999))
+      count += 1;
+    return count;
+  };
+  const share = Math.max(1, countMinutes(hours)) / Math.max(1, countMinutes(null));
+  keepRecent(counts, key, share, CACHED_SCHEDULES);
+  return share;
+}
+
 function monthOf(day: number): number {
   const { year, month } = civilDay(day, { year: 0, month: 0, day: 0 });
   return 12 * year + month;

@@ -208,6 +208,34 @@ describe('other work', () => {
     expect([repair, await notDone()]).toEqual([[['o2', at('09:00')]], []]);
   });
 
+  it.each([[['work', 'other']], [['other', 'work']]])(
+    'due times that are left out block no join of %j',
+    full,
+    async (jobs) => {
+      const { cluster, jumpTo, starts, notDone, alerts } = await scene();
+      const daily = { schedule: '0 9 * * *', command: 'true' };
+      const join = { name: 'join', after: { jobs }, command: 'true' };
+      await cluster.apply([
+        { ...daily, name: 'work', hours: 'MON-FRI 08:00-18:00' },
+        { ...daily, name: 'other' },
+        join,
+      ]);
+      for (let day = 0; day <= 4; day += 1) for (const time of ['09:01', '23:00']) await jumpTo(at(time, day));
+      expect([starts('join').length, await notDone(), alerts()]).toEqual([3, [], []]);
+    },
+  );
+
+  it.each([
+    [{}, ['22:00 for 09:00', '22:00 for 12:00']],
+    [{ latest_only: true }, ['22:00 for 12:00']],
+  ])('the steps of two cycles wait, with %j', full, async (fields, expected) => {
+    const { cluster, jumpTo, starts, notDone, alerts } = await scene();
+    const parent = { name: 'parent', schedule: '0 9,12 * * *', command: 'true' };
+    await cluster.apply([parent, { name: 'work', after: 'parent', command: 'true', hours, ...fields }]);
+    for (const time of ['09:01', '12:01', '22:01']) await jumpTo(at(time));
+    expect([starts(), await notDone(), alerts()]).toEqual([expected, [], []]);
+  });
+
   it('anyway covers the retries of a run, but not its later steps', full, async () => {
     const { cluster, jumpTo, starts } = await scene();
     await jumpTo(at('12:00'));

@@ -1,6 +1,6 @@
 import { type JobName, jobName } from '../../../common/units.ts';
 import { type CalendarSource, dayNumbers } from '../../../schedule/calendars.ts';
-import { countYearly, countYearlyOn, dueDaysOf } from '../../../schedule/yearly-count.ts';
+import { countYearly, countYearlyOn, dueDaysOf, shareInHours } from '../../../schedule/yearly-count.ts';
 import type { JobDefinition } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { awaitsAll, isPoll, offsetOf, parentsOf } from './after.ts';
@@ -47,7 +47,9 @@ export function rhythmsIn<Job extends JobDefinition>(
     if (job === undefined || isPoll(job)) return null;
     const parents = parentsOf(job);
     if (parents.length === 0)
-      return countYearly(job.schedule) > 0 ? { root: job, isExact: true, frequency: frequencyOf(job, daysOf) } : null;
+      return countYearly(job.schedule) > 0
+        ? { root: job, isExact: true, frequency: frequencyOf(job, daysOf) * shareInHours(job) }
+        : null;
     const rhythms = parents.length === 1 || awaitsAll(job) ? parents.map(rhythmOf) : [];
     const leading = rhythms[leaderAmong(rhythms) ?? -1];
     const isExact = rhythms.every((one) => one === null || (one.isExact && one.root === leading?.root));

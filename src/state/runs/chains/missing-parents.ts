@@ -213,11 +213,11 @@ const hasLeadersDays = ({ rhythms, leading }: Join, parent: number): boolean =>
 export const skipsCycle = (join: Join, parent: number): boolean =>
   hasLeadersDays(join, parent) && !isFarMoreFrequent(join, parent);
 
-/** Whether the closest due time of a parent shows that its calendar leaves out the day of a cycle. */
+/** Whether the closest due time of a parent shows that its calendar leaves out the day of a cycle, or its hours the time. */
 export function isHoliday(join: Join, cycle: Cycle, parent: number, dueMs: number): boolean {
   const root = join.rhythms[parent]?.root;
   const idealMs = join.idealDueMs(cycle, parent);
-  if (root?.calendars == null || idealMs === undefined) return false;
+  if (root === undefined || (root.calendars ?? root.hours) === null || idealMs === undefined) return false;
   // A parent that was enabled or moved since then may lack its due time for that reason.
   const isUnchanged = root.effectiveFromMs <= Math.max(idealMs - usualDistanceMs(root), join.job.effectiveFromMs);
   return isUnchanged && hasLeadersDays(join, parent) && !join.isUsualPair(cycle, parent, dueMs);
