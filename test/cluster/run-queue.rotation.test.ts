@@ -20,7 +20,8 @@ async function save(job: object): Promise<void> {
 }
 
 async function untilWaiting(): Promise<void> {
-  const read = async () => JSON.parse((await node.request({ method: 'GET', path: '/v1/executions?state=waiting' })).text);
+  const read = async () =>
+    JSON.parse((await node.request({ method: 'GET', path: '/v1/executions?state=waiting' })).text);
   await expect.poll(read, { timeout: 20_000 }).toHaveLength(1);
 }
 

@@ -41,10 +41,16 @@ describe('hours and queued runs', needsBrowser, () => {
       await question.getByRole('button', { name: 'Run anyway' }).click();
       await expect.poll(() => count('reindex', 'failed'), { timeout: 10_000 }).toBe(1);
 
-      await page.getByRole('button', { name: /^Rerun/ }).first().click();
+      await page
+        .getByRole('button', { name: /^Rerun/ })
+        .first()
+        .click();
       await page.getByRole('checkbox', { name: 'Start now anyway' }).check();
       await takePicture(page, 'hours-rerun');
-      await page.getByRole('dialog').getByRole('button', { name: /^(?:Rerun|Start)/ }).click();
+      await page
+        .getByRole('dialog')
+        .getByRole('button', { name: /^(?:Rerun|Start)/ })
+        .click();
       await expect.poll(() => count('reindex', 'failed'), { timeout: 10_000 }).toBe(2);
 
       await page.goto('/ui/jobs/reindex?with');

@@ -61,7 +61,16 @@ function checkUsage(command: Command, jobs: readonly string[], options: RepeatOp
   if (options.again !== undefined && options.failedNodes)
     throw new CliError("rerun: --again can't be combined with --failed-nodes");
   const form = options.failedNodes ? '--failed-nodes' : '--again';
-  refuseOtherOptions(command, form, ['--again', '--failed-nodes', '--param', '--run', '--wait', '--follow', '--queue', '--anyway']);
+  refuseOtherOptions(command, form, [
+    '--again',
+    '--failed-nodes',
+    '--param',
+    '--run',
+    '--wait',
+    '--follow',
+    '--queue',
+    '--anyway',
+  ]);
   if (typeof options.run === 'string')
     throw new CliError(`rerun: with ${form}, --run accepts no value, but got "${visible(options.run)}"`);
   if (new Set(jobs).size !== 1 || jobs.includes('')) throw new CliError(`rerun: ${form} requires the name of one job`);

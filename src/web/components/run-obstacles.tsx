@@ -8,6 +8,7 @@ import {
   obstaclesOf,
 } from '../../state/runs/explanations/run-obstacles.ts';
 import { request } from '../api/client.ts';
+import { capital } from '../format/formats.ts';
 import { timeOfDay } from '../format/time-of-day.ts';
 import { Icon } from './icon.tsx';
 import { createQuestion } from './question.ts';
@@ -54,9 +55,9 @@ export function ObstacleQuestion() {
       </DialogHeading>
       <DialogDescription render={<div />}>
         {describeObstacles(obstacles, timeOfDay).map((text) => (
-          <p key={text}>A queued run waits, because {text}.</p>
+          <p key={text}>{capital(text)}.</p>
         ))}
-        <p className="quiet">You can stop it while it waits.</p>
+        <p className="quiet">The run can wait in a queue, where you can still stop it.</p>
       </DialogDescription>
       <div className="dialog-buttons">
         <DialogDismiss className="button">Cancel</DialogDismiss>

@@ -26,9 +26,12 @@ interface Timed {
 export function zoneLabel({ schedule, timezone, parent_job: parent, next }: Timed, clusterZone = ''): string {
   if (parent !== '' || !/^(?:[\d*~H]|@(?:yearly|annually|monthly|weekly|daily|midnight))/.test(schedule)) return '';
   const zone = isDueInDefaultZone(schedule) ? clusterZone : timezone || clusterZone;
-  const atMs = Date.parse(next) > 0 ? Date.parse(next) : Date.now();
-  return zone === '' || !isZone(zone) || offsetMs(atMs, zone) === offsetMs(atMs, ownZone) ? '' : zone;
+  return foreignZone(zone, Date.parse(next) > 0 ? Date.parse(next) : Date.now());
 }
+
+/** Returns the zone, or an empty string if it is unknown, or its local time is the same as in the browser. */
+export const foreignZone = (zone: string, atMs = Date.now()): string =>
+  zone === '' || !isZone(zone) || offsetMs(atMs, zone) === offsetMs(atMs, ownZone) ? '' : zone;
 
 export interface ClockChange {
   readonly atMs: number;

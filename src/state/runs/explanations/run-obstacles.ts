@@ -51,10 +51,11 @@ export function describeOverlap({ overlaps }: Obstacles, timeOf: TimeFormat): st
     : `the job is running on ${nodes}`;
 }
 
-export const describeAwayNodes = ({ awayNodes }: Obstacles): string | null =>
-  awayNodes.length === 0
-    ? null
-    : `${describeNames(awayNodes)} ${awayNodes.length === 1 ? 'is' : 'are'} offline or cordoned`;
+export function describeAwayNodes({ awayNodes }: Obstacles): string | null {
+  if (awayNodes.length === 0) return null;
+  const names = describeNames(awayNodes);
+  return `${awayNodes.length === 1 ? `the node ${names} is` : `the nodes ${names} are`} offline or cordoned`;
+}
 
 export const describeObstacles = (obstacles: Obstacles, timeOf: TimeFormat): readonly string[] =>
   [describeClosedHours(obstacles, timeOf), describeOverlap(obstacles, timeOf), describeAwayNodes(obstacles)].filter(

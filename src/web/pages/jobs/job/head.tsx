@@ -1,6 +1,7 @@
 import { Link } from 'wouter';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
+import { ownZoneOf } from '../../../../schedule/own-zone.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { allows } from '../../../api/job-actions.ts';
 import { everyJob } from '../../../api/job-selection.ts';
@@ -17,7 +18,7 @@ import { definingJob, jobPath, jobStateWords } from '../../../format/job-state.t
 import { scheduleWords } from '../../../format/schedule.ts';
 import type { StateName } from '../../../format/states.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
-import { zoneLabel } from '../../../format/zone.ts';
+import { foreignZone, zoneLabel } from '../../../format/zone.ts';
 import { openPauseDialog } from '../../pauses/pause-selection.ts';
 import { JobMenu } from '../list/job-menu.tsx';
 import type { ActionKind } from '../list/use-job-actions.ts';
@@ -40,7 +41,9 @@ export function JobHead({ job, state, hasNodes, start, runWith, backfill, rename
   const command = shortCommandOf(job);
   const defining = definingJob(name);
   const isStartable = allows(job, 'run');
-  const zone = zoneLabel(job, useClusterZone());
+  const clusterZone = useClusterZone();
+  const zone = zoneLabel(job, clusterZone);
+  const hoursZone = foreignZone(ownZoneOf(job) || clusterZone);
   const pause = pauseOf(usePauses(), job);
   const isPaused = !disabled && (pause !== undefined || job.paused_after_failures !== undefined);
   const description = job.metadata?.description;
@@ -90,6 +93,7 @@ export function JobHead({ job, state, hasNodes, start, runWith, backfill, rename
                 <span className="short" title={job.hours}>
                   {hoursWords(job.hours)}
                 </span>
+                {hoursZone !== '' && hoursZone !== zone && <>, {hoursZone}</>}
               </>
             )}
             {owner !== '' && (

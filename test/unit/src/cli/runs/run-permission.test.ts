@@ -42,11 +42,14 @@ describe('in a terminal', () => {
     ['closed', 'a', 'Run it at 2027-01-08T22:00:00Z?', ['anyway']],
     ['away', 'y', 'Run it when the node is back?', ['queue']],
     ['away', 'a', 'Run it when the node is back?', []],
-  ] as const)('a job that is %s is offered to be queued, with the answer %j', async (situation, answer, question, sent) => {
-    const { questions, requested } = await (await start(situation)).run(['run', 'a', '-d'], answer);
-    expect(questions).toEqual([expect.stringContaining(question)]);
-    expect(requested).toEqual(sent);
-  });
+  ] as const)(
+    'a job that is %s is offered to be queued, with the answer %j',
+    async (situation, answer, question, sent) => {
+      const { questions, requested } = await (await start(situation)).run(['run', 'a', '-d'], answer);
+      expect(questions).toEqual([expect.stringContaining(question)]);
+      expect(requested).toEqual(sent);
+    },
+  );
 
   it.each([
     ['free', '-d', 'now'],
@@ -59,11 +62,14 @@ describe('in a terminal', () => {
   });
 });
 
-it.each(['running', 'away'] as const)('a script gets a warning that names --queue if the job is %s', async (situation) => {
-  const { error, requested } = await (await start(situation)).run(['run', 'a', '-d']);
-  expect(error).toMatch(/^Warning: .*use --queue$/m);
-  expect(requested).toEqual(['now']);
-});
+it.each(['running', 'away'] as const)(
+  'a script gets a warning that names --queue if the job is %s',
+  async (situation) => {
+    const { error, requested } = await (await start(situation)).run(['run', 'a', '-d']);
+    expect(error).toMatch(/^Warning: .*use --queue$/m);
+    expect(requested).toEqual(['now']);
+  },
+);
 
 it('a queued run says what it waits for', async () => {
   const { out, error } = await (await start('closed')).run(['run', 'a', '--queue', '-d']);
@@ -96,7 +102,12 @@ describe('with per_node', () => {
     const started = await start('away', { per_node: true, schedule });
     const { harness } = started;
     const statusOf = (at: number) => (at === 0 ? 'alive' : 'failed');
-    harness.members = hosts.map((name, at) => ({ ...testMember, name: nodeName(name), tags: { role: 'db' }, status: statusOf(at) }));
+    harness.members = hosts.map((name, at) => ({
+      ...testMember,
+      name: nodeName(name),
+      tags: { role: 'db' },
+      status: statusOf(at),
+    }));
     matchNodes(harness.state, 'a', { matched: hosts });
     return started;
   }

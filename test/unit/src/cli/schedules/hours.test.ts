@@ -94,7 +94,12 @@ describe('a preview with hours', () => {
     expect(preview({ spec: '* * * * * *', tz: 'Europe/Berlin', hours: night, n: '1' })).toEqual({
       next: ['2027-01-08T22:00:00+01:00'],
       left_out: [
-        { time: '2027-01-08T09:00:01+01:00', until: '2027-01-08T21:59:59+01:00', why: 'outside the hours', by: 'hours' },
+        {
+          time: '2027-01-08T09:00:01+01:00',
+          until: '2027-01-08T21:59:59+01:00',
+          why: 'outside the hours',
+          by: 'hours',
+        },
       ],
     });
   });

@@ -52,7 +52,9 @@ async function importOf(
 function withoutAnacronLock(job: ImportedJob): ImportedJob {
   const { command = '' } = job.executor_config;
   const inner = withoutLock(command);
-  return withAnacronLock(inner) === command ? { ...job, executor_config: { ...job.executor_config, command: inner } } : job;
+  return withAnacronLock(inner) === command
+    ? { ...job, executor_config: { ...job.executor_config, command: inner } }
+    : job;
 }
 
 const commandOf = async (command: string, ...flags: readonly string[]): Promise<string | undefined> =>
