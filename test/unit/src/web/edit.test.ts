@@ -373,6 +373,7 @@ describe('validation of the job form by the server', () => {
       ...{ run_timeout: '1h', on_lost: 'rerun', pause_after_failures: 1, ephemeral: true, params: [{ name: 'a' }] },
       ...{ env_secrets: { A: 'a' }, processors: { log: {} }, trigger: { from: 'url' }, queue_limit: 2 },
       latest_only: true,
+      hours: '22:00-05:00',
     };
     const check = (job: object) => api.send('POST', '/v1/jobs?check', { body: JSON.stringify(job) });
     expect(check(heartbeat).status, textOf(check(heartbeat))).toBeLessThan(300);

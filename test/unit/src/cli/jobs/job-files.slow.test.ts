@@ -198,6 +198,8 @@ describe('the JSON Schema', () => {
   });
 
   it.each([
+    '{name: a, hours: [MON-FRI 08:00-18:00, SAT], run_timeout: end_of_hours}',
+    '{name: a, hours: 22:00-05:00}',
     '{name: a, params: day}',
     '{name: a, params: {name: day, required: true}}',
     '{name: a, params: {day: monday, size: {choices: [1, 2]}, to: }}',
@@ -208,6 +210,7 @@ describe('the JSON Schema', () => {
   it.each([
     '{name: a, shedule: "@daily"}',
     '{name: a, concurrency: never}',
+    '{name: a, hours: []}',
     '{name: a, notify: {on: [fail]}}',
     '{name: a, executor: shell, executor_config: {url: u}}',
     '{name: a, url: u, cwd: /}',
