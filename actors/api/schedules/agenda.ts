@@ -16,6 +16,7 @@ import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../src/state/runs/runs.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
+import { isWorkSettled } from '../../../src/state/runs/waiting/check-waiting.ts';
 import { readPausedJobs } from '../pauses/paused-jobs.ts';
 import { runStates } from '../runs/run-schemas.ts';
 import type { WhyOutcome } from '../runs/why/situation.ts';
@@ -236,7 +237,7 @@ function* addAfterPauses(
 function* addHeld({ state }: Sources, query: AgendaQuery, { entries, active, nowMs }: Found): TimeSliced<void> {
   for (const [index, name] of [...active.keys()].entries()) {
     if (index % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
-    const held = state.openWork(name).filter((work) => awaitsItsTime(work, nowMs));
+    const held = state.openWork(name).filter((work) => awaitsItsTime(work, nowMs) && !isWorkSettled(state, work));
     const job = held.length === 0 ? undefined : state.listedJob(name);
     if (job === undefined || !isSelected(job, query) || !query.hasNode(job)) continue;
     for (const atMs of new Map(held.map(({ runStamp, dueAtMs }) => [runStamp, dueAtMs])).values())
@@ -273,7 +274,7 @@ function* addPlansOf(
   let listed = 0;
   for (const minute of minutes) {
     const startMs = startOf(minute.fromMs);
-    if (startMs < fromMs || startMs >= query.toMs) continue;
+    if (startOf(minute.toMs) <= fromMs || startMs >= query.toMs) continue;
     // A response only has the numbers of later entries.
     const limit = listed > agendaLimits.agendaJobs ? 0 : Math.min(query.jobsPerEntry, minute.runs);
     const plans = firstOf(upcomingRefs(state, job, minute.fromMs), minute.toMs, limit);

@@ -2,6 +2,7 @@ import { type JobName, type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import type { StateReads } from '../../machine/state-reader.ts';
 import { activePauses, awaitEndOfPause, ignoresPauses } from '../../pauses/pause-rules.ts';
 import { skipWaitingIfPaused } from '../../pauses/waiting-runs.ts';
 import { giveUpPart, postponePart, withdrawPart } from '../absences/absent-parts.ts';
@@ -11,6 +12,7 @@ import { isPart, isRepair, purposeOf } from '../launch/purposes.ts';
 import { wasHeld } from '../planned/plan-holds.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run, Target, UnplacedWork } from '../records.ts';
+import { keyOfRun } from '../records.ts';
 import { laterWorkIn } from '../unrepeated/later-work.ts';
 import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { dropWork } from './drop-work.ts';
@@ -19,6 +21,8 @@ import { dropWork } from './drop-work.ts';
  * Much can happen while work waits, so it is checked again when it gets its node: Is it still needed? Does the node still
  * match? Is the job paused?
  */
+
+type Reads = Parameters<typeof isOutstanding>[0];
 
 interface Waiting {
   readonly job: JobRecord;
@@ -51,7 +55,7 @@ function keepNeeded(
   out: Change[],
 ): readonly Target[] | null {
   const { job, run, work, nowNs } = waiting;
-  if (isSettled(ledger, waiting)) {
+  if (isSettled(ledger.runs.reads, waiting)) {
     if (isFirstAttempt(work.reason)) withdrawPart(ledger, work, because('repeated_meanwhile'), nowNs, out);
     else dropWork(ledger, work, null, nowNs, out);
     return null;
@@ -74,15 +78,21 @@ function keepNeeded(
 }
 
 /** Whether the run was to repeat listed work that has since been done or dismissed. */
-function isSettled({ runs }: Ledger, { job, run, work }: Waiting): boolean {
+function isSettled(reads: Reads, { job, run, work }: Omit<Waiting, 'nowNs'>): boolean {
   const purpose = run.reopened === undefined ? run.purpose : purposeOf(run);
   if (purpose == null || !(isRepair(purpose) || run.reopened !== undefined)) return false;
-  if (!isOutstanding(runs.reads, job, purpose)) return true;
+  if (!isOutstanding(reads, job, purpose)) return true;
   return (
     work.isPart === true &&
     work.node !== null &&
-    findUnrepeated(runs.reads, job, purpose)?.nodes?.includes(work.node) === false
+    findUnrepeated(reads, job, purpose)?.nodes?.includes(work.node) === false
   );
+}
+
+/** The same for predictions. Such work is only dropped when it is its turn. */
+export function isWorkSettled(state: Reads & Pick<StateReads, 'job'>, work: UnplacedWork): boolean {
+  const [job, run] = [state.job(work.job), state.get('runs', keyOfRun(work.job, work.runStamp))];
+  return job !== undefined && run !== undefined && isSettled(state, { job, run, work });
 }
 
 /** The work stays listed until the later run has succeeded. */

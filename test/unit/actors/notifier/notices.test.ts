@@ -62,6 +62,16 @@ describe('a refused webhook', () => {
   });
 });
 
+it('people hear of a shutdown that holds back runs, and of its end, but programs do not', async () => {
+  const cause = causeOf('long_shutdown', { server: 's1' });
+  report(cause);
+  expect(await world.pass(40)).toEqual([
+    expect.stringContaining("Due runs don't start, because server s1 is shutting"),
+  ]);
+  report(cause, false);
+  expect([await world.pass(6), posts()]).toEqual([['The shutdown of s1 no longer holds back runs'], []]);
+});
+
 it('a node of another cluster is reported to the default recipients, and so is its take-over', async () => {
   const cause = causeOf('other_cluster', { refusal: 'other_cluster', node: 'web1', nodes: '1' }, '');
   report(cause);
