@@ -65,6 +65,7 @@ async function stopRuns({ client, host, job, options }: Stop, run: string | unde
   const { all, waiting, wait, json } = options;
   const about = `job ${visible(job)}`;
   const path = jobPath(job, wait ? '/stop?wait' : '/stop');
+  const hadDuePlans = all === true && (await countPlannedRuns(client, job)).waiting > 0;
   // Ending a million planned runs takes minutes.
   const answer = await client.send({
     method: 'POST',
@@ -87,7 +88,7 @@ async function stopRuns({ client, host, job, options }: Stop, run: string | unde
   if (json) host.output.out(stopped.map((one) => `${JSON.stringify(one)}\n`).join(''));
   else if (run !== undefined) host.output.out(stopLine(run, options));
   // Planned runs that wait in their own records, for example for their hours, have no IDs yet.
-  else if (stopped.length === 0) host.output.out(`The waiting work of ${visible(job)} was stopped\n`);
+  else if (stopped.length === 0 && hadDuePlans) host.output.out(`The waiting work of ${visible(job)} was stopped\n`);
   else host.output.out(stopped.map((one) => stopLine(textOf(one, 'id') || textOf(one, 'run'), options)).join(''));
   if (elsewhere > 0)
     host.output.error(

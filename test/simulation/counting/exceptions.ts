@@ -29,6 +29,16 @@ const everywhere: readonly Exception[] = [
     bound: { records: 6_000 },
     because: 'a step has a fixed number of runs or jobs, each with several records',
   },
+  {
+    costs: turns('DELETE /v1/jobs/work/planned-runs?prefix='),
+    bound: { records: 11_000 },
+    because: 'the response has the first 1,000 keys, before and after their cancellation',
+  },
+  {
+    costs: totals('GET /v1/jobs/work/planned-runs?_end=5&phase=settled'),
+    bound: { perItem: 10 },
+    because: 'an index of settled keys would cost each reminder a write, so they are searched in slices',
+  },
 ];
 
 const ofJobsAndInstances: readonly Exception[] = [
@@ -65,6 +75,11 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
   jobs: [
     ...ofJobsAndInstances,
     { costs: totals('wait 70 s'), bound: { perItem: 70 }, because: 'the leader keeps searching for overdue jobs' },
+    {
+      costs: turns('wait 70 s'),
+      bound: { records: 4_000 },
+      because: 'a step of the watch can share a turn with that search',
+    },
     {
       costs: turns('notifier'),
       bound: { perItem: 11 },
@@ -127,6 +142,21 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       costs: [...turns('notifier'), ...commands('startPlannedRuns')],
       bound: { records: 10_000 },
       because: 'these open runs can end together',
+    },
+    {
+      costs: [
+        ...commands('assign', 'sweepPlans'),
+        ...both('POST /v1/jobs/work/stop', 'POST /v1/jobs/work/planned-retries'),
+      ],
+      bound: { records: 15_000 },
+      because: 'a stop or a cancellation reaches all of these open runs',
+    },
+  ],
+  'retrying planned runs': [
+    {
+      costs: commands('prune', 'deleteExecutions'),
+      bound: { records: 6_000 },
+      because: '`--retrying` opens up to 1,000 runs, whose attempts are later deleted together',
     },
   ],
   'planned runs that are not done': [

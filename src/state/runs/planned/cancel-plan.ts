@@ -110,6 +110,9 @@ function openRunsFor(ledger: Ledger, job: JobRecord, run: PlannedRecord): readon
 
 function waitingAttemptsOf(ledger: Ledger, job: JobName, runs: readonly Run[]): readonly UnplacedWork[] {
   if (runs.length === 0) return [];
+  // A sweep cancels hundreds of runs in a step, which must not each search all waiting attempts of the job.
+  const firsts = runs.flatMap(({ runStamp, pending }) => (pending === 1 && ledger.work(job, runStamp)) || []);
+  if (firsts.length === runs.length) return firsts;
   return ledger.workOf(job).filter((work) => runs.some(({ runStamp }) => runStamp === work.runStamp));
 }
 

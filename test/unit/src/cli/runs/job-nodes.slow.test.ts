@@ -148,7 +148,7 @@ describe.each([
     expect((await cli('status', 'backup')).out).toMatch(
       /^backup: missed on 2 of 20 nodes\n.* Missed .*--failed-nodes/s,
     );
-    expect(get('/v1/members/h-0019/work').states).toContainEqual({ job: 'backup', state: 'missed' });
+    expect(get('/v1/members/h-0019/work').states).toContainEqual({ job: 'backup', state: 'missed', title: 'Missed' });
     await cli('run', 'backup', '--failed-nodes', '--detach');
     assignWaiting(state, true);
     for (const name of state.reader.allNamesAfter('', 100)) state.finishAll(name);
