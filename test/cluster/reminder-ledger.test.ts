@@ -126,7 +126,8 @@ it("delivers each reminder of an application's ledger, despite an outage and a k
   const reminders = [...application.ledger.values()];
   const owed = () =>
     reminders.filter(
-      ({ key, isCancelled, hasArrived }) => !isCancelled && !hasArrived && !key.startsWith(failingPrefix),
+      ({ key, isCancelled, isCancelledLate, hasArrived }) =>
+        !isCancelled && !isCancelledLate && !hasArrived && !key.startsWith(failingPrefix),
     );
   const owedBeforeRerun = owed().length;
   expect(owedBeforeRerun).toBeGreaterThan(0);
@@ -157,7 +158,9 @@ it("delivers each reminder of an application's ledger, despite an outage and a k
   expect(calledTooOften.slice(0, 20)).toEqual([]);
 
   const agreesWithLedger = ({ id, state, result }: ShownPlan): boolean => {
-    if (application.ledger.get(id)?.isCancelled) return state === 'cancelled';
+    const { isCancelled, isCancelledLate } = application.ledger.get(id) ?? {};
+    if (isCancelled) return state === 'cancelled';
+    if (isCancelledLate && state === 'cancelled') return true;
     return (result === 'succeeded') !== id.startsWith(failingPrefix);
   };
   expect(plans.length).toBe(count);

@@ -17,6 +17,8 @@ export interface Reminder {
   /** While a move isn't confirmed, this is the earlier of both times. */
   dueMs: number;
   isCancelled: boolean;
+  /** Set if it was cancelled during an attempt, which is then its last one, even if it is lost before its call. */
+  isCancelledLate?: boolean;
   /** Includes the calls that the application has refused. */
   calls: number;
   hasArrived: boolean;
@@ -65,7 +67,13 @@ export class RemindingApplication {
     const index = this.ledger.size;
     const kind = index % 10;
     const dueMs = Date.now() + (kind < 2 ? 86_400_000 : 1_000);
-    const reminder = { key: `c${index % CUSTOMERS}:${index}`, dueMs, isCancelled: false, calls: 0, hasArrived: false };
+    const reminder: Reminder = {
+      key: `c${index % CUSTOMERS}:${index}`,
+      dueMs,
+      isCancelled: false,
+      calls: 0,
+      hasArrived: false,
+    };
     this.ledger.set(reminder.key, reminder);
     await this.#plan(reminder, dueMs);
     if (kind === 2 || kind === 3) {
@@ -73,7 +81,10 @@ export class RemindingApplication {
       await waitUntil(() => Date.now() >= changeMs, { what: `${reminder.key} is nearly due` });
     }
     if (kind === 0 || kind === 2) await this.#plan(reminder, Date.now() + 1_000);
-    if (kind === 1 || kind === 3) reminder.isCancelled = await this.#change('DELETE', reminder.key);
+    if (kind === 1 || kind === 3) {
+      reminder.isCancelled = await this.#change('DELETE', reminder.key);
+      reminder.isCancelledLate = !reminder.isCancelled;
+    }
     // This only limits the load. If the attempt is lost before its call, the reminder needs the rerun.
     const giveUpMs = Date.now() + 30_000;
     await waitUntil(() => reminder.isCancelled || reminder.calls > 0 || Date.now() > giveUpMs, {
