@@ -178,7 +178,7 @@ interface ZoneFiles {
   readonly zones: string;
 }
 
-const systemFiles: ZoneFiles = {
+export const systemFiles: ZoneFiles = {
   localTime: '/etc/localtime',
   nameOfLocalTime: '/etc/timezone',
   zones: '/usr/share/zoneinfo',
@@ -244,7 +244,7 @@ function knownName(text: string): string | null {
   return zoneNames.has(name) && new IntlZones('UTC').find(name).ok ? name : null;
 }
 
-function readIfThere(file: string): Buffer | null {
+export function readIfThere(file: string): Buffer | null {
   try {
     return readFileSync(file);
   } catch {
