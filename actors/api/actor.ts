@@ -18,13 +18,13 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
-import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
+import type { ReadStoredZone, ReadZoneDefaults } from '../../src/schedule/cluster-zones.ts';
 import type { SecretKeys } from '../../src/security/secret-keys.ts';
 import { CertificateWatch, type KeyPairPaths, type LoadedKeyPair } from '../../src/security/tls-files.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import type { StateReads } from '../../src/state/machine/state-reader.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
-import { StoredCalendars, StoredDefaultZone } from '../../src/state/schedules/schedule-sources.ts';
+import { StoredCalendars, StoredDefaultZone, storedZones } from '../../src/state/schedules/schedule-sources.ts';
 import type { JobSecrets } from '../../src/state/secrets/job-secrets.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
 import type { FleetCommand } from '../fleet/protocol.ts';
@@ -252,7 +252,7 @@ export interface ApiPorts {
    * `readDefaultZone` returns the time zone for schedules that don't set one. Null stands for the time zone of this
    * server.
    */
-  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
+  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults, readZone: ReadStoredZone) => JobRules;
   readonly secrets: JobSecrets;
   readonly secretKeys: SecretKeys;
   readonly metrics: MetricsSource;
@@ -727,7 +727,7 @@ class ApiActor implements Actor<ApiCommand> {
       get: (table, key) => this.#state.get(table, key),
     });
     const warn: Services['warn'] = (message, fields) => context.log.warn(message, fields);
-    const rules = ports.rules(calendars, () => this.#defaultZone.read());
+    const rules = ports.rules(calendars, () => this.#defaultZone.read(), storedZones(this.#state));
     const deadline = this.#deadline;
     const listing = deadline.shared(this.#listing);
     return {

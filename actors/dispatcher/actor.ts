@@ -24,7 +24,7 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
-import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
+import type { ReadStoredZone, ReadZoneDefaults } from '../../src/schedule/cluster-zones.ts';
 import { SecretKeys } from '../../src/security/secret-keys.ts';
 import { isJobName, type JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { isInstanceName, jobOfInstance } from '../../src/state/jobs/instances/names.ts';
@@ -45,7 +45,7 @@ import { dateOfRun, fillRunDates } from '../../src/state/runs/placeholders/fill-
 import { hasRunDates } from '../../src/state/runs/placeholders/run-dates.ts';
 import { resolvePlaceholders } from '../../src/state/runs/placeholders/run-placeholders.ts';
 import { keyOfRun } from '../../src/state/runs/records.ts';
-import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
+import { StoredCalendars, storedZones } from '../../src/state/schedules/schedule-sources.ts';
 import { withVariables } from '../../src/state/variables/variables.ts';
 import { type Store, type StorePort, withRecoverAdvice } from '../../src/store/port.ts';
 import type { ExecutorCommand } from '../executor/protocol.ts';
@@ -128,7 +128,7 @@ export interface DispatcherPorts {
   /** The keys that decrypt stored secrets. Undefined if this server has none. */
   readonly secretKeys?: SecretKeys;
   /** Computes the dates in parameters. Without it, they are not replaced. */
-  readonly rules?: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
+  readonly rules?: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults, readZone: ReadStoredZone) => JobRules;
 }
 
 const refusalTexts: Readonly<Record<Exclude<AttachRefusal, 'undecided'>, string>> = {
@@ -211,7 +211,9 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#parentRuns = new ParentRuns(this.#reader);
     this.#secrets = new SecretDelivery(config, secretKeys, (name) => this.#reader.get('secrets', name));
     this.#inbound = new InboundStarts(config.resultsUrl ?? '', (id) => this.#reader.get('deliveryBodies', id));
-    this.#rules = ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone()) ?? null;
+    this.#rules =
+      ports.rules?.(new StoredCalendars(this.#reader), () => this.#reader.timezone(), storedZones(this.#reader)) ??
+      null;
     this.#quorum = new QuorumCheck(context, (effects) => this.#perform(effects));
     this.#input = new NodeInput(context);
     const { outputLimitBytes = outputLimits.outputBytes } = config;

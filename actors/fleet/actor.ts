@@ -9,10 +9,10 @@ import {
   type ReplyToken,
 } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
-import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
+import type { ReadStoredZone, ReadZoneDefaults } from '../../src/schedule/cluster-zones.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
-import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
+import { StoredCalendars, storedZones } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import { Proposer } from '../log/client.ts';
 import type { LeadershipEvent, LogCommand } from '../log/protocol.ts';
@@ -26,7 +26,7 @@ export interface FleetConfig {
 
 export interface FleetPorts {
   readonly store: StorePort;
-  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
+  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults, readZone: ReadStoredZone) => JobRules;
 }
 
 const SECOND_TIMER = 'second';
@@ -49,7 +49,7 @@ class FleetActor implements Actor<FleetCommand> {
       context,
       nodeName,
       state: this.#reader,
-      rules: ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone()),
+      rules: ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone(), storedZones(this.#reader)),
       nowMs: () => context.wallNow(),
       propose: (command, done) => this.#proposer.propose(command, done),
       publish: (event) => {

@@ -3,11 +3,11 @@ import { Timers } from '../../src/runtime/callback-timers.ts';
 import type { MetricsSource } from '../../src/runtime/counters.ts';
 import { type Actor, type ActorDefinition, type Context, localRef } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
-import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
+import type { ReadStoredZone, ReadZoneDefaults } from '../../src/schedule/cluster-zones.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { readOverdueRuns } from '../../src/state/runs/waiting/held-runs.ts';
-import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
+import { StoredCalendars, storedZones } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
 import { type OverdueRun, StallWatch } from './core/stall-watch.ts';
@@ -16,7 +16,7 @@ import type { MonitorCommand } from './protocol.ts';
 export interface MonitorPorts {
   readonly store: StorePort;
   readonly metrics: Pick<MetricsSource, 'readGauges'>;
-  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
+  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults, readZone: ReadStoredZone) => JobRules;
 }
 
 const CHECK_INTERVAL_MS = 1_000;
@@ -40,7 +40,11 @@ class MonitorActor implements Actor<MonitorCommand> {
     this.#context = context;
     this.#metrics = ports.metrics;
     this.#reader = new StateReader(ports.store.open('state', 'read'));
-    this.#rules = ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone());
+    this.#rules = ports.rules(
+      new StoredCalendars(this.#reader),
+      () => this.#reader.timezone(),
+      storedZones(this.#reader),
+    );
     this.#timers = new Timers(context);
     this.#check();
     context.ready();

@@ -12,7 +12,7 @@ import { Timers as CallbackTimers } from '../../src/runtime/callback-timers.ts';
 import { runtimeLimits } from '../../src/runtime/limits.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import type { CalendarSource } from '../../src/schedule/calendars.ts';
-import type { ReadZoneDefaults } from '../../src/schedule/zone-table.ts';
+import type { ReadStoredZone, ReadZoneDefaults } from '../../src/schedule/cluster-zones.ts';
 import { openStoredSecret, type SecretKeys } from '../../src/security/secret-keys.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../src/state/jobs/former-names.ts';
@@ -26,7 +26,7 @@ import { raisedAlarms } from '../../src/state/problems/problem-reads.ts';
 import { dateOfRun, fillRunDates } from '../../src/state/runs/placeholders/fill-run-dates.ts';
 import type { ExecutionRecord, Run } from '../../src/state/runs/records.ts';
 import { LocalTimes, zoneOfJob } from '../../src/state/schedules/local-time.ts';
-import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
+import { StoredCalendars, storedZones } from '../../src/state/schedules/schedule-sources.ts';
 import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import { Proposer } from '../log/client.ts';
@@ -61,7 +61,7 @@ export interface NotifierPorts {
   readonly senders: Senders;
   readonly secretKeys: SecretKeys;
   readonly timers: Timers;
-  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults) => JobRules;
+  readonly rules: (calendars: CalendarSource, readDefaultZone: ReadZoneDefaults, readZone: ReadStoredZone) => JobRules;
 }
 
 /** How long a node that shuts down waits for messages that are still being sent. */
@@ -140,7 +140,11 @@ class NotifierActor implements Actor<NotifierCommand> {
       // If this server can't reach the receiver, others try it within the same attempt.
       timeoutMs: SEND_MS,
     });
-    const rules = ports.rules(new StoredCalendars(this.#reader), () => this.#reader.timezone());
+    const rules = ports.rules(
+      new StoredCalendars(this.#reader),
+      () => this.#reader.timezone(),
+      storedZones(this.#reader),
+    );
     this.#rules = rules;
     this.#timers = new CallbackTimers(context);
     this.#cluster = new KnownCluster(nodeName, () => this.#reader.list('cordons'), context.wallNow());

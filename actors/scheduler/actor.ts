@@ -14,10 +14,12 @@ import {
   wallMsOf,
   wallNs,
 } from '../../src/common/units.ts';
-import { type Actor, type ActorDefinition, type Context, localRef } from '../../src/runtime/types.ts';
+import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
+import { ClusterZones } from '../../src/schedule/cluster-zones.ts';
 import type { DayExtensions } from '../../src/schedule/parse.ts';
 import { getNextRun, ScheduleInterner } from '../../src/schedule/schedule.ts';
-import { type ZoneSource, ZonesWithDefault } from '../../src/schedule/zone-table.ts';
+import type { HostRules } from '../../src/schedule/zone-offer.ts';
+import type { ZoneSource } from '../../src/schedule/zone-table.ts';
 import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts';
 import { jobSchedule } from '../../src/state/jobs/job-schedule.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
@@ -30,11 +32,10 @@ import { PauseEnds } from '../../src/state/pauses/pause-ends.ts';
 import type { PruneItem } from '../../src/state/runs/command-fields.ts';
 import { DuePlanSearch } from '../../src/state/runs/planned/due-plans.ts';
 import { SweepSteps } from '../../src/state/runs/planned/sweep-steps.ts';
-import { catchupWindowOf } from '../../src/state/schedules/catchup.ts';
 import { isSeenAhead, mayBeDueAgain } from '../../src/state/schedules/clock-ahead.ts';
 import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
 import { type PlannerEffect, type PlannerInput, plannerInput } from '../../src/state/schedules/schedule-changes.ts';
-import { StoredCalendars } from '../../src/state/schedules/schedule-sources.ts';
+import { StoredCalendars, storedZones } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import type { ShutdownWait } from '../../src/store/shutdown-wait.ts';
 import type { DispatcherCommand } from '../dispatcher/protocol.ts';
@@ -51,6 +52,7 @@ import { DefaultZone, type InitialRules } from './default-zone.ts';
 import type { SchedulerCommand } from './protocol.ts';
 import { RereadTags } from './reread-tags.ts';
 import { RuleAdoption } from './rule-adoption.ts';
+import { ZoneRuleKeeper } from './zone-rules.ts';
 
 /** Smaller differences between the wall clock and the monotonic clock are drift or rounding errors. */
 const CLOCK_JUMP_MS = 500;
@@ -83,6 +85,7 @@ class ClockWatch {
 
 export interface SchedulerConfig extends InitialRules {
   readonly nodeName: NodeName;
+  readonly isInEtcd?: boolean;
 }
 
 export interface SchedulerPorts {
@@ -90,6 +93,8 @@ export interface SchedulerPorts {
   readonly zones: ZoneSource;
   /** The time zone of this server, which `zones` uses by default. */
   readonly localZone: string;
+  /** Without them, this server neither offers nor proposes time zone rules. */
+  readonly hostRules?: HostRules | undefined;
   readonly extensions: DayExtensions;
   readonly shutdownWait?: ShutdownWait | null;
 }
@@ -117,6 +122,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   readonly #retention = new RetentionSchedule();
   readonly #schedules: ScheduleInterner;
   readonly #zone: DefaultZone;
+  readonly #zoneRules: ZoneRuleKeeper | undefined;
   readonly #rules: RuleAdoption;
   readonly #rereadTags: RereadTags;
   readonly #pauseEnds: PauseEnds;
@@ -154,7 +160,11 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#duePlans = new DuePlanSearch(this.#reader);
     this.#sweepSteps = new SweepSteps(this.#reader);
     this.#awaited = new AwaitedDeadlines(this.#reader);
-    const zones = new ZonesWithDefault(ports.zones, () => this.#zone.current);
+    const reader = this.#reader;
+    const zones = new ClusterZones(ports.zones, () => this.#zone.current, storedZones(reader));
+    const { nodeName: node, isInEtcd = false } = config;
+    const host = ports.hostRules;
+    this.#zoneRules = host && new ZoneRuleKeeper({ context, reader, node, host, zones, isInEtcd });
     const calendars = new StoredCalendars(this.#reader);
     this.#schedules = new ScheduleInterner(zones, ports.extensions, calendars);
     this.#bulkChanges = new BulkChanges(this.#reader, new ScheduleRules(zones, ports.extensions, calendars));
@@ -179,7 +189,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#followLeadership();
   }
 
-  receive(message: SchedulerCommand): void {
+  receive(message: SchedulerCommand, reply: ReplyToken | null): void {
     switch (message.type) {
       case 'leadership':
         this.#leadership = message;
@@ -188,6 +198,9 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       case 'following':
       case 'changed':
         this.#followState(message);
+        break;
+      case 'offerZones':
+        if (reply !== null && this.#zoneRules !== undefined) this.#context.reply(reply, this.#zoneRules.offer(message));
         break;
       case 'dueWanted':
         this.#demandTerm = message.term;
@@ -232,6 +245,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       const changes = this.#bulkChanges.takeDue(nowMs, atMs, (job) => this.#nextRun(job, nowMs));
       for (const command of [...this.#pauseEnds.takeDue(nowMs, atMs, isRecorded), ...changes]) this.#maintain(command);
       this.#offerPlans(nowMs, atMs, reachedMs);
+      this.#keepZoneRules(nowMs, atMs, isRecorded);
       this.#maintain(this.#sweepSteps.takeDue(nowMs, atMs, reachedMs));
       this.#maintain(this.#awaited.takeDue(nowMs, atMs, reachedMs));
     }
@@ -286,8 +300,10 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#scanned = true;
     this.#knownIndex = logIndex(Math.max(this.#knownIndex, this.#reader.appliedIndex()));
     const zone = this.#zone.readChange();
-    if (zone !== null)
-      this.#step({ type: 'defaultZoneSet', sinceMs: zone.sinceMs, catchupWindow: catchupWindowOf(zone) });
+    if (zone !== null) {
+      this.#step({ type: 'defaultZoneSet', zone });
+      this.#zoneRules?.use(zone.name);
+    }
     this.#step({ type: 'scanStarted' });
     this.#step({ type: 'rolledBack', untilMs: this.#reader.rollback()?.untilMs ?? wallMs(0) });
     this.#retention.scanStarted();
@@ -358,6 +374,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     // Launches sent in an earlier term may be lost, so the planner sends them again.
     if (this.#ledTerm !== null) this.#step({ type: 'follow' });
     this.#ledTerm = term;
+    this.#zoneRules?.leadershipChanged();
     this.#notBeforeMs = 0;
     if (term !== null) this.#step({ type: 'lead' });
   }
@@ -373,6 +390,11 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   #maintain(command: MaintenanceCommand | null): void {
     if (command !== null && levelOf(command) <= (this.#leadership?.commandLevel ?? commandLevel))
       this.#proposer.propose(command, () => undefined, { canWait: command.type === 'prune' });
+  }
+
+  #keepZoneRules(nowMs: WallMs, atMs: MonoMs, isRecorded: (beforeMs: WallMs) => boolean): void {
+    // During a scan, neither the zones in use nor the overdue jobs are known.
+    if (this.#scannedUpTo === null) this.#maintain(this.#zoneRules?.takeDue(nowMs, atMs, isRecorded) ?? null);
   }
 
   #offerPlans(nowMs: WallMs, atMs: MonoMs, reachedMs: WallMs): void {
@@ -419,7 +441,10 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   }
 
   #step(input: PlannerInput): void {
-    if (input.type === 'jobSet') this.#rewinds.jobSet(input.job, this.#context.wallNow());
+    if (input.type === 'jobSet') {
+      this.#rewinds.jobSet(input.job, this.#context.wallNow());
+      this.#zoneRules?.jobSet(input.job);
+    }
     const out: PlannerEffect[] = [];
     this.#planner.step(input, out);
     for (const effect of out) this.#perform(effect);

@@ -1,4 +1,5 @@
 import { cronExtensions } from '../../src/schedule/cron-extensions.ts';
+import { ServerRules } from '../../src/schedule/host-zones.ts';
 import { IntlZones } from '../../src/schedule/time-zones.ts';
 import { lmdbStores } from '../../src/store/lmdb-store.ts';
 import { readShutdownWait } from '../../src/store/shutdown-wait.ts';
@@ -16,6 +17,7 @@ export const openPorts = (config: SchedulerPortsConfig): SchedulerPorts => ({
   store: lmdbStores(config.dataDirectory),
   zones: new IntlZones(config.localZone),
   localZone: config.localZone,
+  hostRules: new ServerRules(),
   extensions: cronExtensions,
   shutdownWait: readShutdownWait(config.dataDirectory),
 });

@@ -28,6 +28,7 @@ import {
 } from '../../src/importers/crontab/reported-lines.ts';
 import type { MailThread, NotifiedExecution } from '../../src/notifications/notification.ts';
 import { relayedMessage } from '../../src/outbound/relayed.ts';
+import { zoneOffer } from '../../src/schedule/zone-offer.ts';
 import { inboundRequest } from '../../src/state/inbound/requests.ts';
 import { keptOutput, outputPiece } from '../../src/state/outputs/whole-outputs.ts';
 import { ending } from '../../src/state/runs/attempts/endings.ts';
@@ -63,6 +64,7 @@ import type { LeaveReply, MembershipCommand, StayReply } from '../membership/pro
 import type { HandedMessage } from '../notifier/core/handed-messages.ts';
 import type { NotifierCommand, TestReport } from '../notifier/protocol.ts';
 import type { ProcessorCommand } from '../processor/protocol.ts';
+import type { SchedulerCommand } from '../scheduler/protocol.ts';
 import type { OriginReply, StateCommand } from '../state/protocol.ts';
 import { executionStart, MessageCodec, type MessageRow, messagesTo, ref } from './message-codec.ts';
 import type { TransportCommand } from './protocol.ts';
@@ -374,6 +376,12 @@ export const messageRows: readonly MessageRow[] = [
   toLog(61, 'removeServer', { id: text(), epoch: optional(count<Epoch>()) }, { reply: removalReply }),
   toLog(63, 'readClock', {}, { reply: struct<ClockReply>({ wallMs: count() }) }),
   messagesTo<TransportCommand>('transport')(68, 'directTicket', { node: text(), ticket: bytes }),
+  messagesTo<SchedulerCommand>('scheduler')(
+    110,
+    'offerZones',
+    { names: listOf(text()), withFiles: flag },
+    { reply: zoneOffer },
+  ),
 
   toHub(80, 'toAgents', { server: text(), items: listOf(relayedMessage) }, bulk),
   messagesTo<RelayCommand>('relay')(81, 'fromAgents', { items: listOf(relayedMessage) }, bulk),

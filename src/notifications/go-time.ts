@@ -1,4 +1,5 @@
 import { formatGoDuration } from '../encoding/go-text.ts';
+import { HostZones } from '../schedule/host-zones.ts';
 import { findServerZone, IntlZones } from '../schedule/time-zones.ts';
 
 /** The UTC offset and the abbreviation of a time zone at a certain time. */
@@ -59,26 +60,32 @@ export class GoDuration {
   }
 }
 
-const zones = new IntlZones('UTC');
+const ofNode = new IntlZones('UTC');
 
 /**
  * The server's time zone. It is cached, because determining it takes some time. `variable` is the value of TZ for which
- * it was determined, and `names` contains the zone's abbreviations by UTC offset.
+ * it was determined, and `names` contains the zone's abbreviations by UTC offset. It expires each `day`, because the host
+ * may get new rules.
  */
 let local: {
   readonly variable: string | undefined;
+  readonly day: number;
+  readonly zones: HostZones;
   readonly name: string;
   readonly names: Map<number, string>;
 } | null = null;
 
 function localZoneAt(utcSeconds: number): Zone {
   const variable = process.env.TZ;
-  if (local === null || local.variable !== variable)
-    local = { variable, name: findServerZone(variable).name, names: new Map() };
-  const found = zones.find(local.name);
+  const day = new Date().getUTCDate();
+  if (local === null || local.variable !== variable || local.day !== day)
+    local = { variable, day, zones: new HostZones('UTC'), name: findServerZone(variable).name, names: new Map() };
+  const found = local.zones.find(local.name);
   const offsetSeconds = found.ok ? found.zone.offsetOnceAt(utcSeconds) : 0;
   const name =
-    local.names.get(offsetSeconds) ?? abbreviationOf(local.name, utcSeconds) ?? offsetText('07', offsetSeconds);
+    local.names.get(offsetSeconds) ??
+    abbreviationOf(local.name, utcSeconds, offsetSeconds) ??
+    offsetText('07', offsetSeconds);
   local.names.set(offsetSeconds, name);
   return { offsetSeconds, name };
 }
@@ -86,7 +93,10 @@ function localZoneAt(utcSeconds: number): Zone {
 /** `Intl` only returns abbreviations that are common in the locale's country, so several locales are tried. */
 const locales = ['en-US', 'en-GB', 'en-AU', 'en-CA', 'en-IN', 'en-ZA', 'en-HK', 'ja'];
 
-function abbreviationOf(timeZone: string, utcSeconds: number): string | null {
+function abbreviationOf(timeZone: string, utcSeconds: number, offsetSeconds: number): string | null {
+  // If Node.js has older rules than the host, its abbreviation stands for another offset.
+  const found = ofNode.find(timeZone);
+  if (!found.ok || found.zone.offsetOnceAt(utcSeconds) !== offsetSeconds) return null;
   for (const locale of locales) {
     const format = new Intl.DateTimeFormat(locale, { timeZone, timeZoneName: 'short' });
     const name = format.formatToParts(utcSeconds * 1_000).find(({ type }) => type === 'timeZoneName')?.value ?? '';

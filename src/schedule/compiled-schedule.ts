@@ -1,14 +1,19 @@
 import type { Openings } from './hours/opening.ts';
 import type { CronTable } from './next-due.ts';
 import type { ParsedSpec } from './parse.ts';
-import type { ZoneTable } from './zone-table.ts';
+import type { ZoneShift, ZoneTable } from './zone-table.ts';
 
 /** A compiled schedule. It is immutable and shared by all jobs with the same schedule. */
 export type Schedule =
   | { readonly type: 'manually' }
   | Extract<ParsedSpec, { readonly type: 'at' | 'afterEnd' }>
   | { readonly type: 'every'; readonly periodSeconds: number }
-  | { readonly type: 'cron'; readonly table: CronTable; readonly zone: ZoneTable }
+  | {
+      readonly type: 'cron';
+      readonly table: CronTable;
+      readonly zone: ZoneTable;
+      readonly shifts: readonly ZoneShift[];
+    }
   /**
    * Due whenever one of the schedules is due. If several are due at the same time, this counts as a single due time.
    */

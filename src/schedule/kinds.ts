@@ -1,7 +1,7 @@
 import { type WallMs, wallMs, wallMsOfInstant } from '../common/units.ts';
 import { openAnchorMs } from './after-end.ts';
 import type { Schedule } from './compiled-schedule.ts';
-import { nextCronSecond } from './next-due.ts';
+import { nextShiftedSecond } from './zone-shifts.ts';
 
 /** Turns the values in a schedule into words in the reader's language. */
 export interface Wording {
@@ -72,8 +72,8 @@ export const scheduleKinds: {
   cron: {
     pattern: /^(.+)$/s,
     dueTimes: 'fixed',
-    next({ table, zone }, afterMs) {
-      const second = nextCronSecond(table, zone, Math.floor(afterMs / 1000));
+    next(schedule, afterMs, anchorMs) {
+      const second = nextShiftedSecond(schedule, Math.floor(afterMs / 1000), anchorMs);
       return second === -1 ? null : wallMs(second * 1000);
     },
     words: (expression, wording) => wording.times(expression),

@@ -16,7 +16,7 @@ import { type CronFields, type DayExtensions, type ParsedSpec, parseSpec, replac
 import { explainScheduleError } from './schedule-errors.ts';
 import { nextDayInWeeks, splitWeeks } from './weeks.ts';
 import type { ClockChangeRule } from './zone-table.ts';
-import { checkTimezone, isDefaultZone, type ZoneSource, type ZoneTable } from './zone-table.ts';
+import { checkTimezone, isDefaultZone, type ZoneLookup, type ZoneSource, type ZoneTable } from './zone-table.ts';
 
 export const limits = {
   /**
@@ -241,7 +241,7 @@ function compileOne(spec: ScheduleSpec, { jobName, zones, extensions, calendars 
   const holidays: Holidays = () => (rule?.except ?? []).map((calendar) => calendars.days(calendar));
   const schedule =
     value.type === 'cron'
-      ? cronSchedule(value.fields, found.zone, clockChangeOf(spec, zones), holidays)
+      ? cronSchedule(value.fields, found, clockChangeOf(spec, zones), holidays)
       : plainSchedule(value);
   const hasCalendars = rule !== null && !spec.includesClosedDays && rule.except.length + rule.only.length > 0;
   if ((!hasCalendars && weeks === null) || schedule.type === 'manually')
@@ -259,12 +259,12 @@ export const clockChangeOf = ({ clockChange }: Pick<ScheduleSpec, 'clockChange'>
 
 function cronSchedule(
   fields: readonly CronFields[],
-  zone: ZoneTable,
+  { zone, shifts = [] }: Extract<ZoneLookup, { ok: true }>,
   clockChange: ClockChangeRule,
   holidays: Holidays,
 ): Schedule {
   const schedules = fields.map((each): Schedule => {
-    return { type: 'cron', table: cronTable(each, clockChange === 'once', holidays), zone };
+    return { type: 'cron', table: cronTable(each, clockChange === 'once', holidays), zone, shifts };
   });
   const [first] = schedules;
   return schedules.length === 1 && first !== undefined ? first : { type: 'union', schedules };
@@ -302,7 +302,7 @@ export class ScheduleInterner {
     if (schedule.length > LONGEST_KEPT || schedule.startsWith('@at '))
       return compileSchedule(spec, { jobName, ...this.#options });
     const days = calendars ? `${JSON.stringify(calendars)}${spec.includesClosedDays ?? ''}` : '';
-    const zone = this.#defaultZoneName();
+    const zone = this.#options.zones.revision?.() ?? '';
     const hours = spec.hours == null ? '' : `${spec.hours}\0${spec.latestOnly}`;
     const key = `${zone}\0${timezone}\0${named ? jobName : ''}\0${schedule}\0${clockChange}\0${days}\0${hours}`;
     const known = this.#results.get(key);
@@ -318,12 +318,6 @@ export class ScheduleInterner {
     }
     this.#results.set(key, result);
     return result;
-  }
-
-  /** Returns the name of the default time zone. The cache keys contain it, because the default time zone can change. */
-  #defaultZoneName(): string {
-    const found = this.#options.zones.find('');
-    return found.ok ? found.zone.name : '';
   }
 
   get size(): number {

@@ -120,9 +120,15 @@ function firstWithOther(probe: OffsetProbe, from: number, to: number, offset: nu
   return high;
 }
 
+/** A moment at which a zone got other rules, and its UTC offset in seconds until then. See `zone-shifts.ts`. */
+export interface ZoneShift {
+  readonly atMs: number;
+  readonly offsetBefore: number;
+}
+
 /** `error` is Go's error message: `unknown time zone <name>` or `time: invalid location name`. */
 export type ZoneLookup =
-  | { readonly ok: true; readonly zone: ZoneTable }
+  | { readonly ok: true; readonly zone: ZoneTable; readonly shifts?: readonly ZoneShift[] }
   | { readonly ok: false; readonly error: string };
 
 /**
@@ -132,41 +138,18 @@ export type ZoneLookup =
 export const clockChangeRules = ['once', 'wall_clock'] as const;
 export type ClockChangeRule = (typeof clockChangeRules)[number];
 
-/** Returns the cluster's default time zone and its default rule for clock changes. Null if it has none yet. */
-export type ReadZoneDefaults = () => { readonly name: string; readonly clockChange?: ClockChangeRule } | null;
-
 /** Finds time zones by name. Names are case-sensitive. '' and `Local` stand for the default time zone. */
 export interface ZoneSource {
   find(name: string): ZoneLookup;
   /** The rule for schedules that have none. `wall_clock` if this method is missing. */
   defaultClockChange?(): ClockChangeRule;
+  /** Changes when `find` may return something else. Without this method, it never does. */
+  revision?(): string;
 }
 
 export const isNameOfUtc = (name: string): boolean => /^(?:Etc\/)?(?:UTC|UCT|Universal|Zulu)$/.test(name);
 
 export const isDefaultZone = (name: string): boolean => name === '' || name === 'Local';
-
-/**
- * Adds a default time zone that can change while the node is running. If `readDefault` returns null, the default of
- * `zones` applies.
- */
-export class ZonesWithDefault implements ZoneSource {
-  readonly #zones: ZoneSource;
-  readonly #readDefault: ReadZoneDefaults;
-
-  constructor(zones: ZoneSource, readDefault: ReadZoneDefaults) {
-    this.#zones = zones;
-    this.#readDefault = readDefault;
-  }
-
-  find(name: string): ZoneLookup {
-    return this.#zones.find(isDefaultZone(name) ? (this.#readDefault()?.name ?? '') : name);
-  }
-
-  defaultClockChange(): ClockChangeRule {
-    return this.#readDefault()?.clockChange ?? 'wall_clock';
-  }
-}
 
 /** Returns an error message, or null if the time zone exists. */
 export function checkTimezone(zones: ZoneSource, name: string): string | null {

@@ -50,6 +50,13 @@ const properties = <Rule extends string>(rules: readonly Rule[]) => ({
 
 const settings = objectOf({
   ...properties(['off', ...tokenRules]),
+  timezone_rules: optional({
+    ...objectOf({
+      version: { ...text, description: 'The version of the IANA time zone database, such as `2026f`.' },
+      server: { ...text, description: 'A server that has this version.' },
+    }),
+    description: 'The time zone rules that all servers use. Omitted until the leader has chosen them.',
+  }),
   mail_server: optional({
     ...flag,
     description: 'Whether this server can send email. Omitted while this is not known.',
@@ -57,6 +64,11 @@ const settings = objectOf({
 });
 
 type Reads = Pick<Services, 'access' | 'rules' | 'requests' | 'state' | 'cluster'>;
+
+function zoneRulesOf({ state }: Reads): Pick<ValueOf<typeof settings>, 'timezone_rules'> {
+  const rules = state.single('zoneRules');
+  return rules === undefined ? {} : { timezone_rules: { version: rules.version, server: rules.servers[0] ?? '' } };
+}
 
 const currentSettings =
   ({ caller }: Pick<Input<never>, 'caller'>, services: Reads): Reply<ValueOf<typeof settings>> =>
@@ -70,6 +82,7 @@ const currentSettings =
         catchup_window: catchupWindowOf(services.state.timezone()),
         weekly_summary: services.state.single('hasWeeklySummary') === false ? 'never' : 'monday',
         default_recipients: shownRecipients(caller, defaultRecipientsIn(services.state)),
+        ...zoneRulesOf(services),
         ...(has === undefined ? {} : { mail_server: has }),
       }),
     );

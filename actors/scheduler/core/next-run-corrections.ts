@@ -8,12 +8,13 @@ import {
   wallMsOfInstant,
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
+import type { Schedule } from '../../../src/schedule/compiled-schedule.ts';
 import { getNextRun, type ScheduleInterner, zoneOf } from '../../../src/schedule/schedule.ts';
 import { jobSchedule } from '../../../src/state/jobs/job-schedule.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { RewindItem } from '../../../src/state/schedules/command-fields.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
-import type { DefaultTimezone } from '../../../src/state/settings/records.ts';
+import { type DefaultTimezone, zoneSinceMs } from '../../../src/state/settings/records.ts';
 import { schedulerLimits } from './limits.ts';
 
 /** Returns the corrected next run of a job. Null if the stored one is correct with the defaults of the cluster. */
@@ -28,8 +29,9 @@ export function findCorrection(
   if (!compiled.ok) return null;
   const usesDefaultRule =
     job.clockChange === null && zone.clockChange !== undefined && zoneOf(compiled.schedule) !== null;
-  if (compiled.usesDefaultZone !== true && !usesDefaultRule) return null;
-  const sinceMs = compiled.usesDefaultZone === true ? zone.sinceMs : 0;
+  const hasNewRules = job.scheduleRevision <= (zone.rules?.index ?? -1) && dependsOnZone(compiled.schedule);
+  if (compiled.usesDefaultZone !== true && !usesDefaultRule && !hasNewRules) return null;
+  const sinceMs = zoneSinceMs(zone, compiled.usesDefaultZone === true);
   const storedMs = wallMsOfInstant(job.next);
   // A job that is due now needs no correction, because its launch stores the next run anyway.
   if (storedMs <= nowMs && storedMs > sinceMs) return null;
@@ -38,10 +40,13 @@ export function findCorrection(
   return compareInstants(next ?? ZERO_INSTANT, job.next) === 0 ? null : { job: job.name, next };
 }
 
+const dependsOnZone = (schedule: Schedule): boolean =>
+  schedule.type === 'inHours' || schedule.type === 'onDays' || zoneOf(schedule) !== null;
+
 /** Pause between two batches of corrections, so that launches are not delayed. */
 const BATCH_INTERVAL_MS = 100;
 
-/** Corrects the stored next runs of jobs after the default time zone was changed. */
+/** Corrects the stored next runs of jobs after the default time zone or the rules were changed. */
 export class NextRunCorrections {
   readonly #names = new Set<JobName>();
   #notBeforeMs = 0;

@@ -9,11 +9,12 @@ import type { JobSchedule } from '../../../src/state/machine/changes.ts';
 import type { MissedItem } from '../../../src/state/runs/command-fields.ts';
 import { rolledBackMark } from '../../../src/state/runs/command-fields.ts';
 import { advantageMsOf } from '../../../src/state/runs/launch/launch-rules.ts';
+import { catchupWindowOf } from '../../../src/state/schedules/catchup.ts';
 import { isSeenAhead } from '../../../src/state/schedules/clock-ahead.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
-import type { CatchupWindow } from '../../../src/state/settings/records.ts';
+import { type DefaultTimezone, zoneSinceMs } from '../../../src/state/settings/records.ts';
 import {
   type AnchoredSchedule,
   type DueBounds,
@@ -80,10 +81,7 @@ interface Entry {
   scan: number;
   /** `Planner.#zoneVersion` when the schedule was compiled. */
   zoneVersion: number;
-  /**
-   * When the default time zone was last changed. Earlier due times are ignored. 0 if the schedule names its own time
-   * zone.
-   */
+  /** Due times up to this time are ignored, because they belong to another time zone, or to other rules. */
   zoneSinceMs: number;
 }
 
@@ -132,10 +130,9 @@ export class Planner {
   shutdownWait: DueBounds['shutdownWait'];
   #leads = false;
   #scan = 1;
-  /** Increases when the default time zone changes, so that schedules are compiled again. */
+  /** Increases when the default time zone or the rules change, so that schedules are compiled again. */
   #zoneVersion = 0;
-  #zoneSinceMs = 0;
-  #catchupWindow: CatchupWindow = 'minute';
+  #zone: DefaultTimezone | null = null;
   /** The times at which pauses of schedules begin or end. */
   #pauseLimitsMs: readonly WallMs[] = [];
 
@@ -177,8 +174,7 @@ export class Planner {
         return;
       case 'defaultZoneSet':
         this.#zoneVersion += 1;
-        this.#zoneSinceMs = input.sinceMs;
-        this.#catchupWindow = input.catchupWindow;
+        this.#zone = input.zone;
         return;
       case 'pausesChanged':
         this.#pauseLimitsMs = input.limits.map(({ fromMs }) => fromMs);
@@ -324,7 +320,7 @@ export class Planner {
       return;
     }
     entry.schedule = compiled.schedule;
-    if (compiled.usesDefaultZone === true) entry.zoneSinceMs = this.#zoneSinceMs;
+    entry.zoneSinceMs = zoneSinceMs(this.#zone, compiled.usesDefaultZone === true);
   }
 
   #recorded(name: JobName, upToMs: WallMs): void {
@@ -455,7 +451,7 @@ export class Planner {
       shutdownWait: this.shutdownWait,
       isFromCrontab: job.isFromCrontab,
       startsOnlyNewest: job.startsOnlyNewest,
-      catchupWindow: job.isFromCrontab ? 'minute' : this.#catchupWindow,
+      catchupWindow: job.isFromCrontab ? 'minute' : catchupWindowOf(this.#zone),
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     });
     const plan = isDueAfterEnd(job.schedule) ? planDueAfterEnd : planDue;

@@ -8,7 +8,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { isICalendar, readCalendarFile } from '../../importers/calendars/calendar-file.ts';
 import { calendarTextOf } from '../../importers/calendars/calendar-text.ts';
 import { calendarEndWarning } from '../../schedule/calendars.ts';
-import { IntlZones } from '../../schedule/time-zones.ts';
+import { HostZones } from '../../schedule/host-zones.ts';
 import type { ZoneTable } from '../../schedule/zone-table.ts';
 import { calendarLimits } from '../../state/calendars/limits.ts';
 import type { Listed } from '../client/answer-types.ts';
@@ -116,7 +116,7 @@ async function setCalendar(name: string, file: string, options: SetOptions, host
 }
 
 function findZone(name: string): ZoneTable {
-  const found = new IntlZones('UTC').find(name);
+  const found = new HostZones('UTC').find(name);
   if (!found.ok) throw new CliError(`--timezone: ${found.error}`);
   return found.zone;
 }

@@ -7,8 +7,8 @@ import { secretsIn } from '../../notifications/named-webhooks.ts';
 import { isLoopback } from '../../platform/loopback.ts';
 import { dayNumbers } from '../../schedule/calendars.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
+import { HostZones } from '../../schedule/host-zones.ts';
 import { hasFixedDueTimes } from '../../schedule/kinds.ts';
-import { IntlZones } from '../../schedule/time-zones.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { findSigningSecrets } from '../../state/inbound/job-warnings.ts';
 import { mayMissParentsNode } from '../../state/jobs/definition/chain-notes.ts';
@@ -178,7 +178,7 @@ export async function warningsOf(
 }
 
 const rulesOf = (timezone: string, calendars: ReadonlyMap<string, StringMap> | null): ScheduleRules =>
-  new ScheduleRules(new IntlZones(timezone), cronExtensions, {
+  new ScheduleRules(new HostZones(timezone), cronExtensions, {
     days: (name) => dayNumbers(calendars?.get(name) ?? {}),
   });
 
@@ -324,7 +324,7 @@ export function warningsWithoutServer(
 ): string {
   const read = readJobs(jobs);
   const context = {
-    rules: new ScheduleRules(new IntlZones('UTC'), cronExtensions),
+    rules: new ScheduleRules(new HostZones('UTC'), cronExtensions),
     nowMs: wallMs(host.clock.nowMs()),
     nodes: null,
     hasSize: undefined,

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
-import { textOf } from '../../encoding/json-object.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { visible } from '../../encoding/visible-text.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { catchupWindows } from '../../state/settings/records.ts';
 import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
@@ -64,8 +65,14 @@ async function changeAndShow(options: ApiOptions & SettingOptions, host: CliHost
     const values = objectIn(answer);
     const rows = settings.map((setting) => [flagOf(setting), textOf(values, setting.key), setting.about]);
     const table = renderTable(['SETTING', 'VALUE', { title: 'MEANING', ifNarrow: 'below' }], rows, painter(host));
-    host.output.out(options.json ? `${answer.text}\n` : table);
+    host.output.out(options.json ? `${answer.text}\n` : table + zoneRulesText(values));
   });
+}
+
+function zoneRulesText(values: JsonObject): string {
+  const rules = values.timezone_rules;
+  if (!isJsonObject(rules)) return '';
+  return `\n${visible(`Time zone rules: ${textOf(rules, 'version')}, from the server ${textOf(rules, 'server')}`)}\n`;
 }
 
 export function readSettingChanges(options: SettingOptions): readonly SettingChange[] {

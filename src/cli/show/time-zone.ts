@@ -1,12 +1,12 @@
 import { instantOfMs, wallMs } from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
-import { IntlZones } from '../../schedule/time-zones.ts';
+import { HostZones } from '../../schedule/host-zones.ts';
 import { shownTime } from './table.ts';
 
 /** Formats a time of the API like `shownTime`, but always in the same time zone. */
 export type TimeFormat = (text: string) => string;
 
-const zones = new IntlZones('UTC');
+const zones = new HostZones('UTC');
 
 /** Uses UTC if this host doesn't know the time zone. */
 export function timesIn(timezone: string): TimeFormat {

@@ -136,6 +136,7 @@ export type MaintenanceCommand = Extract<
       | 'rewindClock'
       | 'adoptRules'
       | 'setTimezone'
+      | 'setZoneRules'
       | 'setClockChange'
       | 'adoptScheduleDefaults'
       | 'correctNextRuns'

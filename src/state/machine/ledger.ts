@@ -11,6 +11,7 @@ import {
   wallNs,
   wallNsOf,
 } from '../../common/units.ts';
+import { ClusterZones } from '../../schedule/cluster-zones.ts';
 import { ownZoneOf } from '../../schedule/own-zone.ts';
 import { isDefaultZone, type ZoneSource } from '../../schedule/zone-table.ts';
 import { AccessLedger } from '../access/access.ts';
@@ -191,7 +192,9 @@ export class Ledger {
     const overlay = new Overlay(reader);
     this.overlay = overlay;
     this.stats = new StatsLedger(overlay);
-    this.runs = new RunLedger(overlay, this.stats, (name) => this.#zoneOf(name, zones));
+    const readZone = (name: string) => overlay.table('zones').get(name);
+    const ofCluster = zones && new ClusterZones(zones, () => this.timezone, readZone);
+    this.runs = new RunLedger(overlay, this.stats, (name) => this.#zoneOf(name, ofCluster));
     this.nodeRows = new RowLedger(overlay);
     this.problems = new ProblemLedger(overlay);
     this.pools = new PoolLedger(overlay);

@@ -14,6 +14,7 @@ import { problemSingles, problemTables } from '../problems/tables.ts';
 import { rerunSingles, rerunTables } from '../reruns/tables.ts';
 import { runSingles, runTables } from '../runs/tables.ts';
 import { secretTables } from '../secrets/tables.ts';
+import { settingSingles, settingTables } from '../settings/tables.ts';
 import { variableTables } from '../variables/tables.ts';
 import { rememberedResult } from './remembered-results.ts';
 import { stateMeta } from './state-meta.ts';
@@ -53,6 +54,7 @@ export const tables = {
   ...problemTables,
   ...notificationTables,
   ...crontabTables,
+  ...settingTables,
   ...inboundTables,
 } as const;
 
@@ -82,6 +84,7 @@ export const singles = {
   ...accessSingles,
   ...problemSingles,
   ...notificationSingles,
+  ...settingSingles,
   ...inboundSingles,
 } as const;
 

@@ -2,7 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
 import type { Change, JobSchedule, PlacementWish } from '../machine/changes.ts';
 import type { LaunchItem, MissedItem } from '../runs/command-fields.ts';
-import type { CatchupWindow } from '../settings/records.ts';
+import type { DefaultTimezone } from '../settings/records.ts';
 import type { TimeRange } from './time-range.ts';
 
 export type PlannerInput =
@@ -17,10 +17,10 @@ export type PlannerInput =
   /** All due times of the job until `upToMs` have been launched, skipped or recorded as missed. */
   | { readonly type: 'recorded'; readonly name: JobName; readonly upToMs: WallMs }
   /**
-   * The default time zone has changed. It is followed by `jobSet` for each job. Due times before `sinceMs` are not
-   * launched.
+   * The default time zone or the rules have changed. It is followed by `jobSet` for each job. Due times up to
+   * `zoneSinceMs` are not launched.
    */
-  | { readonly type: 'defaultZoneSet'; readonly sinceMs: WallMs; readonly catchupWindow: CatchupWindow }
+  | { readonly type: 'defaultZoneSet'; readonly zone: DefaultTimezone }
   /**
    * The cluster was restored from an older copy of its data. Due times up to `untilMs` may already have run, so they
    * are recorded as missed and not launched.

@@ -1,4 +1,5 @@
 import { type CalendarSource, dayNumbers } from '../../schedule/calendars.ts';
+import type { ReadStoredZone } from '../../schedule/cluster-zones.ts';
 import type { StateReader } from '../machine/state-reader.ts';
 import type { DefaultTimezone } from '../settings/records.ts';
 
@@ -23,6 +24,11 @@ export class StoredCalendars implements CalendarSource {
 
   readonly firstNameOf = (job: string): string | undefined => this.#reader.get('firstNames', job);
 }
+
+export const storedZones =
+  (reader: Pick<StateReader, 'get'>): ReadStoredZone =>
+  (name) =>
+    reader.get('zones', name);
 
 /** Caches the state's default time zone, which is needed for every schedule. */
 export class StoredDefaultZone {

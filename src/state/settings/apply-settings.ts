@@ -1,7 +1,9 @@
 import { type LogIndex, type WallMs, wallMs, ZERO_INSTANT } from '../../common/units.ts';
+import { shiftLimits } from '../../schedule/zone-shifts.ts';
 import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { firstKeys } from '../runs/planned/find-plan.ts';
@@ -14,6 +16,19 @@ export function setUntagged(ledger: Ledger, untagged: UntaggedRule, out: Change[
   out.push({ type: 'untaggedSet', untagged });
 }
 
+/** Changes the default time zone of running jobs, so that none of their runs is repeated or dropped. */
+export function shiftTimezone(ledger: Ledger, index: LogIndex, name: string, nowMs: WallMs, out: Change[]): void {
+  const before = ledger.timezone;
+  changeTimezone(ledger, index, name, nowMs, out);
+  const changed = ledger.timezone;
+  if (before === null || changed === null || before.name === name) return;
+  if (!ledger.hasRules(release013Level) || !hasJobs(ledger)) return;
+  const left = [...(before.left ?? []), { name: before.name, untilMs: nowMs }].slice(-shiftLimits.shifts);
+  ledger.timezone = { ...changed, left, sinceMs: wallMs(Math.max(before.sinceMs, nowMs - shiftLimits.overlapMs)) };
+}
+
+const hasJobs = (ledger: Ledger): boolean => firstKeys(ledger.reads, 'jobIds', '', 1).length > 0;
+
 /**
  * Changes the default time zone. As when a job's own time zone changes, only due times after `sinceMs` are launched.
  */
@@ -24,9 +39,10 @@ export function changeTimezone(ledger: Ledger, index: LogIndex, name: string, si
     return;
   }
   // A cluster without jobs has no runs in its former time zone, but may get those of a backup.
-  const hasJobs = firstKeys(ledger.reads, 'jobIds', '', 1).length > 0;
-  const former = stored !== null && hasJobs ? withFormerZone(stored.former ?? null, stored.name, name, sinceMs) : null;
-  ledger.timezone = { ...stored, ...(former && { former }), name, isChosen: true, sinceMs, index };
+  const former =
+    stored !== null && hasJobs(ledger) ? withFormerZone(stored.former ?? null, stored.name, name, sinceMs) : null;
+  const { left: _, ...kept } = stored ?? {};
+  ledger.timezone = { ...kept, ...(former && { former }), name, isChosen: true, sinceMs, index };
   out.push({ type: 'timezoneSet', timezone: name });
 }
 

@@ -1,10 +1,12 @@
 import type { WallMs } from '../../common/units.ts';
 import { amount, flag, nullable, oneOf, record, text } from '../../encoding/shapes.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
-import { adoptTimezone, changeTimezone, setCatchupWindow, setClockChange, setUntagged } from './apply-settings.ts';
+import { adoptTimezone, setCatchupWindow, setClockChange, setUntagged, shiftTimezone } from './apply-settings.ts';
 import { catchupWindows, untaggedRules } from './records.ts';
+import { applyZoneRules, setZoneRules } from './zone-rules.ts';
 
 export const settingCommands = {
   setUntagged: command({
@@ -71,6 +73,18 @@ export const settingCommands = {
       return DONE;
     },
   }),
+  /** The leader replicates the newest time zone rules of the servers. */
+  setZoneRules: command({
+    code: 240,
+    fields: setZoneRules,
+    level: release013Level,
+    purpose: 'change',
+    isRequested: false,
+    apply(ledger, rules, out, index) {
+      applyZoneRules(ledger, rules, out, index);
+      return DONE;
+    },
+  }),
   setTimezone: command({
     code: 31,
     /**
@@ -82,7 +96,7 @@ export const settingCommands = {
     audit: () => ({ action: 'settings_changed', about: 'timezone' }),
     apply(ledger, { timezone, changedAtMs }, out, index) {
       if (changedAtMs === null) adoptTimezone(ledger, index, timezone, out);
-      else changeTimezone(ledger, index, timezone, changedAtMs, out);
+      else shiftTimezone(ledger, index, timezone, changedAtMs, out);
       return DONE;
     },
   }),

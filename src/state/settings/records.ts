@@ -1,5 +1,6 @@
 import type { LogIndex, WallMs } from '../../common/units.ts';
-import { amount, count, flag, later, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { amount, count, flag, later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import { zoneOffsets } from '../../schedule/zone-offsets.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { formerZones } from './former-zones.ts';
 
@@ -26,7 +27,7 @@ export const defaultTimezone = record({
    * previous time zone.
    */
   sinceMs: amount<WallMs>(),
-  /** Index of the log entry that last changed the time zone or the rule. */
+  /** Index of the log entry that last changed the time zone or a rule. */
   index: count<LogIndex>(),
   /** Absent if it was never set, which means `wall_clock`. */
   clockChange: later(oneOf(...clockChangeRules)),
@@ -35,5 +36,33 @@ export const defaultTimezone = record({
   /** Absent if it was never set, which means `minute`. */
   catchupWindow: later(record({ rule: oneOf(...catchupWindows), isChosen: flag })),
   former: later(formerZones),
+  /** The last of `former` that a user has changed, rather than a restore. See `src/schedule/zone-shifts.ts`. */
+  left: later(formerZones),
+  /**
+   * The log entry that last changed the table `zones`. No job's due times up to `sinceMs` are launched, because they were
+   * recorded under other rules.
+   */
+  rules: later(record({ index: count<LogIndex>(), sinceMs: amount<WallMs>() })),
 });
 export type DefaultTimezone = Static<typeof defaultTimezone>;
+
+/** Returns the time up to which a job's due times belong to another time zone, or to other rules. */
+export const zoneSinceMs = (
+  zone: Pick<DefaultTimezone, 'sinceMs' | 'rules'> | null,
+  usesDefaultZone: boolean,
+): number => Math.max(zone?.rules?.sinceMs ?? 0, usesDefaultZone ? (zone?.sinceMs ?? 0) : 0);
+
+/** Where the cluster's time zone rules come from. `version` and `id` are those of a `ZoneOffer`. */
+export const zoneRulesSource = record({
+  version: text(),
+  id: text(),
+  /** The servers that have this version, in the order in which they were found. */
+  servers: listOf(text()),
+});
+export type ZoneRulesSource = Static<typeof zoneRulesSource>;
+
+export const storedZone = record({
+  offerId: text(),
+  offsets: zoneOffsets,
+  shifts: listOf(record({ atMs: amount(), offsetBefore: amount() })),
+});

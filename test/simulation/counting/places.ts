@@ -149,6 +149,7 @@ export const uncountedCommands: Readonly<Record<string, readonly Command['type']
     'raiseAlarms',
     'recordPlanFindings',
   ],
+  'it changes no run, and at most one record for each time zone': ['setZoneRules'],
   'they record a message or a refusing host': ['holdHost', 'recordNotified', 'recordSentSummary'],
   'their routes have no probe': [
     'skipRunAfterPause',

@@ -5,6 +5,7 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import { type NodeName, nodeName, wallMs } from '../../../src/common/units.ts';
 import { hashOfSecret } from '../../../src/outbound/token-text.ts';
 import type { Envelope } from '../../../src/runtime/envelope.ts';
+import type { HostRules } from '../../../src/schedule/zone-offer.ts';
 import { Simulation, type SimulationOptions } from '../host/simulation.ts';
 import type { SimulationTable } from '../host/table.ts';
 import { EtcdTwin } from './etcd-twin.ts';
@@ -25,6 +26,8 @@ export interface FleetShape {
   readonly expects?: readonly number[];
   /** Time zone of each server. UTC for servers without an entry. */
   readonly localZones?: readonly string[];
+  /** The time zone rules of each server, by its name. */
+  readonly hostRules?: Readonly<Record<string, HostRules>>;
   /** The logs are so short that a server needs a snapshot after an outage. */
   readonly keepsFewEntries?: boolean;
   /** The log is stored in an etcd that all servers share. */
@@ -88,6 +91,7 @@ export class Fleet {
         name,
         isServer,
         localZone,
+        hostRules: shape.hostRules?.[name],
         expect: isServer ? expect : 0,
         nodes,
         keepsFewEntries,

@@ -14,6 +14,7 @@ import { definition as uplinkDefinition } from '../../../actors/transport/uplink
 import { limits as treeLimits } from '../../../actors/tree.ts';
 import { type NodeName, nodeName } from '../../../src/common/units.ts';
 import { tokensOnly } from '../../../src/config/login.ts';
+import type { HostRules } from '../../../src/schedule/zone-offer.ts';
 import { outputLimits } from '../../../src/state/outputs/limits.ts';
 import { type SimulationTable, simulationRow } from '../host/table.ts';
 import { driverDefinition } from './driver.ts';
@@ -26,6 +27,8 @@ import type { SimulatedHost } from './simulated-lines.ts';
 export interface NodePlace {
   /** Time zone of the node. UTC if absent. */
   readonly localZone?: string;
+  /** The time zone rules that the server offers. If they are absent, the cluster stores none. */
+  readonly hostRules?: HostRules | undefined;
   readonly name: NodeName;
   readonly isServer: boolean;
   /** Number of servers that form the cluster. */
@@ -192,7 +195,12 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
         definition: monitorDefinition,
         config: {},
       }),
-      simulationRow({ id: 'scheduler', ...scheduling, definition: schedulerDefinition, config: { nodeName: name } }),
+      simulationRow({
+        id: 'scheduler',
+        ...scheduling,
+        definition: schedulerDefinition,
+        config: { nodeName: name, isInEtcd: place.etcd !== undefined },
+      }),
       simulationRow({
         id: 'dispatcher',
         ...scheduling,

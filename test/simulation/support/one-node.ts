@@ -73,6 +73,7 @@ export class OneNode {
   readings = 0;
 
   readonly #localZone: string;
+  readonly #hostRules: NodePlace['hostRules'];
   readonly #receivers: Receivers | undefined;
   readonly #hasHub: boolean;
   readonly #isServer: boolean;
@@ -99,6 +100,7 @@ export class OneNode {
     this.isWatched = isWatched;
     this.maxExecutions = maxExecutions;
     this.#localZone = place.localZone ?? 'UTC';
+    this.#hostRules = place.hostRules;
     this.#receivers = place.receivers;
     this.#isServer = place.isServer;
     this.#hasHub = place.hasHub === true;
@@ -189,7 +191,13 @@ export class OneNode {
       case 'transport':
         return this.host?.portsFor(world);
       case 'scheduler':
-        return { store, zones: new IntlZones(this.#localZone), localZone: this.#localZone, extensions: cronExtensions };
+        return {
+          store,
+          zones: new IntlZones(this.#localZone),
+          localZone: this.#localZone,
+          hostRules: this.#hostRules,
+          extensions: cronExtensions,
+        };
       case 'executor': {
         const timer = (delayMs: number, fire: () => void) => ({ cancel: world.after(delayMs, fire) });
         const own = createSimulatedExecutor(this.machine, timer, slowestDeathMs);

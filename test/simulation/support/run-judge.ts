@@ -13,7 +13,7 @@ import { isBlocked, leavesOutNodes, type ReasonCode } from '../../../src/state/r
 import { keyOfRun, type Run, type RunNote, type RunResult } from '../../../src/state/runs/records.ts';
 import { reportRuns } from '../../../src/state/runs/report/report.ts';
 import { isRepetition, isTrialRun } from '../../../src/state/runs/runs.ts';
-import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
+import { StoredCalendars, storedZones } from '../../../src/state/schedules/schedule-sources.ts';
 import { type Applied, type Entries, Replica } from './replica.ts';
 import { isLost, RunModel } from './run-model.ts';
 import { checkTimeline } from './timeline-invariant.ts';
@@ -305,7 +305,7 @@ class RunJudge {
     const toMs = wallMs(Math.max(...times) + 1);
     // Results are stored for a week, and the clock may have been further ahead.
     const fromMs = wallMs(Math.max(Math.min(...times), toMs - 6 * 86_400_000));
-    const rules = localRules('UTC')(new StoredCalendars(this.#reader), () => null);
+    const rules = localRules('UTC')(new StoredCalendars(this.#reader), () => null, storedZones(this.#reader));
     const owners = { find: () => ({ owner: '' }), ownedBy: () => [] };
     const report = reportRuns({ state: this.#reader, rules }, owners, { fromMs, toMs, owner: '', prefix: '' });
     let step = report.next();

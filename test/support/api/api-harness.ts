@@ -34,9 +34,9 @@ import type { CalendarOutcome } from '../../../src/importers/calendars/calendar-
 import { readCalendar } from '../../../src/importers/calendars/read-calendar.ts';
 import type { RunSummaryMessage } from '../../../src/notifications/run-summary.ts';
 import type { AskOutcome } from '../../../src/runtime/types.ts';
+import { ClusterZones } from '../../../src/schedule/cluster-zones.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
-import { ZonesWithDefault } from '../../../src/schedule/zone-table.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { ImportItem, ImportSource } from '../../../src/state/backups/command-fields.ts';
 import type { InboundRequest } from '../../../src/state/inbound/requests.ts';
@@ -187,7 +187,7 @@ export class ApiHarness {
       this.#after(0, () => this.#listing.readNextSlice());
     });
     const calendars = new StoredCalendars(this.state.reader);
-    const zonesOfCluster = new ZonesWithDefault(zones, () => this.state.reader.timezone());
+    const zonesOfCluster = new ClusterZones(zones, () => this.state.reader.timezone());
     const rules = new ScheduleRules(zonesOfCluster, cronExtensions, calendars);
     this.#fleet = new Fleet({
       nodeName: NODE,

@@ -4,10 +4,10 @@ import { definition } from '../../../actors/scheduler/actor.ts';
 import type { SchedulerCommand } from '../../../actors/scheduler/protocol.ts';
 import { epoch, jobName, logIndex, nodeName, term, type WallMs, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { goDurationMs } from '../../../src/encoding/go-text.ts';
+import { ClusterZones } from '../../../src/schedule/cluster-zones.ts';
 import { cronExtensions } from '../../../src/schedule/cron-extensions.ts';
 import { getNextRun, ScheduleInterner } from '../../../src/schedule/schedule.ts';
 import { IntlZones } from '../../../src/schedule/time-zones.ts';
-import { ZonesWithDefault } from '../../../src/schedule/zone-table.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { DONE } from '../../../src/state/machine/command-results.ts';
 import type { Command as JobCommand } from '../../../src/state/machine/commands.ts';
@@ -203,7 +203,7 @@ export class SchedulerScript {
   set(name: string, fields: Partial<SubmittedJob>): void {
     const { nowMs } = this;
     const job = submitted(name, fields);
-    const zones = new ZonesWithDefault(testZones, () => this.state.reader.timezone());
+    const zones = new ClusterZones(testZones, () => this.state.reader.timezone());
     const compiled = new ScheduleInterner(zones, cronExtensions).compile(job, job.name);
     const next = compiled.ok ? getNextRun(job, compiled.schedule, nowMs, nowMs) : null;
     this.apply({ type: 'setJob', nowMs, job, next });

@@ -4,6 +4,7 @@ import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import { selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
+import { zoneSinceMs } from '../../settings/records.ts';
 import { parentsOf } from '../chains/after.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import { type DueRange, type OutcomeReads, StoredOutcomes } from '../history/stored-outcomes.ts';
@@ -22,7 +23,7 @@ import { unrepeatedRuns } from '../unrepeated/unrepeated-reads.ts';
  */
 
 export interface FateReads {
-  readonly state: OutcomeReads & Pick<StateReads, 'job' | 'notes' | 'openRuns'>;
+  readonly state: OutcomeReads & Pick<StateReads, 'job' | 'notes' | 'openRuns' | 'single'>;
   readonly rules: Pick<JobRules, 'dueTimes'>;
 }
 
@@ -73,7 +74,7 @@ const isOfDueTimes = ({ runStamp, isTrial, isRequest, reason }: OutcomeRange): b
 
 /** If the leader has stopped launching, the next due time never gets a record. */
 function unlaunchedTime({ state, rules }: FateReads, job: JobRecord, fromMs: WallMs): readonly WallMs[] {
-  const nextMs = nextDueMsOf({ rules }, job, fromMs);
+  const nextMs = nextDueMsOf({ state, rules }, job, fromMs);
   if (nextMs === null || job.skipsNext) return [];
   const isPaused = state
     .list('schedulePauses')
@@ -82,11 +83,12 @@ function unlaunchedTime({ state, rules }: FateReads, job: JobRecord, fromMs: Wal
 }
 
 /** Returns the first due time from `fromMs` that has no fate yet. Null if the job isn't due again. */
-export function nextDueMsOf({ rules }: Pick<FateReads, 'rules'>, job: JobRecord, fromMs = 0): WallMs | null {
+export function nextDueMsOf({ state, rules }: FateReads, job: JobRecord, fromMs = 0): WallMs | null {
   if (job.disabled || job.parentJob !== '' || !hasDueTimes(job.schedule)) return null;
   const startsMs = periodOf(job).firstMs - 1;
+  const sinceMs = zoneSinceMs(state.single('counters')?.timezone ?? null, job.timezone === '');
   const afterMs = wallMs(
-    Math.max(job.highWaterMs, job.excusedUntilMs, job.effectiveFromMs, job.movedUntilMs, startsMs, fromMs - 1),
+    Math.max(job.highWaterMs, job.excusedUntilMs, job.effectiveFromMs, job.movedUntilMs, startsMs, sinceMs, fromMs - 1),
   );
   const [nextMs] = rules.dueTimes(job, job.anchorMs, afterMs);
   return nextMs !== undefined && findPeriodReason(job, nextMs) === null ? nextMs : null;

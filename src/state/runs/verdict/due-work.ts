@@ -10,6 +10,7 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import { neededTags, outboundTag, tagsWithName } from '../../nodes/targets.ts';
 import { lateLaunches, withDefaultWindow } from '../../schedules/catchup.ts';
+import { zoneSinceMs } from '../../settings/records.ts';
 import { awaitsAll, parentsOf, startsChild } from '../chains/after.ts';
 import { readCycles } from '../chains/cycle-reads.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
@@ -73,8 +74,8 @@ export function firstUnlaunchedTime(
     if (dueMs === undefined || dueMs > nowMs || findPeriodReason(job, dueMs) !== null) return undefined;
     const recorded = job.recordedAhead.find(({ fromMs, toMs }) => fromMs <= dueMs && dueMs <= toMs);
     if (recorded !== undefined) return firstAfter(recorded.toMs);
-    const zoneSinceMs = job.timezone === '' ? (state.meta().timezone?.sinceMs ?? 0) : 0;
-    return dueMs <= zoneSinceMs ? firstAfter(zoneSinceMs) : dueMs;
+    const sinceMs = zoneSinceMs(state.meta().timezone, job.timezone === '');
+    return dueMs <= sinceMs ? firstAfter(sinceMs) : dueMs;
   };
   const startsMs = periodOf(job).firstMs - 1;
   const recordedMs = Math.max(job.highWaterMs, job.excusedUntilMs, job.lastDone?.forMs ?? 0);

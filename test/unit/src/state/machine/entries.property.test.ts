@@ -361,6 +361,7 @@ describe('log entries', () => {
       deleteSecret: 27,
       acknowledge: 30,
       setTimezone: 31,
+      setZoneRules: 240,
       correctNextRuns: 32,
       pauseSchedules: 33,
       resumeSchedules: 34,

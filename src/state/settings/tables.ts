@@ -1,0 +1,13 @@
+import { fields, notInBackups, single, table } from '../machine/table-row.ts';
+import { storedZone, zoneRulesSource } from './records.ts';
+
+const fromHosts = notInBackups('each cluster takes the time zone rules from its own servers');
+
+export const settingTables = {
+  /** The rules of time zones, by name. No command depends on them: the leader decides what is due. */
+  zones: table(240, fields(storedZone), fromHosts),
+} as const;
+
+export const settingSingles = {
+  zoneRules: single(fields(zoneRulesSource), fromHosts),
+} as const;
