@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32c } from '../encoding/crc32c.ts';
+import { readPosixZone } from './posix-zone.ts';
 import { IntlZones, readIfThere, systemFiles, zoneNames } from './time-zones.ts';
 import { readTzif } from './tzif.ts';
 import { compareZoneVersions, type HostRules, type ZoneOffer, type ZoneRequest } from './zone-offer.ts';
-import { offsetsOfTable, tableOfOffsets, type ZoneOffsets } from './zone-offsets.ts';
+import { areSameOffsets, offsetsOfTable, tableOfOffsets, type ZoneOffsets } from './zone-offsets.ts';
 import { isNameOfUtc, type ZoneLookup, type ZoneSource, type ZoneTable } from './zone-table.ts';
 
 const limits = {
@@ -75,17 +76,22 @@ export class ServerRules implements HostRules {
   }
 
   #parse(files: readonly { name: string; bytes: Buffer | null }[]): ZoneOffer['zones'] | string {
-    const groups = new Map<string, { names: string[]; offsets: ZoneOffsets }>();
+    const groups: { names: string[]; offsets: ZoneOffsets }[] = [];
+    const rules = new Map<string, ZoneOffsets | null>();
+    const readRule = (text: string): ZoneOffsets | null => {
+      const rule = rules.get(text) ?? readPosixZone(text);
+      rules.set(text, rule);
+      return rule;
+    };
     for (const { name, bytes } of files) {
       if (bytes === null) continue;
-      const read = readTzif(bytes);
+      const read = readTzif(bytes, readRule);
       if ('error' in read) return `${join(this.#path, name)} is damaged: ${read.error}`;
-      const key = read.offsets.map(({ from, offset }) => `${from} ${offset}`).join();
-      const group = groups.get(key) ?? { names: [], offsets: read.offsets };
-      group.names.push(name);
-      groups.set(key, group);
+      const group = groups.find(({ offsets }) => areSameOffsets(offsets, read.offsets));
+      if (group === undefined) groups.push({ names: [name], offsets: read.offsets });
+      else group.names.push(name);
     }
-    return groups.size === 0 ? `${this.#path} contains no time zones` : [...groups.values()];
+    return groups.length === 0 ? `${this.#path} contains no time zones` : groups;
   }
 
   offer({ names, withFiles }: ZoneRequest): ZoneOffer {

@@ -27,6 +27,10 @@ export function coveredOffsets(changes: ZoneOffsets): ZoneOffsets {
   return covered;
 }
 
+export const areSameOffsets = (one: ZoneOffsets, other: ZoneOffsets): boolean =>
+  one.length === other.length &&
+  one.every(({ from, offset }, index) => other[index]?.from === from && other[index].offset === offset);
+
 export function offsetsOfTable(zone: ZoneTable): ZoneOffsets {
   const changes: ZoneOffsets[number][] = [];
   for (let from = coveredSeconds.from; from < coveredSeconds.until; from = zone.end)
