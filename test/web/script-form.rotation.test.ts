@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, describe, expect, it } from 'vitest';
+import { run as carillon } from '../cluster/support/cli-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
@@ -73,6 +74,20 @@ describe('scripts in the job form', needsBrowser, () => {
       await select(page, 'YAML');
       await yamlIn(page).getByText('the pipe still succeeds').waitFor();
       expect(await noted.textContent()).toBe('  pg_dump shop | gzip > shop.gz');
+    });
+  });
+
+  it('says that the next apply overwrites a job, until it is saved in the form', async () => {
+    writeFileSync(`${node().dataDir}/applied.yaml`, 'name: applied\nschedule: "@manually"\ncommand: date\n');
+    expect((await carillon(node(), node().dataDir, ['apply', 'applied.yaml', '--yes'])).code).toBe(0);
+    await visit('/ui/jobs/applied/edit', async (page) => {
+      const notice = page.getByText('The next apply overwrites this');
+      await notice.waitFor();
+      await page.getByLabel('Description').fill('Edited');
+      await page.getByRole('button', { name: 'Save changes' }).click();
+      await page.getByRole('link', { name: 'Edit' }).click();
+      await page.getByLabel('Description').waitFor();
+      expect(await notice.count()).toBe(0);
     });
   });
 

@@ -6,6 +6,7 @@ import {
   nullable,
   objectOf,
   oneOf,
+  optional,
   text,
   time,
   type ValueOf,
@@ -54,6 +55,10 @@ export const jobChangeSchema = named(
     from: { ...nullable(text), description: 'IP address of the client.' },
     restorable: { ...flag, description: 'Whether the settings after this change are stored.' },
     settings: changedSettings,
+    applied: optional({
+      ...flag,
+      description: 'Only in the first entry of the changes of a job: set if `apply` has last saved its definition.',
+    }),
   }),
 );
 
@@ -194,7 +199,11 @@ const listChanges = route('GET /v1/jobs/:job/changes', {
   errors: ['job_not_found'],
   handle({ path }, { state, secrets }: Pick<Services, 'state' | 'secrets'>) {
     const changes = findChanges(state, path.job);
-    return changes.map((change) => changeJson(change, (job) => secrets.hide(job)));
+    const applied = state.get('appliedJobs', path.job);
+    return changes.map((change, index) => ({
+      ...changeJson(change, (job) => secrets.hide(job)),
+      ...(index === 0 && applied && { applied }),
+    }));
   },
 });
 
@@ -387,7 +396,9 @@ function setVersion(
     return;
   }
   const job: SubmittedJob = { ...version, id: '' };
-  services.writes.setJob(job, computeNextRun(services, job), done, replaces, removed);
+  // A pruned job returns with the definition that its file had.
+  const source = { deleted: removed, isApplied: removed?.isPruned };
+  services.writes.setJob(job, computeNextRun(services, job), done, replaces, source);
 }
 
 /** Returns the deletion that the path names. It is usually the last one of a job with this name. */

@@ -55,6 +55,7 @@ import { order, page, parseLenientInteger, type Query } from '../server/query.ts
 import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
 import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
+import type { JobSource } from '../server/writes.ts';
 import { type AttentionPage, groupSizesHeader, readAttentionPage } from './attention-page.ts';
 import { chainNoteTexts } from './chain-notes.ts';
 import { healthJson } from './health-json.ts';
@@ -377,6 +378,10 @@ const savingParameters = {
   }),
   check: { ...flag, description: 'Only validate the job, without storing it.' },
   notes: { ...flag, description: 'With `check`: also return notes about the chain, such as the next pair of a join.' },
+  applied: {
+    ...flag,
+    description: 'The definition comes from a file. The job form then warns that edits are overwritten.',
+  },
   secrets_from: { ...text, description: 'For a copy: the job whose hidden secrets replace `***`.' },
 };
 
@@ -450,6 +455,7 @@ const saving = {
           draft,
           (outcome) => saved(outcome.ok ? outcome : { ok: false, failure: namingParent(outcome.failure) }),
           whole,
+          { isApplied: query.applied },
         );
       };
     };
@@ -547,6 +553,7 @@ export function writeDraft(
   draft: JobDraft,
   done: Done<null>,
   prepared?: Result<WholeJob>,
+  source?: JobSource,
 ): void {
   let firstJob = prepared;
   retryWhileChanged<null>((attempted) => {
@@ -555,7 +562,7 @@ export function writeDraft(
     if (!whole.ok) attempted(whole);
     else {
       const { job, replaces } = whole.value;
-      services.writes.setJob(job, computeNextRun(services, job), attempted, replaces);
+      services.writes.setJob(job, computeNextRun(services, job), attempted, replaces, source);
     }
   }, done);
 }

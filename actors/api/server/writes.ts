@@ -19,6 +19,14 @@ import { type Done, failure, type Result } from './outcomes.ts';
 import type { Priority } from './priorities.ts';
 import type { WriteLanes } from './write-lanes.ts';
 
+/** Where a definition comes from. */
+export interface JobSource {
+  /** The deleted job that it restores. */
+  readonly deleted?: JobIdentity | undefined;
+  /** Whether `apply` has read it from a file. */
+  readonly isApplied?: boolean | undefined;
+}
+
 export const limits = {
   /** Maximum number of requests that wait for a run to end (`?wait`). Each holds a connection. */
   maxRunWaiters: 10_000,
@@ -58,9 +66,9 @@ export interface Writes {
   recordAuditEntry(action: string, about: string): void;
   /**
    * `replaces`: the stored job that the client's change is based on. If somebody else has changed the job since then,
-   * nothing is changed, and the error is `job_changed`. `deleted`: the deleted job that is restored.
+   * nothing is changed, and the error is `job_changed`.
    */
-  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, deleted?: JobIdentity): void;
+  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, source?: JobSource): void;
   /**
    * Deletes a job and returns it. Unless its running executions are to be stopped, they continue, and are listed
    * until they end.
@@ -188,11 +196,18 @@ export class ActorWrites<Message> implements Writes {
       this.#proposer.propose({ type: 'note', action, about, ...signature }, () => undefined);
   }
 
-  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, deleted?: JobIdentity): void {
+  setJob(
+    job: SubmittedJob,
+    next: Instant | null,
+    done: Done<null>,
+    replaces?: JobRecord,
+    source: JobSource = {},
+  ): void {
     const nowMs = this.#context.wallNow();
     const former = replaces === undefined ? {} : { replaces: definitionChecksum(replaces) };
-    const restored = deleted === undefined ? {} : restoredFields(deleted);
-    this.#propose({ type: 'setJob', nowMs, job, next, ...former, ...restored }, doneOf, done);
+    const restored = source.deleted === undefined ? {} : restoredFields(source.deleted);
+    const applied = source.isApplied === true && { isApplied: true };
+    this.#propose({ type: 'setJob', nowMs, job, next, ...former, ...restored, ...applied }, doneOf, done);
   }
 
   propose(command: Command, done: Done<null>): void {

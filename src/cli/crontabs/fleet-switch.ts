@@ -71,7 +71,7 @@ export async function switchFleet(names: readonly string[], options: SwitchOptio
     ];
     say(`\nWill ${steps.join(', ')}\n`);
     if (!(await isConfirmed('Switch from cron to Carillon?', options, host))) return;
-    const refused = await execute(plan, client, host);
+    const refused = await execute(plan, client, host, 'crontabs');
     for (const { name, message } of refused)
       host.output.error(`Warning: cron keeps running the line of ${visible(name)}: ${visible(message)}\n`);
     const rejected = new Set(refused.map(({ name }) => name));

@@ -110,6 +110,7 @@ class Renaming {
     this.#move(overlay.table('jobChanges'));
     moveRunKeys(overlay, from, to);
     this.#moveOne(overlay.table('jobIds'));
+    this.#moveOne(overlay.table('appliedJobs'));
     this.#moveOne(overlay.table('jobStats'));
     this.#moveOne(overlay.table('parentCycles'));
     this.#moveOne(overlay.table('pings'));

@@ -19,7 +19,10 @@ const jobId = later(text());
 /** The secret in the URL of that job. Deleted jobs only keep it when all servers can read this field. */
 const url = later(text());
 
-export const setJobFields = record({ nowMs: wallMs, job: submittedJob, next, replaces, jobId, url });
+/** Set if the definition comes from a file of `apply`. */
+const isApplied = later(flag);
+
+export const setJobFields = record({ nowMs: wallMs, job: submittedJob, next, replaces, jobId, url, isApplied });
 export type SetJob = Static<typeof setJobFields> & EncodedDefinition;
 
 /** Returns the bytes of the job's definition. The cursor must be at the fields of a `setJob` command. */

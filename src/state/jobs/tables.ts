@@ -35,6 +35,8 @@ export const jobTables = {
   /** Jobs that were disabled automatically. See `JobRecord.quarantine`. */
   quarantinedJobs: unhashed(62, keyOnly, derivedData),
   jobChanges: table(25, fields(jobChangeRecord), pastActivity),
+  /** Keys: the jobs whose definition `apply` has last saved. */
+  appliedJobs: table(219, keyOnly, pastActivity),
   deletedJobs: table(26, fields(deletedJobRecord), pastActivity),
   bulkChanges: table(48, fields(bulkChange), unfinishedWork),
 } as const;

@@ -38,6 +38,12 @@ export function applyCommand(
   return result;
 }
 
+/** Records whether a definition comes from `apply`. Servers of the previous release lack the table for that. */
+function recordSource(ledger: Ledger, command: Command, result: CommandResult): void {
+  if (command.type === 'setJob' && result.type !== 'refused' && ledger.hasRules(release013Level))
+    ledger.setApplied(command.job.name, command.isApplied === true);
+}
+
 /** Applies a command. Also reports jobs that were quarantined in the process, and pools that now have free capacity. */
 function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: Change[]): CommandResult {
   const { apply, jobs, audit, isRoutine } = rowOf(command);
@@ -70,6 +76,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   continuePlans(ledger, out, first);
   continueDeliveries(ledger, out, first, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs));
   if (ledger.hasUnknownRules) abandonRuns(ledger, out, first);
+  recordSource(ledger, command, result);
   if (command.by !== undefined && result.type !== 'refused') {
     for (const before of former)
       ledger.changes.changed(index, command.by, before, ledger.job(ledger.currentName(before.name)));

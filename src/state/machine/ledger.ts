@@ -365,9 +365,17 @@ export class Ledger {
     return this.overlay.table('jobIds').get(name) ?? '';
   }
 
+  /** Records whether `apply` has saved the definition of a job. */
+  setApplied(name: JobName, isApplied: boolean): void {
+    const table = this.overlay.table('appliedJobs');
+    if (isApplied) table.put(name, true);
+    else if (table.get(name) !== undefined) table.delete(name);
+  }
+
   deleteJob(name: JobName): void {
     this.overlay.table('jobIds').delete(name);
     this.overlay.table('firstNames').delete(name);
+    this.setApplied(name, false);
     const before = this.job(name);
     this.pools.jobChanged(before, undefined);
     this.#indexJob(name, before, undefined);

@@ -219,7 +219,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
       if (options.exitCode && steps(plan) > 0) throw new CliError([], exitCodes.differences);
       return;
     }
-    const refused = await execute(plan, client, host);
+    const refused = await execute(plan, client, host, 'files');
     if (json)
       host.output.out(
         `${planJson(isAboutWrites(plan, refused) ? withoutDeletions(plan) : plan, rehearsals, !hasRejectedSetting(plan, refused), refused)}\n`,
@@ -351,12 +351,20 @@ function steps(plan: Plan): number {
 const isConfirmed = async (plan: Plan, host: CliHost): Promise<boolean> =>
   steps(plan) === 0 || (await answersYes('Apply these changes?', host));
 
-export async function execute(plan: Plan, client: ApiClient, host: CliHost): Promise<readonly Refused[]> {
+/** Where the jobs of a plan come from. Only files are applied again, so that they overwrite later edits. */
+type Source = 'files' | 'crontabs';
+
+export async function execute(
+  plan: Plan,
+  client: ApiClient,
+  host: CliHost,
+  source: Source,
+): Promise<readonly Refused[]> {
   const progress = new Progress(host, 'Applying', steps(plan));
   try {
     // After Ctrl-C, the connections are closed, which aborts the pending requests.
     return await untilInterrupted(host, (signal) =>
-      Promise.race([executePlan(plan, client, progress), failAtSignal(signal, progress)]),
+      Promise.race([executePlan(plan, client, progress, source), failAtSignal(signal, progress)]),
     );
   } finally {
     progress.end();
@@ -415,7 +423,12 @@ interface Refused {
  * jobs are written. Throws if the server can't be reached or accepts no changes at all. Changes that were already made
  * remain, and repeating the command makes the rest.
  */
-async function executePlan(plan: Plan, client: ApiClient, progress: Progress): Promise<readonly Refused[]> {
+async function executePlan(
+  plan: Plan,
+  client: ApiClient,
+  progress: Progress,
+  source: Source,
+): Promise<readonly Refused[]> {
   const refused = new Map<string, string>();
   const result = (): readonly Refused[] => [...refused].map(([name, message]) => ({ name, message }));
   const rejected = await storeAllOrNone(withoutDeletions(plan).settings, client, progress);
@@ -427,7 +440,7 @@ async function executePlan(plan: Plan, client: ApiClient, progress: Progress): P
     if (!written.has(name)) progress.advance();
   }
   for (const steps of plan.switches.filter((chain) => chain.every(({ name }) => !refused.has(name))))
-    for (const [name, message] of await switchChain(steps, (job) => writeJob(job, client, progress)))
+    for (const [name, message] of await switchChain(steps, (job) => writeJob(job, client, progress, source)))
       refused.set(name, message);
   for (const wave of plan.writes) {
     await eachAtOnce(wave, async (write) => {
@@ -435,7 +448,7 @@ async function executePlan(plan: Plan, client: ApiClient, progress: Progress): P
       if (refused.has(write.name)) return;
       const parent = write.parents.find((name) => refused.has(name));
       const message =
-        parent === undefined ? await writeJob(write, client, progress) : `its parent ${parent} was rejected`;
+        parent === undefined ? await writeJob(write, client, progress, source) : `its parent ${parent} was rejected`;
       if (message !== null) refused.set(write.name, message);
       progress.advance();
     });
@@ -499,10 +512,13 @@ async function writeJob(
   { name, body, undoes }: Pick<PlannedWrite, 'name' | 'body' | 'undoes'>,
   client: ApiClient,
   progress: Progress,
+  source: Source,
 ): Promise<string | null> {
   const about = `job ${name}`;
-  if (undoes === undefined)
-    return await change(progress, () => client.send({ method: 'POST', path: 'v1/jobs', body, about }));
+  if (undoes === undefined) {
+    const path = source === 'files' ? 'v1/jobs?applied' : 'v1/jobs';
+    return await change(progress, () => client.send({ method: 'POST', path, body, about }));
+  }
   const path = `v1/jobs/${encodeURIComponent(name)}/changes/${undoes}/undo`;
   return await change(progress, () => client.send({ method: 'POST', path, about }));
 }

@@ -55,6 +55,15 @@ function Loaded({ name, purpose }: { readonly name: string; readonly purpose: 'e
       definedPart((await request('GET /v1/jobs/{job}', { path: { job: name }, signal })).body),
     gcTime: 0,
   });
+  const { data: isApplied, isLoading } = useQuery({
+    queryKey: ['applied job', name],
+    enabled: purpose === 'edit',
+    queryFn: async ({ signal }) =>
+      (await request('GET /v1/jobs/{job}/changes', { path: { job: name }, signal })).body[0]?.applied === true,
+    gcTime: 0,
+    // The form also works without this answer, and must not wait for further attempts.
+    retry: false,
+  });
   if (error !== null) {
     return (
       <Notice isBad isPage title={`Couldn't load ${name}.`}>
@@ -62,10 +71,10 @@ function Loaded({ name, purpose }: { readonly name: string; readonly purpose: 'e
       </Notice>
     );
   }
-  if (data === undefined) return null;
+  if (data === undefined || isLoading) return null;
   if (refusal !== null) return <ReadOnly name={name} job={data} refusal={refusal} />;
   if (purpose === 'child')
     return placement && <Editor before={null} original={name} start={newChild(data, placement)} />;
   if (purpose === 'copy') return <Editor before={null} original={name} start={copyOf(data)} />;
-  return <Editor before={data} start={data} />;
+  return <Editor before={data} start={data} isApplied={isApplied === true} />;
 }

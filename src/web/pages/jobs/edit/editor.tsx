@@ -3,6 +3,7 @@ import { useLocation } from 'wouter';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Crumbs } from '../../../components/crumbs.tsx';
 import { Icon } from '../../../components/icon.tsx';
+import { Notice } from '../../../components/notice.tsx';
 import { Segments } from '../../../components/segments.tsx';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
@@ -31,10 +32,12 @@ interface Props {
   readonly start: Draft;
   /** The job from which a new one has copied settings, and whose hidden secrets it gets. */
   readonly original?: string;
+  /** Whether `apply` has last saved the job. */
+  readonly isApplied?: boolean;
 }
 
 /** The form to edit a job. Next to it, the user can see what will happen after saving. */
-export function Editor({ before, start, original }: Props) {
+export function Editor({ before, start, original, isApplied = false }: Props) {
   const isNew = before === null;
   const query = original === undefined ? {} : { secrets_from: original };
   const name = textAt(start, 'name');
@@ -88,6 +91,12 @@ export function Editor({ before, start, original }: Props) {
         <span className="push" />
         <Segments label="View" options={views} value={view} onSelect={setView} disabled={isBroken} />
       </div>
+      {isApplied && (
+        <Notice title="The next apply overwrites this.">
+          The job was last saved from a file, with <code>carillon apply</code>. To keep a change, also make it in that
+          file.
+        </Notice>
+      )}
       <OfferedDraft
         from={stored}
         restore={(one) => {

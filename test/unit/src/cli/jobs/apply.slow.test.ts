@@ -5,6 +5,7 @@ import { makePlan } from '../../../../../src/cli/jobs/apply/plan.ts';
 import { plainRules } from '../../../../../src/cli/jobs/apply/value-mistakes.ts';
 import type { Terminal } from '../../../../../src/cli/program/types.ts';
 import { jobName, nodeName } from '../../../../../src/common/units.ts';
+import { textOf } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -32,6 +33,32 @@ const run = (command: 'apply' | 'diff', ...args: string[]) =>
 const writes = (): string[] => api.requests.filter((request) => !request.startsWith('GET'));
 
 describe('carillon jobs apply', () => {
+  it('the changes of a job say whether apply has last saved it', async () => {
+    const ask = (method: string, path: string, body?: object) =>
+      api.harness.send(method, `/v1/jobs${path}`, body === undefined ? {} : { body: JSON.stringify(body) });
+    const isApplied = (name: string): boolean => JSON.parse(textOf(ask('GET', `/${name}/changes`)))[0].applied === true;
+    api.create(job('old') as Record<string, unknown>);
+    expect(isApplied('old')).toBe(false);
+    folder.write('a.json', [job('old', { retries: 2 }), job('new')]);
+    await run('apply', '--yes');
+    expect(['old', 'new'].map(isApplied)).toEqual([true, true]);
+    ask('POST', '', job('old'));
+    ask('POST', '/new/toggle');
+    ask('POST', '/new/rename', { name: 'newer' });
+    expect(['old', 'newer'].map(isApplied)).toEqual([false, true]);
+    ask('DELETE', '/newer');
+    expect(api.harness.state.reader.get('appliedJobs', 'newer')).toBeUndefined();
+
+    folder.write('a.json', [job('returns'), job('old')]);
+    await run('apply', '--yes');
+    folder.write('a.json', [job('old')]);
+    await run('apply', '--yes', '--prune');
+    folder.write('a.json', [job('returns'), job('old')]);
+    await run('apply', '--yes');
+    expect(writes().at(-1)).toMatch(/undo$/);
+    expect(isApplied('returns')).toBe(true);
+  });
+
   it('creates new jobs, updates changed ones, and prints the differences', async () => {
     api.create(job('same') as Record<string, unknown>);
     api.create(job('old', { executor_config: { command: 'date', shell: 'true' } }) as Record<string, unknown>);
