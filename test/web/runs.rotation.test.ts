@@ -18,7 +18,7 @@ describe('the Runs page', needsBrowser, () => {
   const region = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
   const rows = (page: Page) => region(page, 'Runs').locator('tbody tr');
   const choose = async (page: Page, menu: string, item: string): Promise<void> => {
-    await page.getByRole('button', { name: menu, exact: true }).click();
+    await page.locator('.filters').getByRole('button', { name: menu, exact: true }).click();
     await page.getByRole('menuitem', { name: item, exact: true }).click();
   };
   /** Returns the text of an element as it is displayed, with spaces between its parts. */
@@ -36,16 +36,10 @@ describe('the Runs page', needsBrowser, () => {
 
   it('summarizes last night, with figures that lead to their runs', async () => {
     await visit(night, async (page) => {
-      // Statistics of earlier days can't be restored.
-      await page.route('**/v1/runs/summary?*', async (route) => {
-        const answer = await route.fetch();
-        await route.fulfill({ json: { ...(await answer.json()), before: { succeeded: 9_997, failed: 3 } } });
-      });
-      await page.reload();
       const figures = region(page, 'Summary');
-      await figures.getByText('usually 99.97 %').waitFor();
+      await figures.getByText('82.30 % of 113 runs').waitFor();
       expect(await textOf(figures)).toBe(
-        'Succeeded 93 82.30 % of 113 runs, usually 99.97 % Failed 17 6 jobs still failing 1 stopped Missed 2 Repeated 0 3 jobs work again',
+        'Succeeded 93 82.30 % of 113 runs Failed 17 6 jobs still failing 1 stopped Missed 2 Repeated 0 3 jobs work again',
       );
       await figures.getByRole('link', { name: 'Missed 2' }).click();
       await shows(rows(page), [/Missed/, /Missed/]);
@@ -94,7 +88,7 @@ describe('the Runs page', needsBrowser, () => {
       await page.mouse.move(xOf(2.9), box.y + 40);
       await page.mouse.up();
       await page.getByText('19:00–21:00: 46 runs, 13 failed').waitFor();
-      await choose(page, 'All owners', 'Platform');
+      await choose(page, 'Owner', 'Platform');
       await choose(page, 'Not succeeded', 'Failed');
       await region(page, 'Runs').getByRole('button', { name: 'Job' }).click();
       await shows(rows(page), [/archive-logs/, /backup-media/]);
@@ -225,7 +219,7 @@ describe('the Runs page', needsBrowser, () => {
         const { pathname, searchParams } = new URL(request.url());
         if (pathname.startsWith('/v1/runs')) owners.push(searchParams.get('owner'));
       });
-      await choose(page, 'All owners', 'Data');
+      await choose(page, 'Owner', 'Data');
       await region(page, 'Summary').getByText('of 97 runs').waitFor();
       await shows(region(page, 'By owner').locator('tbody tr'), [/^Data\s+97/]);
       // An event may have repeated the previous request just before the user selected the team.
@@ -270,6 +264,23 @@ describe('the Runs page', needsBrowser, () => {
       await page.goto(`${night}&job=terms&find=timeout`);
       await shows(region(page, 'Outputs with “timeout”').getByRole('heading', { level: 3 }).first(), [/terms/]);
       expect(await page.getByRole('heading', { level: 3 }).allTextContents()).not.toContain('clicks');
+    });
+  });
+
+  it('limits the figures, the list and the search to one node', async () => {
+    await visit(night, async (page) => {
+      await page.locator('.filters').getByRole('button', { name: 'Node', exact: true }).click();
+      await page.getByLabel('Node', { exact: true }).fill('n0');
+      await page.keyboard.press('Enter');
+      await page.waitForURL(/node=n0/);
+      // The two missed runs had no node.
+      await region(page, 'Summary').getByRole('link', { name: 'Missed 0' }).waitFor();
+      await region(page, 'Runs').getByText('18 that did not succeed').waitFor();
+      await page.goto(`${night}&node=n1`);
+      await region(page, 'Summary').getByText('No runs').waitFor();
+      await page.keyboard.press('/');
+      await page.keyboard.type('timeout\n');
+      await page.getByText('No matches. Searched 0 outputs').waitFor();
     });
   });
 

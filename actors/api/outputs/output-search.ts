@@ -46,6 +46,7 @@ const parameters = {
   before: { ...instant, description: 'Only attempts that were started before this time. Default: now.' },
   owner: { ...text, description: 'Only jobs of this owner.' },
   job: { ...text, description: 'Only this job.' },
+  node: { ...text, description: 'Only attempts on this node.' },
   limit: {
     ...integer(1, runListLimits.executionsPerPage),
     default: runListLimits.executionsPerPage,
@@ -54,14 +55,14 @@ const parameters = {
 };
 
 function searchQuery(query: QueryValues<typeof parameters>, nowMs: WallMs) {
-  const { text, match_case: matchCase = false, owner = '', limit: most } = query;
+  const { text, match_case: matchCase = false, owner = '', node, limit: most } = query;
   if (text === undefined) return reject('text', '`text` is required');
   // By default, includes launches that are due within the next second, because they may have been committed already.
   const before = query.before ?? instantOfMs(wallMs(nowMs + LAUNCHED_AHEAD_MS));
   const from = query.from ?? ([before[0] - DAY_SECONDS, before[1]] as const);
   const [since, end] = [stampAt(from), stampAt(before)];
   if (since >= end) reject('from', '`from` must be before `before`');
-  return { pattern: textPattern(text, matchCase), since, before: end, owner, most };
+  return { pattern: textPattern(text, matchCase), since, before: end, owner, node, most };
 }
 
 const findInOutputs = route('GET /v1/executions/matches', {

@@ -19,6 +19,8 @@ export interface OutputQuery {
   readonly before: Stamp;
   /** Only executions of these jobs are searched. Null for all jobs. */
   readonly jobs: readonly JobName[] | null;
+  /** If set, only executions on this node are searched. */
+  readonly node?: string | undefined;
   /** The search ends after this number of matching outputs, but never between two executions of the same launch. */
   readonly most: number;
   /** Whether the search has taken too long. The time is measured from the first output that was searched. */
@@ -124,6 +126,7 @@ export function* searchOutputs(state: StateReads, query: OutputQuery): TimeSlice
         [executions, bytes] = [0, 0];
       }
       if (execution.state.result === 'running' || !hasOutput(execution)) continue;
+      if (query.node !== undefined && execution.node !== query.node) continue;
       searched += 1;
       bytes += execution.outputBytes;
       const match = yield* searchOutput(state, execution, pattern);

@@ -19,7 +19,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
-import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
+import { isInstanceOn, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { RecentPage } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
@@ -310,7 +310,10 @@ const listedParameters = {
     description: 'Only attempts in this state. Default: all that have started.',
   },
   job: { ...text, description: 'Only attempts of this job.' },
-  node: { ...text, description: 'Only attempts on this node; requires state=running.' },
+  node: {
+    ...text,
+    description: 'Only attempts that run on this node, or wait for it; requires state=running or state=waiting.',
+  },
   owner: {
     ...text,
     description: 'Only attempts of jobs of this owner; requires state=running or state=waiting.',
@@ -380,7 +383,8 @@ function executionsQuery(
   { state, job, node, owner, from, to, _order, _start: start = 0, _end }: QueryValues<typeof listedParameters>,
   caller: Caller | null,
 ) {
-  if (node !== undefined && state !== 'running') reject('node', '`node` can only be used with state=running');
+  if (node !== undefined && state !== 'running' && state !== 'waiting')
+    reject('node', '`node` can only be used with state=running or state=waiting');
   if (owner !== undefined && state !== 'running' && state !== 'waiting')
     reject('owner', '`owner` can only be used with state=running or state=waiting');
   const isOldestFirst = _order === 'ASC';
@@ -408,13 +412,15 @@ function executionsQuery(
 function answerWaiting(
   answerEach: AnswerEach,
   services: Reads,
-  { job, owner, start, end, prefix }: ExecutionsQuery,
+  { job, node, owner, start, end, prefix }: ExecutionsQuery,
 ): void {
   const { state, activeWork, jobIndex, after } = services;
   jobIndex((jobs) => {
     const ownerOf = (name: JobName): string => jobs.find(name)?.owner ?? '';
-    const isWanted = (one: { readonly job: JobName }): boolean =>
-      one.job.startsWith(prefix) && (owner === undefined || ownerOf(one.job) === owner);
+    const isWanted = (one: { readonly job: JobName; readonly node?: string | null }): boolean =>
+      one.job.startsWith(prefix) &&
+      (owner === undefined || ownerOf(one.job) === owner) &&
+      (node === undefined || one.node === node || isInstanceOn(one.job, node));
     const isAsked = (name: JobName): boolean => job === null || job === name || job === jobOfInstance(name);
     const rowOf = (each: UnplacedWork) => () => waitingJson(services, each, ownerOf(each.job));
     activeWork.held(job, (held) => {

@@ -52,8 +52,8 @@ export class RunReports {
     const { jobs } = this.#sources;
     jobs.index((index) => {
       this.#index = index;
-      const { fromMs, toMs, owner, prefix, isWholeName } = query;
-      const key = JSON.stringify([fromMs, toMs, owner, prefix, isWholeName]);
+      const { fromMs, toMs, owner, prefix, isWholeName, node } = query;
+      const key = JSON.stringify([fromMs, toMs, owner, prefix, isWholeName, node]);
       const report =
         this.#reports.get(key) ??
         new CoalescedRead(() => makeReport(this.#sources, this.#index ?? index, query), this.#sources);

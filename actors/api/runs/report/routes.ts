@@ -40,7 +40,7 @@ const DAY_MS = 86_400_000;
 /** Reads the period, and which jobs are meant. */
 function reportQuery(
   services: Pick<Services, 'rules' | 'nowMs' | 'state'>,
-  { from, to, owner = '', job }: QueryValues<typeof period>,
+  { from, to, owner = '', job, node }: QueryValues<typeof period>,
   caller: Caller | null,
 ): ReportQuery {
   const toMs = to === undefined ? services.nowMs() : readPastTime(services, 'to', to);
@@ -48,10 +48,10 @@ function reportQuery(
   if (fromMs >= toMs) reject('from', '`from` must be before `to`');
   if (toMs - fromMs > limits.reportDays * DAY_MS)
     reject('from', `the period must be at most ${limits.reportDays} days long`);
-  if (job === undefined) return { fromMs, toMs, owner, prefix: caller?.jobs ?? '' };
+  if (job === undefined) return { fromMs, toMs, owner, node, prefix: caller?.jobs ?? '' };
   const { name } = findJobOrInstance(services, job);
   if (!mayAccessJob(caller, name)) refuse('job_not_found');
-  return { fromMs, toMs, owner, prefix: name, isWholeName: true };
+  return { fromMs, toMs, owner, node, prefix: name, isWholeName: true };
 }
 
 const summarizeRuns = route('GET /v1/runs/summary', {
@@ -219,7 +219,7 @@ const listRuns = route('GET /v1/runs', {
         const countOf = (each: RunStatus): number => counts[each] + (each === 'missed' ? counts.blocked : 0);
         const isCut = reason === '' && found.length === runLimits.listedLaunches;
         const total = isCut ? wanted.reduce((sum, each) => sum + countOf(each), 0) : found.length;
-        runInSlices(runsJson(services, shown), services.after, (page) => answer(page, { total }));
+        runInSlices(runsJson(services, shown, asked.node), services.after, (page) => answer(page, { total }));
       });
   },
 });
@@ -232,6 +232,7 @@ const RUNS_PER_SLICE = 10;
 function* runsJson(
   services: TriggerSources,
   runs: readonly ReportedRun[],
+  node: string | undefined,
 ): TimeSliced<readonly ValueOf<typeof reportedRun>[]> {
   const { state } = services;
   const shown: ValueOf<typeof reportedRun>[] = [];
@@ -242,7 +243,7 @@ function* runsJson(
     const record =
       result === 'missed' || result === 'skipped'
         ? undefined
-        : findExecution(state, { job, dueMs: atMs, runStamp }, result !== 'succeeded', false);
+        : findExecution(state, { job, dueMs: atMs, runStamp, node }, result !== 'succeeded', false);
     const execution = record && {
       execution: executionId(record.stamp, record.node),
       ...runOf(services, record),

@@ -28,6 +28,11 @@ export const period = {
   to: { ...localTime, description: 'Only runs that were scheduled before this time. Default: now.' },
   owner: { ...text, description: 'Only jobs of this owner.' },
   job: { ...text, description: 'Only this job.' },
+  node: {
+    ...text,
+    description:
+      'Only runs with an attempt on this node, each with the result of its last attempt there, and all runs of the instances on this node. Deleted runs of other jobs are left out, because their nodes are unknown. `not_repeated` counts all nodes of the selected jobs.',
+  },
 };
 
 const runCounts = { succeeded: count, failed: { ...count, description: 'Number of failed and lost runs.' } };

@@ -14,6 +14,9 @@ export function jobOfInstance(name: JobName): JobName {
 
 export const nodeOfInstance = (name: JobName): NodeName => nodeName(name.slice(name.indexOf('@') + 1));
 
+export const isInstanceOn = (name: JobName, node: string): boolean =>
+  isInstanceName(name) && nodeOfInstance(name) === node;
+
 /** Returns a key that follows the names of all instances of a job, and precedes those of all later jobs. */
 export const keyAfterInstances = (job: JobName): string => `${job}A`;
 

@@ -118,6 +118,14 @@ export class StoredOutcomes {
 /** Maximum number of runs to read in order to find the one with a due time. If it began late, others come before it. */
 const SEARCHED_RUNS = 50;
 
+interface WantedRun {
+  readonly job: JobName;
+  readonly dueMs: WallMs;
+  readonly runStamp?: Stamp | undefined;
+  /** Only an attempt on this node is wanted, whatever the result of the whole run is. */
+  readonly node?: string | undefined;
+}
+
 /**
  * Finds the last successful execution of the run with this due time or, if `hasFailed` is true, the last one that didn't
  * succeed. Undefined if it is no longer stored. `runStamp`: the run, if it is known. `mayBeRequested`:
@@ -125,7 +133,7 @@ const SEARCHED_RUNS = 50;
  */
 export function findExecution(
   state: Pick<StateReads, 'scan' | 'run'>,
-  { job, dueMs, runStamp }: { readonly job: JobName; readonly dueMs: WallMs; readonly runStamp?: Stamp | undefined },
+  { job, dueMs, runStamp, node }: WantedRun,
   hasFailed: boolean,
   mayBeRequested = true,
 ): ExecutionRecord | undefined {
@@ -136,7 +144,7 @@ export function findExecution(
       run.scheduledAtMs === dueMs &&
       run.result !== null &&
       (mayBeRequested || !isRequestedRun(run)) &&
-      (run.result === 'succeeded') !== hasFailed
+      (node !== undefined || (run.result === 'succeeded') !== hasFailed)
     )
       found = run.runStamp;
     left -= 1;
@@ -144,5 +152,5 @@ export function findExecution(
   };
   if (found === undefined) state.scan('runs', startedRuns(job), visit, keyOfRunsSince(job, dueMs));
   const executions = found === undefined ? [] : (state.run({ job, runStamp: found })?.executions ?? []);
-  return executions.findLast((one) => hasSucceeded(one) !== hasFailed);
+  return executions.findLast((one) => (node ?? one.node) === one.node && hasSucceeded(one) !== hasFailed);
 }

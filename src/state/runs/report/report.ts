@@ -26,6 +26,7 @@ import {
   reportedOutcomeOf,
   timesIn,
 } from './due-times.ts';
+import { outcomesOnNode } from './node-outcomes.ts';
 
 export interface ReportQuery extends Period {
   /** Only jobs of this owner. Empty for all. */
@@ -34,6 +35,8 @@ export interface ReportQuery extends Period {
   readonly prefix: string;
   /** Only the job whose name is `prefix`, and its instances. */
   readonly isWholeName?: true;
+  /** Only the runs on this node. */
+  readonly node?: string | undefined;
 }
 
 /** `recovered`: the run failed or was missed, but another run has done its work since. */
@@ -148,7 +151,7 @@ const MOST_STEPS = 48;
 const stepFor = ({ fromMs, toMs }: Period): number =>
   MINUTE_MS * (stepMinutes.find((minutes) => (toMs - fromMs) / (minutes * MINUTE_MS) <= MOST_STEPS) ?? 1_440);
 
-type State = OutcomeReads & Pick<StateReads, 'allNamesAfter' | 'jobsWith' | 'jobCount' | 'lastKeys'>;
+type State = OutcomeReads & Pick<StateReads, 'allNamesAfter' | 'jobsWith' | 'jobCount' | 'lastKeys' | 'run'>;
 
 interface Sources {
   readonly state: State;
@@ -158,7 +161,7 @@ interface Sources {
 
 /** Finds out how all runs in a period ended, from the stored runs and from the history of the deleted ones. */
 export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQuery): TimeSliced<RunReport> {
-  const { state, rules, outcomes } = sources;
+  const { state, outcomes } = sources;
   const builder = new ReportBuilder(state, query);
   const { owner, prefix } = query;
   let read = 0;
@@ -169,13 +172,8 @@ export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQue
     const sinceMs = query.fromMs - WEEK_MS;
     const isCached = outcomes?.has(name, sinceMs) === true;
     const found = outcomes?.read(state, name, sinceMs) ?? readJobOutcomes(state, name, sinceMs);
-    const { ranges, isCut } = found;
-    if (ranges.length > 0) {
-      const owed =
-        found.unrepeated === null ? yield* readLongList(state, name, query) : owedIn(query, found.unrepeated);
-      builder.add(name, job, exactRanges(rules, name, ranges, query), found, owed);
-    }
-    if (isCut && !ranges.some(({ firstMs }) => firstMs <= query.fromMs)) builder.incompleteJobs += 1;
+    yield* addJob(sources, builder, query, { name, job, found });
+    const { ranges } = found;
     read += RECORDS_PER_JOB + (isCached ? ranges.length : countStoredRuns(ranges));
     // Computing the due times of a long outage can take a few milliseconds.
     if (read < RECORDS_PER_SLICE && !ranges.some(({ schedule }) => schedule !== undefined)) continue;
@@ -183,6 +181,28 @@ export function* reportRuns(sources: Sources, index: JobOwners, query: ReportQue
     yield;
   }
   return builder.finish();
+}
+
+interface FoundJob {
+  readonly name: JobName;
+  readonly job: OwnedJob | undefined;
+  readonly found: JobOutcomes;
+}
+
+function* addJob(
+  { state, rules }: Sources,
+  builder: ReportBuilder,
+  query: ReportQuery,
+  { name, job, found }: FoundJob,
+): TimeSliced<void> {
+  const onNode = query.node === undefined ? undefined : yield* outcomesOnNode(state, name, found, query.node, query);
+  const { ranges, isCut, unrepeated } = onNode ?? found;
+  if (ranges.length > 0) {
+    const owed = unrepeated === null ? yield* readLongList(state, name, query) : owedIn(query, unrepeated);
+    builder.add(name, job, exactRanges(rules, name, ranges, query), found, owed);
+  }
+  const isOverwritten = isCut && !found.ranges.some(({ firstMs }) => firstMs <= query.fromMs);
+  if (isOverwritten || onNode?.hasUnknownNodes) builder.incompleteJobs += 1;
 }
 
 /** Yields the jobs and instances that the query may select. */

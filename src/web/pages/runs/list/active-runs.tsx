@@ -15,12 +15,11 @@ import { timeOfDay } from '../../../format/time-of-day.ts';
 import { waitingSentence } from '../../../format/waiting.ts';
 import { Pages, pageLength } from './pages.tsx';
 import { RunTable } from './run-table.tsx';
+import type { Scope } from './view.ts';
 
 interface Props {
   readonly state: 'running' | 'waiting';
-  readonly team: string;
-  /** Empty for all jobs. */
-  readonly job: string;
+  readonly scope: Scope;
   readonly page: number;
   readonly show: (page: number) => void;
 }
@@ -29,7 +28,7 @@ interface Props {
  * Lists the running executions, or the waiting ones and the reasons why they wait. Running executions are sorted by
  * their start, oldest first, because old ones may be stuck.
  */
-export function ActiveRuns({ state, team, job: only, page, show }: Props) {
+export function ActiveRuns({ state, scope, page, show }: Props) {
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/executions',
     {
@@ -37,8 +36,7 @@ export function ActiveRuns({ state, team, job: only, page, show }: Props) {
       _start: page * pageLength,
       _end: (page + 1) * pageLength,
       ...(state === 'running' ? { _order: 'ASC' } : {}),
-      ...(team === '' ? {} : { owner: team }),
-      ...(only === '' ? {} : { job: only }),
+      ...scope,
     },
     { concerns: ({ topic }) => topic === 'execution' || topic === 'launch' || topic === 'job' },
   );

@@ -55,12 +55,10 @@ const Figure = ({ result, label, count, children }: FigureProps) => (
   </div>
 );
 
-function successWords({ runs, statuses, before }: RunSummary): string {
+function successWords({ runs, statuses }: RunSummary): string {
   const total = runs.succeeded + runs.failed + runs.missed + runs.stopped;
   if (total === 0) return 'No runs';
-  const usual = before.succeeded + before.failed;
-  const words = `${share(statuses.succeeded, total)} of ${countText(total, 'run')}`;
-  return usual === 0 ? words : `${words}, usually ${share(before.succeeded, usual)}`;
+  return `${share(statuses.succeeded, total)} of ${countText(total, 'run')}`;
 }
 
 /** Formats a percentage. It is rounded down, so that it is only 100 % if no run has failed. */

@@ -1,6 +1,7 @@
 import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
 import { type FocusEvent, useState } from 'react';
 import { useJobNames } from '../../../api/job-names.ts';
+import { useMembers } from '../../../api/targets.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { Segments } from '../../../components/segments.tsx';
 import { State } from '../../../components/state.tsx';
@@ -39,7 +40,7 @@ export function Filters({ view, change }: Props) {
   const shown = resultNames.find(([one]) => one === result);
   const isActive = activeStateOf(view) !== null;
   return (
-    <div className="filters wraps">
+    <div className={kind === 'custom' ? 'filters run-filters wraps' : 'filters run-filters'}>
       <Segments
         label="Time range"
         options={ranges}
@@ -55,6 +56,13 @@ export function Filters({ view, change }: Props) {
         value={view.job}
         set={(job) => change({ job })}
         useSuggestions={useJobNames}
+      />
+      <TextChip
+        label="Node"
+        hint="web-1"
+        value={view.node}
+        set={(node) => change({ node })}
+        useSuggestions={useNodeNames}
       />
       <TeamFilter />
       <MenuProvider>
@@ -80,6 +88,14 @@ export function Filters({ view, change }: Props) {
     </div>
   );
 }
+
+const suggestedNodes = 20;
+
+const useNodeNames = (typed: string): readonly string[] =>
+  (useMembers() ?? [])
+    .map(({ Name: name }) => name)
+    .filter((name) => name.includes(typed))
+    .slice(0, suggestedNodes);
 
 const most = 31 * 24 * 3_600_000;
 

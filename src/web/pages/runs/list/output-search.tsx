@@ -10,6 +10,7 @@ import type { Period } from '../../../components/time-axis.tsx';
 import { countText, locale } from '../../../format/formats.ts';
 import { runPath } from '../../../format/job-state.ts';
 import { minuteWords, whenWords } from '../../../format/time-of-day.ts';
+import type { Scope } from './view.ts';
 
 interface FieldProps {
   /** The text that is currently searched for. */
@@ -38,6 +39,7 @@ export function SearchField({ text, find }: FieldProps) {
           if (target.value === '') find('');
         }}
       />
+      {typed === '' && <kbd className="only-wide">/</kbd>}
     </form>
   );
 }
@@ -45,12 +47,11 @@ export function SearchField({ text, find }: FieldProps) {
 interface Props {
   readonly text: string;
   readonly period: Period;
-  readonly team: string;
-  readonly job: string;
+  readonly scope: Scope;
 }
 
 /** The runs whose output contains a text, newest first. */
-export function FoundOutputs({ text, period, team, job }: Props) {
+export function FoundOutputs({ text, period, scope }: Props) {
   const to = new Date(period.toMs).toISOString();
   /**
    * The results are loaded in parts, starting with the latest runs. For each part, this list contains the time at which
@@ -68,8 +69,7 @@ export function FoundOutputs({ text, period, team, job }: Props) {
           text={text}
           from={new Date(period.fromMs).toISOString()}
           before={before}
-          team={team}
-          job={job}
+          scope={scope}
           {...(at === parts.length - 1 ? { searchOn: (reached) => setParts([...parts, reached]) } : {})}
         />
       ))}
@@ -81,16 +81,15 @@ interface PartProps {
   readonly text: string;
   readonly from: string;
   readonly before: string;
-  readonly team: string;
-  readonly job: string;
+  readonly scope: Scope;
   /** Continues the search with earlier outputs. Undefined if their results are already displayed. */
   readonly searchOn?: (reached: string) => void;
 }
 
-function Part({ text, from, before, team, job: only, searchOn }: PartProps) {
+function Part({ text, from, before, scope, searchOn }: PartProps) {
   const { answer, error, renew } = useLiveQuery(
     'GET /v1/executions/matches',
-    { text, from, before, ...(team === '' ? {} : { owner: team }), ...(only === '' ? {} : { job: only }) },
+    { text, from, before, ...scope },
     { concerns: () => false },
   );
   if (answer === undefined && error !== null)

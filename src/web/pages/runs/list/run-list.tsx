@@ -17,7 +17,7 @@ import { Pages, pageLength } from './pages.tsx';
 import { RunState, reasonOf } from './run-result.tsx';
 import { RunTable } from './run-table.tsx';
 import { type RunSummary, sumOf } from './summary.ts';
-import type { View, ViewChange } from './view.ts';
+import { scopeOf, type View, type ViewChange } from './view.ts';
 
 type Run = Operations['GET /v1/runs']['answer'][number];
 type Status = Run['status'];
@@ -72,8 +72,7 @@ export function RunList({ summary, view, change, team }: Props) {
       _start: page * pageLength,
       _end: (page + 1) * pageLength,
       ...(statuses.length === 0 ? {} : { status: statuses.join(',') }),
-      ...(team === '' ? {} : { owner: team }),
-      ...(view.job === '' ? {} : { job: view.job }),
+      ...scopeOf(view, team),
     },
     {
       concerns: ({ topic, type }) => (topic === 'execution' || topic === 'launch') && type !== 'started',

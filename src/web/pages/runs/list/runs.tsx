@@ -20,7 +20,7 @@ import { RunChart } from './run-chart.tsx';
 import { RunList } from './run-list.tsx';
 import type { RunSummary } from './summary.ts';
 import { Teams } from './teams.tsx';
-import { activeStateOf, useView } from './view.ts';
+import { activeStateOf, scopeOf, useView } from './view.ts';
 
 /** Minimum time between a response and the next request for the summary, in ms. */
 const restMs = 3_000;
@@ -36,12 +36,8 @@ export default function RunsPage() {
   const { period } = view;
   const active = activeStateOf(view);
   const isSearch = view.find !== '';
-  const query = {
-    from: timeOf(period.fromMs),
-    to: timeOf(period.toMs),
-    ...(team === '' ? {} : { owner: team }),
-    ...(view.job === '' ? {} : { job: view.job }),
-  };
+  const scope = scopeOf(view, team);
+  const query = { from: timeOf(period.fromMs), to: timeOf(period.toMs), ...scope };
   const summary = useLiveQuery('GET /v1/runs/summary', query, {
     concerns: ({ topic, type }) => (topic === 'execution' || topic === 'launch') && type !== 'started',
     restMs,
@@ -72,14 +68,13 @@ export default function RunsPage() {
       <Queues team={team} />
       {isSearch ? (
         <FoundOutputs
-          key={JSON.stringify([view.find, view.selected ?? period, team, view.job])}
+          key={JSON.stringify([view.find, view.selected ?? period, scope])}
           text={view.find}
           period={view.selected ?? period}
-          team={team}
-          job={view.job}
+          scope={scope}
         />
       ) : active !== null ? (
-        <ActiveRuns state={active} team={team} job={view.job} page={view.page} show={(page) => change({ page })} />
+        <ActiveRuns state={active} scope={scope} page={view.page} show={(page) => change({ page })} />
       ) : (
         <>
           {error !== null && (

@@ -36,6 +36,8 @@ export interface View {
   readonly result: Result | null;
   /** Only the runs of this job. Empty for all jobs. */
   readonly job: string;
+  /** Only the runs on this node. Empty for all nodes. */
+  readonly node: string;
   /** The text to search for in outputs. Empty if there is none. */
   readonly find: string;
   readonly sort: Sort;
@@ -54,12 +56,26 @@ export interface View {
 export const activeStateOf = ({ result, find }: View): 'running' | 'waiting' | null =>
   find === '' && (result === 'running' || result === 'waiting') ? result : null;
 
+/** The query parameters with which all requests of the page select their runs. */
+export interface Scope {
+  readonly owner?: string;
+  readonly job?: string;
+  readonly node?: string;
+}
+
+export const scopeOf = ({ job, node }: View, team: string): Scope => ({
+  ...(team === '' ? {} : { owner: team }),
+  ...(job === '' ? {} : { job }),
+  ...(node === '' ? {} : { node }),
+});
+
 /** The parts of the view that the user changes. `changeView` writes them to the query parameters of the URL. */
 export interface ViewChange {
   readonly range?: RangeKind | Period;
   readonly selected?: Period | null;
   readonly result?: Result | null;
   readonly job?: string;
+  readonly node?: string;
   readonly find?: string;
   readonly sort?: Sort;
   readonly page?: number;
@@ -114,6 +130,7 @@ export function readView(parameters: URLSearchParams, nowMs: number, usual: stri
     selected: isInside ? selected : null,
     result: oneOf(results, parameters.get('result')),
     job: parameters.get('job') ?? '',
+    node: parameters.get('node') ?? '',
     find: parameters.get('find') ?? '',
     sort: oneOf(sorts, sort.replace('-', '')) ?? 'scheduled_at',
     isReversed: sort.startsWith('-'),
@@ -124,7 +141,7 @@ export function readView(parameters: URLSearchParams, nowMs: number, usual: stri
 /** Applies a change to the query parameters of the URL. Parameters that don't belong to the view remain unchanged. */
 export function changeView(before: URLSearchParams, change: ViewChange): URLSearchParams {
   const values: Record<string, string> = {};
-  const { range, selected, result, job, find, sort, page } = change;
+  const { range, selected, result, job, node, find, sort, page } = change;
   if (range !== undefined) {
     values.range = typeof range === 'object' ? periodText(range) : range;
     values.selected = '';
@@ -132,6 +149,7 @@ export function changeView(before: URLSearchParams, change: ViewChange): URLSear
   if (selected !== undefined) values.selected = selected === null ? '' : periodText(selected);
   if (result !== undefined) values.result = result ?? '';
   if (job !== undefined) values.job = job;
+  if (node !== undefined) values.node = node;
   if (find !== undefined) values.find = find;
   if (sort !== undefined) {
     const current = before.get('sort') ?? 'scheduled_at';

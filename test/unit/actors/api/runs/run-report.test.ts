@@ -284,6 +284,40 @@ describe('GET /v1/runs/summary', () => {
   });
 });
 
+describe('the runs of one node', () => {
+  const rows = (node: string): string[] =>
+    get(`?${night}&node=${node}`).map(
+      (run: Record<string, string>) => `${run.job} ${run.scheduled_at?.slice(11, 16)} ${run.status} ${run.node}`,
+    );
+  function runOn(name: string, hour: number, outcomes: Readonly<Record<string, Ending>>): void {
+    api.state.nowMs = at(hour);
+    api.state.launch(name, 0, Object.keys(outcomes));
+    for (const record of api.state.running(name)) api.state.finish(record, outcomes[record.node] ?? 'lost');
+  }
+
+  it('have the result on this node, in the list and in the summary', () => {
+    for (const name of ['a', 'b']) set(name);
+    runOn('a', 1, { n0: 'success', n1: 'failed' });
+    runOn('a', 2, { n0: 'success', n1: 'success' });
+    runOn('b', 3, { n1: 'success' });
+    miss('b', 4);
+    expect(rows('n0')).toEqual(['a 02:00 succeeded n0', 'a 01:00 succeeded n0']);
+    expect(rows('n1')).toEqual(['b 03:00 succeeded n1', 'a 02:00 succeeded n1', 'a 01:00 failed n1']);
+    expect(rows('n2')).toEqual([]);
+    expect(summary('&node=n1')).toMatchObject({ runs: { succeeded: 2, failed: 1, missed: 0 }, incomplete_jobs: 0 });
+    expect(summary('&node=n1&job=b').runs).toMatchObject({ succeeded: 1, failed: 0 });
+    expect(summary().runs).toMatchObject({ succeeded: 2, failed: 1, missed: 1 });
+  });
+
+  it('are incomplete if runs were deleted', () => {
+    set('a', 'Data', { retention: { count: 1, ageMs: null } });
+    for (let hour = -5; hour < 8; hour += 1) runOn('a', hour, { n0: 'success' });
+    expect(summary()).toMatchObject({ runs: { succeeded: 13 }, incomplete_jobs: 0 });
+    const { runs, incomplete_jobs: incomplete } = summary('&node=n0');
+    expect([runs.succeeded, incomplete]).toEqual([api.state.reader.runs(jobName('a')).length, 1]);
+  });
+});
+
 describe('GET /v1/runs', () => {
   const rows = (query: string): string[] =>
     get(`?${night}&${query}`).map(
