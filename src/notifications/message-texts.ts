@@ -168,9 +168,10 @@ export interface ChatText {
 }
 
 /** A job that works again hasn't done the work of its failed runs. Returns one sentence, or none. */
-export function describeUndone({ undoneRuns: runs = 0 }: Notification): readonly string[] {
+export function describeUndone({ undoneRuns: runs = 0, undoneInputs: inputs = [] }: Notification): readonly string[] {
   if (runs === 0) return [];
-  return [`${runs === 1 ? '1 failed or missed run was' : `${runs} failed or missed runs were`} not done.`];
+  const which = inputs.length === runs ? `: ${inputs.join('; ')}` : '';
+  return [`${runs === 1 ? '1 failed or missed run was' : `${runs} failed or missed runs were`} not done${which}.`];
 }
 
 export function chatText(notification: Notification, label: JobLabel, publicUrl: string): ChatText {

@@ -47,6 +47,8 @@ export interface Notification {
   readonly chatHints?: readonly string[];
   /** If the message says that jobs work again: the number of their runs whose work is still not done. */
   readonly undoneRuns?: number;
+  /** The parameters of each of these runs, such as `customer=13`, if they are few. */
+  readonly undoneInputs?: readonly string[];
   /** The output of the job. */
   readonly output: string;
   /** The execution that the event is about, or null if there is none. */

@@ -53,6 +53,7 @@ import {
 } from '../../../src/state/runs/results/run-results.ts';
 import { isTrialRun } from '../../../src/state/runs/runs.ts';
 import { findAttempt } from '../../../src/state/runs/storage/attempt-reads.ts';
+import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { ChannelHealth } from './channel-health.ts';
 import { channelUses } from './channel-uses.ts';
@@ -184,6 +185,7 @@ export class NotifierCore {
       countPlanRetries: (job) => countSleepers(reads.tables, job),
       hasPlansUnderWay: (job, atMs) => hasOpenPlansOf(reads.tables, job) || hasDuePlans(reads.tables, job, atMs),
       rowsOf: (job) => this.#sharedRowsOf?.(job) ?? rowsOf(reads.tables, job),
+      undoneOf: (job) => unrepeatedRuns(reads.tables, job),
       inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp)), reads),
     };
     this.#problems = new ProblemMessages(sources);

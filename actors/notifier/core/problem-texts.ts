@@ -40,6 +40,7 @@ import { groupByError } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../src/state/runs/node-rows/spread.ts';
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
 import type { ExecutionRecord, LateStartCause } from '../../../src/state/runs/records.ts';
+import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { missedReason } from '../../../src/state/schedules/catchup.ts';
 import { formatDuration, type LocalTimes } from '../../../src/state/schedules/local-time.ts';
@@ -53,6 +54,8 @@ export interface TextSources {
   runningExecution(job: JobName, id: string): ExecutionRecord | undefined;
   /** Returns the parameters and the idempotency key of a run, such as `day=2026-03-01`. */
   inputOf(job: JobName, runStamp: Stamp): readonly string[];
+  /** Reads the whole list of a job's runs that are not done. */
+  undoneOf(job: JobName): readonly UnrepeatedRun[];
   rowsOf(job: JobName): readonly NodeRow[];
   countPlanRetries(job: JobName): number;
   /** Whether planned runs of the job are due, running or waiting for a retry. */
@@ -434,6 +437,18 @@ function countUndone(sources: TextSources, jobs: readonly AffectedJob[]): number
   return jobs.reduce((sum, { job }) => sum + countOf(job), 0);
 }
 
+/** With more runs that are not done, an all-clear only has their number. */
+const NAMED_UNDONE_RUNS = 5;
+/** Parameters can have kilobytes, which wouldn't fit into a sentence. */
+const NAMED_INPUT_CHARACTERS = 100;
+
+/** Leaves out runs with no or long parameters, and those that are no longer stored. */
+const inputsOfUndone = (sources: TextSources, job: JobName): readonly string[] =>
+  sources
+    .undoneOf(job)
+    .map(({ runStamp }) => (runStamp === undefined ? '' : sources.inputOf(job, runStamp).join(', ')))
+    .filter((input) => input !== '' && input.length <= NAMED_INPUT_CHARACTERS);
+
 /** The verb already says that the jobs started late. */
 function lateCauseOf({ cause }: Problem, title: string): string {
   const { code } = cause;
@@ -453,7 +468,10 @@ export function writeAllClear(
   const [first] = jobs;
   const run = first?.end && jobs.length === 1 ? sources.run(first.job, first.end.runStamp) : null;
   const about = { problems: [problem.id], undoneRuns: countUndone(sources, jobs) };
-  if (run !== null) return { ...runNotification('recovery', run), ...about };
+  if (first !== undefined && run !== null) {
+    const undoneInputs = about.undoneRuns > NAMED_UNDONE_RUNS ? [] : inputsOfUndone(sources, first.job);
+    return { ...runNotification('recovery', run), ...about, undoneInputs };
+  }
   const news = jobs.map(({ job }, at): JobNews => {
     const title = at < LISTED_JOBS ? sources.labelOf(job).title : '';
     return { job, event: 'recovery', verb: 'succeeded again', title, line: title && `${title} succeeded again` };
