@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { barriersOf } from './support/axe.ts';
-import { needsBrowser } from './support/browser.ts';
+import { isPhone, needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
 import { takeAllLooks, takePicture } from './support/pictures.ts';
 
@@ -29,6 +29,16 @@ describe('the page of a chain', needsBrowser, () => {
       expect(await rows.locator('a').allTextContents()).toEqual(['extract', 'load', 'report']);
       expect(await rows.last().locator('.note').textContent()).toBe('Blocked');
       expect(await barriersOf(page, 'chain')).toEqual([]);
+      await page.keyboard.press('/');
+      await page.keyboard.type('REP');
+      await expect.poll(() => rows.locator('a').allTextContents()).toEqual(['report']);
+      expect(await page.locator('.graph [data-found="true"]').allTextContents()).toEqual([
+        expect.stringMatching(/report$/),
+      ]);
+      await page.keyboard.press('Enter');
+      if (!isPhone) expect(await page.locator(':focus').getAttribute('title')).toBe('report');
+      await page.getByRole('searchbox', { name: 'Find a job' }).fill('none');
+      await page.getByText('No job of this chain has such a name').waitFor();
       await page.getByRole('link', { name: 'View problem' }).click();
       await page.getByRole('link', { name: 'View chain' }).click();
       await page.waitForURL('**/ui/jobs/extract/chain?run=*');

@@ -15,6 +15,13 @@ const places: Readonly<Record<string, string>> = {
 };
 const sequenceMs = 1_000;
 
+function focusSearch(): boolean {
+  const field = document.querySelector<HTMLInputElement>('main input[type="search"]');
+  field?.focus();
+  field?.select();
+  return field !== null;
+}
+
 /** Keyboard shortcuts that are available on all pages. */
 export function Shortcuts() {
   const [, navigate] = useLocation();
@@ -45,7 +52,12 @@ export function Shortcuts() {
     addEventListener('keydown', listener, { capture: true });
     return () => removeEventListener('keydown', listener, { capture: true });
   }, []);
-  useKeys({ n: () => navigate('/new'), '?': () => setHelping(true), 'Shift ?': () => setHelping(true) });
+  useKeys({
+    '/': focusSearch,
+    n: () => navigate('/new'),
+    '?': () => setHelping(true),
+    'Shift ?': () => setHelping(true),
+  });
   return (
     <>
       {isOpen && <Palette />}

@@ -1,5 +1,5 @@
 import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
-import { useRef, useState } from 'react';
+import { useState } from 'react';
 import { request } from '../../api/client.ts';
 import { Select } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
@@ -7,7 +7,6 @@ import { SearchField } from '../../components/search-field.tsx';
 import { TeamFilter } from '../../components/team-filter.tsx';
 import { locale } from '../../format/formats.ts';
 import { tagsOf } from '../../format/member.ts';
-import { useKeys } from '../../layout/keys.ts';
 import { hourWords, type View } from './use-view.ts';
 
 interface Props {
@@ -21,12 +20,9 @@ const hours = Array.from({ length: 25 }, (_, hour) => [hour, hourWords(hour)] as
 
 /** Fields that limit the schedule to some jobs, a team, a node and certain hours of the day. */
 export function Filters({ view, change, hidden }: Props) {
-  const searchBox = useRef<HTMLInputElement>(null);
-  useKeys({ '/': () => searchBox.current?.focus() });
   return (
     <div className="filters schedule-filters">
       <SearchField
-        ref={searchBox}
         label="Search jobs"
         placeholder="Search jobs"
         value={view.search}
@@ -93,7 +89,7 @@ function NodeFilter({ node, select }: { readonly node: string; readonly select: 
   return (
     <MenuProvider setOpen={(isOpen) => isOpen && loadNodes()}>
       <MenuButton className={node === '' ? 'chip' : 'chip set'}>
-        {node === '' ? 'All nodes' : node} <Icon name="down" />
+        {node === '' ? 'Node' : node} <Icon name="down" />
       </MenuButton>
       <Menu className="menu" gutter={4} portal unmountOnHide aria-label="Node">
         <MenuItem className="menu-item" onClick={() => select('')}>

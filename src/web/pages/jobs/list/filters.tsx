@@ -1,5 +1,5 @@
 import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
-import { memo, type RefObject, useEffect, useState } from 'react';
+import { memo, useEffect, useState } from 'react';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { selectorOf } from '../../../../state/nodes/node-selector.ts';
 import { type ServerEvent, useLiveQuery } from '../../../api/live.ts';
@@ -16,7 +16,6 @@ import { type JobFilter, mayChangeList, queryOf } from './job-filter.ts';
 interface Props {
   readonly filter: JobFilter;
   readonly change: (part: Partial<JobFilter>) => void;
-  readonly searchBox: RefObject<HTMLInputElement | null>;
   /** Returns the loaded jobs, for suggestions. */
   readonly loaded: () => readonly ListedJob[];
 }
@@ -33,12 +32,12 @@ const states: readonly (readonly [label: string, state: StateName, part: Partial
   ['Disabled', 'disabled', { disabled: true }],
 ];
 
-export const Filters = memo(function Filters({ filter, change, searchBox, loaded }: Props) {
+export const Filters = memo(function Filters({ filter, change, loaded }: Props) {
   const valuesOf = (read: (job: ListedJob) => readonly string[]) => () =>
     [...new Set(loaded().flatMap(read))].filter((value) => value !== '').sort();
   return (
     <search className="filters jobs-filters">
-      <SearchBox filter={filter} change={change} searchBox={searchBox} />
+      <SearchBox filter={filter} change={change} />
       <StateMenu filter={filter} change={change} />
       <TeamFilter />
       <TextChip
@@ -68,7 +67,7 @@ export const Filters = memo(function Filters({ filter, change, searchBox, loaded
   );
 });
 
-function SearchBox({ filter, change, searchBox }: Omit<Props, 'loaded'>) {
+function SearchBox({ filter, change }: Omit<Props, 'loaded'>) {
   const [text, setText] = useState(filter.search);
   const [known, setKnown] = useState(filter.search);
   if (known !== filter.search) {
@@ -85,7 +84,7 @@ function SearchBox({ filter, change, searchBox }: Omit<Props, 'loaded'>) {
     return () => clearTimeout(timer);
   });
   return (
-    <SearchField ref={searchBox} label="Search jobs" placeholder="Search jobs" value={text} onChange={setText}>
+    <SearchField label="Search jobs" placeholder="Search jobs" value={text} onChange={setText}>
       {text === '' && <kbd className="only-wide">/</kbd>}
     </SearchField>
   );

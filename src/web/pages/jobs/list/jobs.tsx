@@ -44,7 +44,6 @@ export function Jobs() {
   const [filter, change] = useJobFilter();
   const [pages, setPages] = useState({ first: 0, last: 0 });
   const list = useRef<ListHandle>(null);
-  const searchBox = useRef<HTMLInputElement>(null);
   const { act, doing, refused, forget, undoable, undo, started } = useJobActions();
   const [toDelete, setToDelete] = useState<readonly string[] | null>(null);
   const [toChange, setToChange] = useState<readonly string[] | null>(null);
@@ -75,7 +74,7 @@ export function Jobs() {
     else void act(kind, jobs, { selection: selectionFor(jobs) });
   };
   const actions = useStableActions(start, selection);
-  useListKeys({ list, searchBox, selection, start });
+  useListKeys({ list, selection, start });
   useHold((name) => mayRun && selection.toggle(name), selection.names.size > 0);
 
   const onSeen = useCallback((firstRow: number, lastRow: number) => {
@@ -120,7 +119,7 @@ export function Jobs() {
       </div>
       <BrokenChannels />
       <UnheardJobs />
-      <Filters filter={filter} change={change} searchBox={searchBox} loaded={loaded} />
+      <Filters filter={filter} change={change} loaded={loaded} />
       <Refusal refused={refused} start={start} forget={forget} />
       {listed.error !== null && total === null && (
         <Notice isBad title="Couldn't load the jobs.">
@@ -227,12 +226,11 @@ function useStableActions(
 
 interface ListKeys {
   readonly list: React.RefObject<ListHandle | null>;
-  readonly searchBox: React.RefObject<HTMLInputElement | null>;
   readonly selection: Selection;
   readonly start: (kind: ActionKind, jobs: readonly string[]) => void;
 }
 
-function useListKeys({ list, searchBox, selection, start }: ListKeys): void {
+function useListKeys({ list, selection, start }: ListKeys): void {
   const withCurrent = (use: (name: string) => void) => () => {
     const name = list.current?.current() ?? null;
     if (name === null) return false;
@@ -255,7 +253,6 @@ function useListKeys({ list, searchBox, selection, start }: ListKeys): void {
     'Shift x': withCurrent(selection.selectTo),
     r: () => startAll('run'),
     d: () => startAll('disable'),
-    '/': () => searchBox.current?.focus(),
     Escape: selection.clear,
   });
 }

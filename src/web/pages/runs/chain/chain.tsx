@@ -1,4 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
+import { useState } from 'react';
 import { Link, Redirect, useSearchParams } from 'wouter';
 import type { ApiError } from '../../../api/client.ts';
 import { useEvents, useLiveQuery, useRenewal } from '../../../api/live.ts';
@@ -7,6 +8,7 @@ import { Problem } from '../../../components/dialog-parts.tsx';
 import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
+import { SearchField } from '../../../components/search-field.tsx';
 import { StateIcon } from '../../../components/state.tsx';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
@@ -17,7 +19,7 @@ import { ownZone } from '../../../format/zone.ts';
 import { useProblemsOf } from '../../problems/count.tsx';
 import { problemPath } from '../../problems/words.ts';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
-import { Drawing } from './drawing.tsx';
+import { Drawing, focusJob } from './drawing.tsx';
 import { JobRows } from './job-rows.tsx';
 import { type Graph, loadGraph } from './load-graph.ts';
 import { type Neighbour, runsToRepeat } from './rows.ts';
@@ -55,6 +57,7 @@ function useGraph(name: string) {
 function Chain({ name }: { readonly name: string }) {
   useTitle(`Chain of ${name}`);
   const run = useSearchParams()[0].get('run');
+  const [search, setSearch] = useState('');
   const { data: graph, error: graphError } = useGraph(name);
   const { answer, error: runError } = useLiveQuery(
     'GET /v1/jobs/{job}/chains',
@@ -69,6 +72,8 @@ function Chain({ name }: { readonly name: string }) {
   const failure = graphError ?? runError;
   if (graph === undefined || answer === undefined) return failure && <Failure error={failure} />;
   const at = neighbours.findIndex(({ selected }) => selected);
+  const wanted = search.trim().toLowerCase();
+  const found = wanted === '' ? null : [...graph.jobs.keys()].filter((job) => job.includes(wanted));
   const step = (to: Neighbour | undefined, label: string, icon: 'left' | 'right') =>
     to !== undefined && (
       <Link className="button square" href={jobChainPath(name, to.run)} aria-label={label} title={label}>
@@ -99,6 +104,18 @@ function Chain({ name }: { readonly name: string }) {
           </p>
         </div>
         <span className="push only-wide" />
+        <SearchField
+          label="Find a job"
+          placeholder="Find a job"
+          value={search}
+          onChange={setSearch}
+          onKeyDown={(event) => {
+            if (event.key !== 'Enter' || found?.[0] === undefined) return;
+            // Otherwise, the same key would also open the job that gets the focus.
+            event.preventDefault();
+            focusJob(found.includes(wanted) ? wanted : found[0]);
+          }}
+        />
         {step(neighbours[at - 1], 'Previous run', 'left')}
         {step(neighbours[at + 1], 'Next run', 'right')}
         <ChainViews job={name} current="graph" />
@@ -123,8 +140,8 @@ function Chain({ name }: { readonly name: string }) {
         <Problem error={runError?.message ?? null} />
       </div>
       <OtherCycles jobs={graph.jobs} shown={chain?.not_repeated.length ?? 0} />
-      <Drawing jobs={graph.jobs} name={name} states={neighbours[at]?.states ?? {}} />
-      <JobRows jobs={graph.jobs} chain={chain} states={neighbours[at]?.states ?? {}} />
+      <Drawing jobs={graph.jobs} name={name} found={found} states={neighbours[at]?.states ?? {}} />
+      <JobRows jobs={graph.jobs} chain={chain} found={found} states={neighbours[at]?.states ?? {}} />
     </>
   );
 }

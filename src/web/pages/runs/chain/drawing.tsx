@@ -15,12 +15,16 @@ const nodeShare = 0.8;
 interface Props {
   readonly jobs: Graph['jobs'];
   readonly name: string;
+  /** The jobs that the search has found. Null without a search. */
+  readonly found: readonly string[] | null;
   /** The state of each job in the selected run. */
   readonly states: Neighbour['states'];
 }
 
+export const focusJob = (name: string): void => document.getElementById(`graph-${name}`)?.focus();
+
 /** Draws which jobs run after which. The lines through the job that has the pointer or the focus are highlighted. */
-export function Drawing({ jobs, name: first, states }: Props) {
+export function Drawing({ jobs, name: first, found, states }: Props) {
   const [chosen, choose] = useState(first);
   const places = placesOf([...jobs.values()]);
   const columns = Math.max(...[...places.values()].map(({ column }) => column)) + 1;
@@ -49,46 +53,67 @@ export function Drawing({ jobs, name: first, states }: Props) {
     }[event.key];
     if (next === undefined) return;
     event.preventDefault();
-    document.getElementById(`graph-${next}`)?.focus();
+    focusJob(next);
   };
   return (
-    <div className="graph-frame only-wide">
-      <nav
-        className="graph"
-        aria-label="Jobs, in the order they run"
-        style={{ height: heightPx, minWidth: columns * 160, maxWidth: columns * 280 }}
-      >
-        <svg className="edges" viewBox={`0 0 100 ${heightPx}`} preserveAspectRatio="none" aria-hidden="true">
-          {[...jobs.values()].flatMap((job) =>
-            job.parents.map((parent) => (
-              <path
-                key={`${parent} ${job.name}`}
-                className={`${job.job.after?.on === 'failure' ? 'if-failed' : ''} ${isOnWay(parent, job.name) ? 'on' : ''}`}
-                d={edge(places.get(parent), places.get(job.name), width)}
-              />
-            )),
-          )}
-        </svg>
-        {[...jobs.values()].map((job) => (
-          <Link
-            key={job.name}
-            id={`graph-${job.name}`}
-            data-state={states[job.name]}
-            style={placeStyle(places.get(job.name), width)}
-            href={jobPath(job.name)}
-            title={job.name}
-            tabIndex={job.name === chosen ? 0 : -1}
-            aria-current={job.name === chosen}
-            onFocus={() => choose(job.name)}
-            onPointerEnter={() => choose(job.name)}
-            onKeyDown={(event) => move(event, job)}
-          >
-            <ChainState job={job.name} states={states} />
-            <span className="one-line">{job.name}</span>
-          </Link>
-        ))}
-      </nav>
-    </div>
+    <>
+      <div className="graph-frame only-wide">
+        <nav
+          className="graph"
+          aria-label="Jobs, in the order they run"
+          style={{ height: heightPx, minWidth: columns * 160, maxWidth: columns * 280 }}
+        >
+          <svg className="edges" viewBox={`0 0 100 ${heightPx}`} preserveAspectRatio="none" aria-hidden="true">
+            {[...jobs.values()].flatMap((job) =>
+              job.parents.map((parent) => (
+                <path
+                  key={`${parent} ${job.name}`}
+                  className={`${job.job.after?.on === 'failure' ? 'if-failed' : ''} ${isOnWay(parent, job.name) ? 'on' : ''}`}
+                  d={edge(places.get(parent), places.get(job.name), width)}
+                />
+              )),
+            )}
+          </svg>
+          {[...jobs.values()].map((job) => (
+            <Link
+              key={job.name}
+              id={`graph-${job.name}`}
+              data-state={states[job.name]}
+              data-found={found?.includes(job.name)}
+              style={placeStyle(places.get(job.name), width)}
+              href={jobPath(job.name)}
+              title={job.name}
+              tabIndex={job.name === chosen ? 0 : -1}
+              aria-current={job.name === chosen}
+              onFocus={() => choose(job.name)}
+              onPointerEnter={() => choose(job.name)}
+              onKeyDown={(event) => move(event, job)}
+            >
+              <ChainState job={job.name} states={states} />
+              <span className="one-line">{job.name}</span>
+            </Link>
+          ))}
+        </nav>
+      </div>
+      <p className="graph-key quiet small only-wide">
+        <span>
+          <i /> On success
+        </span>
+        <span>
+          <i className="if-failed" /> On failure
+        </span>
+        <span>
+          <i className="not-started" /> Didn't run
+        </span>
+        <span className="push" />
+        <span>
+          <kbd>Arrows</kbd> along the lines
+        </span>
+        <span>
+          <kbd>Enter</kbd> open
+        </span>
+      </p>
+    </>
   );
 }
 

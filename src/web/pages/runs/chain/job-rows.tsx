@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
+import { Nothing } from '../../../components/nothing.tsx';
 import { TimeAxis } from '../../../components/time-axis.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { afterWords } from '../../../format/after.ts';
@@ -25,18 +26,27 @@ interface Props {
   readonly jobs: Graph['jobs'];
   readonly chain: Chain | undefined;
   readonly states: Neighbour['states'];
+  /** The jobs that the search has found. Null without a search. */
+  readonly found: readonly string[] | null;
 }
 
 /** One row for each job: its result and its times in the selected run of the chain. */
 export function JobRows(props: Props) {
-  const { jobs, chain } = props;
+  const { jobs, chain, found } = props;
   const [isWhole, setWhole] = useState(false);
   // The selected run can contain jobs that have left the chain since then.
   const names = [...new Set([...placesOf([...jobs.values()]).keys(), ...(chain?.runs ?? []).map(({ job }) => job)])];
   const runsOf = (job: string): readonly ChainRun[] => chain?.runs.filter((run) => run.job === job) ?? [];
   const isPlain = (job: string): boolean =>
     runsOf(job).length > 0 && runsOf(job).every(({ state, critical }) => state === 'succeeded' && !critical);
-  const shown = isWhole || names.length <= fewJobs ? names : names.filter((job) => !isPlain(job));
+  const usual = isWhole || names.length <= fewJobs ? names : names.filter((job) => !isPlain(job));
+  const shown = found === null ? usual : names.filter((job) => found.includes(job));
+  if (shown.length === 0 && found !== null)
+    return (
+      <section className="card">
+        <Nothing icon="search" title="No job of this chain has such a name" />
+      </section>
+    );
   return (
     <section className="card chain-run" aria-label="Jobs of the chain">
       {chain !== undefined && (
@@ -49,7 +59,7 @@ export function JobRows(props: Props) {
           <Row key={job} {...props} job={job} runs={runsOf(job)} />
         ))}
       </ol>
-      {shown.length < names.length && (
+      {found === null && shown.length < names.length && (
         <button className="button" type="button" onClick={() => setWhole(true)}>
           Show {(names.length - shown.length).toLocaleString(locale)} more successful jobs
         </button>
