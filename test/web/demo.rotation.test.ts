@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
-import { needsBrowser, openBrowser, openPage, showAs } from './support/browser.ts';
+import { askedLook, isPhone, needsBrowser, openBrowser, openPage, showAs } from './support/browser.ts';
 import { allLooks, takePicture } from './support/pictures.ts';
 
 const script = path.resolve(import.meta.dirname, '../../src/packaging/demo/run.mjs');
@@ -29,6 +29,21 @@ const views = [
   ['reminders-wide-light', 'jobs/trial-reminder', 'trial-4756'],
   ['heartbeat-wide-light', 'jobs/office-nas-backup', 'copied 1,204 files'],
 ] as const;
+
+/** Phones show one month at a time. */
+async function turnMonths(page: Page): Promise<void> {
+  await page.goto('/ui/jobs/backup-users-db?history=days');
+  const days = page.locator('[data-date]').filter({ visible: true });
+  await days.first().waitFor();
+  if (askedLook !== undefined && !isPhone) return;
+  const first = () => days.first().getAttribute('data-date');
+  const latest = await first();
+  await page.getByRole('button', { name: 'Previous month' }).click();
+  await expect.poll(first).not.toBe(latest);
+  expect(await days.count()).toBeLessThanOrEqual(31);
+  await days.first().press('ArrowDown');
+  expect(await page.locator(':focus').getAttribute('data-date')).toBe(latest);
+}
 
 /** Ends with a selected day on which the backup has failed. */
 async function exploreDays(page: Page): Promise<void> {
@@ -118,7 +133,10 @@ describe('npm run demo', needsBrowser, () => {
         .getByRole('listitem')
         .filter({ hasText: /orders-export.*Blocks sales-report, sales-mail/ })
         .waitFor();
-      await exploreDays(page);
+      await showAs(page, { width: 390, height: 844 });
+      await turnMonths(page);
+      await showAs(page);
+      if (!isPhone) await exploreDays(page);
       for (const [look, options] of allLooks) {
         await showAs(page, options);
         await page.getByRole('region', { name: 'Duration' }).scrollIntoViewIfNeeded();

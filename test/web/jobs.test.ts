@@ -288,7 +288,7 @@ describe('the Jobs page', needsBrowser, () => {
       await page.getByRole('button', { name: 'State' }).press('Enter');
       await page.getByRole('menuitem', { name: 'Disabled 2' }).waitFor();
       await page.keyboard.press('Escape');
-      await page.getByRole('button', { name: 'All owners' }).press('Enter');
+      await page.locator('.chip').filter({ hasText: 'Owner' }).press('Enter');
       await page.getByRole('menuitem', { name: 'Finance' }).press('Enter');
       await page.waitForURL('**/ui/jobs?q=team-&owner=Finance');
       await expect.poll(() => listed.count()).toBe(2);
@@ -299,7 +299,7 @@ describe('the Jobs page', needsBrowser, () => {
       await page.getByRole('button', { name: 'Finance' }).press('Enter');
       await page.getByRole('menuitem', { name: 'All owners' }).press('Enter');
       await page.getByRole('navigation').getByRole('link', { name: 'Jobs' }).press('Enter');
-      await page.getByRole('button', { name: 'All owners' }).waitFor();
+      await page.locator('.chip').filter({ hasText: 'Owner' }).waitFor();
     });
   });
 

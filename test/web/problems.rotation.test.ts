@@ -28,7 +28,7 @@ describe('the Problems page', needsBrowser, () => {
       .getByRole('listitem')
       .filter({ has: page.getByRole('heading', { name: title }) });
 
-  const selectTeam = async (page: Page, team: string, before = 'All owners'): Promise<void> => {
+  const selectTeam = async (page: Page, team: string, before = 'Owner'): Promise<void> => {
     await page.getByRole('button', { name: before, exact: true }).click();
     await page.getByRole('menuitem', { name: team }).click();
     await page.getByRole('button', { name: team, exact: true }).waitFor();
@@ -100,7 +100,7 @@ describe('the Problems page', needsBrowser, () => {
       await other.close();
       await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Runs' }).click();
       await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Problems' }).click();
-      await page.getByRole('button', { name: 'All owners' }).waitFor();
+      await page.locator('.chip').filter({ hasText: 'Owner' }).waitFor();
       await problem(page, 'error: no invoices').waitFor();
     });
   });

@@ -132,7 +132,7 @@ describe('the Schedule page', needsBrowser, () => {
     await visit('/ui/schedule', async (page) => {
       const link = (name: string) => page.getByRole('link', { name, exact: true }).first();
       await link('feed').waitFor();
-      await page.getByRole('button', { name: 'All owners' }).click();
+      await page.locator('.chip').filter({ hasText: 'Owner' }).click();
       const isFiltered = (url: string): boolean => url.includes('/v1/agenda') && url.includes('owner=Finance');
       const filtered = page.waitForRequest((request) => isFiltered(request.url()));
       await page.getByRole('menuitem', { name: 'Finance' }).click();

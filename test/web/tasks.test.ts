@@ -122,7 +122,7 @@ describe('tasks of users', needsBrowser, () => {
       await change('reminders', { retries: 2 });
       await visit('/ui/runs', async (page) => {
         await page.getByText('Last 24 h', { exact: true }).click();
-        await page.getByRole('button', { name: 'All owners' }).first().click();
+        await page.locator('.chip').filter({ hasText: 'Owner' }).first().click();
         await page.getByRole('menuitem', { name: 'Billing' }).click();
         await page.getByRole('link', { name: 'reminders' }).first().waitFor();
         await page.getByRole('link', { name: 'other-team' }).first().waitFor({ state: 'detached' });

@@ -28,7 +28,9 @@ const noPlaces: readonly number[] = [];
 
 /** Shows the loaded lines of an output, and loads more when the user scrolls. */
 export function LogLines(props: Props) {
-  const { output, page, isRunning, timeOf, isWrapped = true, search = '', match, chosen, choose, seen } = props;
+  const { output, page, isRunning, isWrapped = true, search = '', match, chosen, choose, seen } = props;
+  // Restored outputs have no times, so their column would stay empty.
+  const timeOf = isRunning || page.lines.some(({ at }) => at !== null) ? props.timeOf : undefined;
   const { isFollowed, place, loader } = output;
   const spans = useMemo(() => terminalLines(page.lines.map(({ text }) => text).join('\n')), [page.lines]);
   const looks = [!isWrapped && 'no-wrap', timeOf !== undefined && 'timed', page.last_line > 99_999 && 'many'];

@@ -9,7 +9,7 @@ export function TeamFilter() {
   return (
     <MenuProvider>
       <MenuButton className={team === '' ? 'chip' : 'chip set'}>
-        {team === '' ? 'All owners' : team} <Icon name="down" />
+        {team === '' ? 'Owner' : team} <Icon name="down" />
       </MenuButton>
       <Menu className="menu" gutter={4} portal unmountOnHide aria-label="Owner">
         <Teams select={select} />

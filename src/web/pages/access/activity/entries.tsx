@@ -74,9 +74,13 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
           </details>
         )}
         {rerun !== undefined && <RerunProgress rerun={rerun} />}
-        {version !== undefined && change?.type !== 'deleted' && <Since runs={version.runs} />}
         <Problem error={error} />
       </div>
+      {version !== undefined && change?.type !== 'deleted' && (
+        <div className="since">
+          <Since runs={version.runs} />
+        </div>
+      )}
       <div className="do">
         {bulk?.complete === false && <span className="quiet">In progress</span>}
         {rerun !== undefined && <StopRerun rerun={rerun} title={title} renew={renew} />}

@@ -3,7 +3,7 @@ import { Icon } from '../../../components/icon.tsx';
 
 export const ActivityLink = () => (
   <Link className="button plain" href="/activity">
-    <Icon name="undo" />
+    <Icon name="clock" />
     Activity
   </Link>
 );

@@ -68,7 +68,7 @@ export function Definition({ job }: { readonly job: Job }) {
   const { description: _shownAbove, ...metadata } = job.metadata ?? {};
   const facts: readonly Fact[] = [
     ...main.filter((field) => field !== commandField || commandOf(job) === '').map(factOf),
-    ['Run on', mayRun && (job.tags?.[bindingTag] ?? placement)],
+    ['Runs on', mayRun && (job.tags?.[bindingTag] ?? placement)],
     ['Independently', job.per_node === true && 'Each node has its own runs'],
     ...fields.filter((field) => field !== latestOnlyField && !shownElsewhere.test(field.path)).map(factOf),
     ['Needed runs', typeof job.latest_only === 'boolean' && (job.latest_only ? 'Only the latest' : 'Each one')],

@@ -1,7 +1,6 @@
 import { useEffect } from 'react';
 import { Link } from 'wouter';
 import type { RecentExecution } from '../../../../../dist/api-types.d.ts';
-import { Icon } from '../../../components/icon.tsx';
 import { LogLines } from '../../../components/log-lines.tsx';
 import { NoOutput } from '../../../components/no-output.tsx';
 import { Progress } from '../../../components/progress.tsx';
@@ -33,6 +32,7 @@ export function OutputPane({ execution }: Props) {
   return (
     <section className="output" aria-label={`Run of ${whenWords(Date.parse(execution.scheduled_at))}`}>
       <div className="output-bar">
+        <h2>Output</h2>
         <State state={shownRun(execution).state} iconOnly />
         <Taken execution={execution} />
         {!isRunning && <span className="quiet one-line">{whenWords(Date.parse(execution.started_at))}</span>}
@@ -44,7 +44,6 @@ export function OutputPane({ execution }: Props) {
         </span>
         <span className="push" />
         <Link className="button plain" href={runPath(job, id)}>
-          <Icon name="search" />
           Open log
         </Link>
         {isRunning && <StopButton run={execution} className="button danger" />}

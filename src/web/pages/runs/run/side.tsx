@@ -71,13 +71,10 @@ const isLinked = ({ parent_job: parent, dependent_jobs: children }: Job): boolea
 
 const ChainLink = ({ job, run }: { readonly job: string; readonly run: string }) => (
   <section className="card">
-    <div className="section-head">
-      <h2>Chain</h2>
-      <span className="push" />
-      <Link className="button plain" href={jobChainPath(job, run)}>
-        Show all runs
-      </Link>
-    </div>
+    <h2>Chain</h2>
+    <Link className="link" href={jobChainPath(job, run)}>
+      Show all runs
+    </Link>
   </section>
 );
 

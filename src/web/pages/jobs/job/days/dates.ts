@@ -16,6 +16,9 @@ export function addMonths(date: string, months: number): string {
 
 export const startOfMonth = (date: string): string => `${date.slice(0, 8)}01`;
 
+/** 1 for Monday, up to 7 for Sunday. */
+export const weekdayOf = (date: string): number => new Date(date).getUTCDay() || 7;
+
 export const formatDate = (date: string, options: Intl.DateTimeFormatOptions = { dateStyle: 'medium' }): string =>
   dateFormat({ ...options, timeZone: 'UTC' }).format(Date.parse(date));
 

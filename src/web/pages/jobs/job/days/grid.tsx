@@ -1,10 +1,11 @@
-import { type KeyboardEvent, useState } from 'react';
+import { type CSSProperties, type KeyboardEvent, useState } from 'react';
+import { flushSync } from 'react-dom';
 import { Icon, type IconName } from '../../../../components/icon.tsx';
-import { addDays, addMonths, formatDate, startOfMonth } from './dates.ts';
+import { addDays, addMonths, formatDate, startOfMonth, weekdayOf } from './dates.ts';
 import type { ShownDay } from './shown-days.ts';
 
 const marks: Readonly<Record<ShownDay['mark'], readonly [words: string, icon?: IconName]>> = {
-  succeeded: ['Succeeded'],
+  succeeded: ['Succeeded, height is duration'],
   repeated: ['Succeeded on rerun', 'repaired'],
   mixed: ['Not all succeeded', 'partly'],
   failed: ['Failed', 'failed'],
@@ -38,9 +39,15 @@ interface Props {
   readonly select: (date: string) => void;
 }
 
-/** A row for each month. The grid is one stop of the Tab key, in which the arrow keys move. */
+/** A row for each month. Phones only show one of them, as a calendar. The grid is one stop of the Tab key, in which the arrow keys move. */
 export function DayGrid({ days, selected, select }: Props) {
   const [focused, setFocused] = useState<string>();
+  // The buttons for the previous and the next day can select a day of another month.
+  const [followed, setFollowed] = useState(selected);
+  if (followed !== selected) {
+    setFollowed(selected);
+    setFocused(selected);
+  }
   const today = days.at(-1)?.date ?? '';
   const current = focused ?? selected ?? today;
   const months = [...new Set(days.map(({ date }) => startOfMonth(date)))];
@@ -49,18 +56,37 @@ export function DayGrid({ days, selected, select }: Props) {
     const moved = moves[event.key]?.(date);
     const target = moved !== undefined && moved > today ? today : moved;
     const grid = event.currentTarget.closest('table');
-    if (target !== undefined) grid?.querySelector<HTMLElement>(`[data-date="${target}"]`)?.focus();
-    else if (event.key === 'Enter' || event.key === ' ') select(date);
+    if (target !== undefined) {
+      const cell = grid?.querySelector<HTMLElement>(`[data-date="${target}"]`);
+      // On a phone, the month of the day must be shown before the day can get the focus.
+      if (cell) flushSync(() => setFocused(target));
+      cell?.focus();
+    } else if (event.key === 'Enter' || event.key === ' ') select(date);
     else return;
     event.preventDefault();
   };
-  const cellOf = ({ date, mark, text }: ShownDay) => {
+  const longestMs = Math.max(1, ...days.map(({ line }) => line?.usual_ms ?? 0));
+  const shownMonth = startOfMonth(current);
+  const turn = (label: string, icon: IconName, month: string) => (
+    <button
+      className="button square"
+      type="button"
+      aria-label={label}
+      disabled={!months.includes(month)}
+      onClick={() => setFocused(month)}
+    >
+      <Icon name={icon} />
+    </button>
+  );
+  const cellOf = ({ date, mark, text, line }: ShownDay) => {
     const label = `${formatDate(date)}: ${text}`;
     return (
       <td
         key={date}
         data-date={date}
-        className={date === selected ? 'here' : undefined}
+        data-day={Number(date.slice(8))}
+        className={`${date === selected ? 'here' : ''} ${weekdayOf(date) > 5 ? 'weekend' : ''}`}
+        style={{ '--weekday': weekdayOf(date), '--share': (line?.usual_ms ?? longestMs) / longestMs } as CSSProperties}
         tabIndex={date === current ? 0 : -1}
         aria-label={label}
         aria-current={date === selected}
@@ -75,6 +101,17 @@ export function DayGrid({ days, selected, select }: Props) {
   };
   return (
     <>
+      <div className="day-month only-narrow">
+        <b>{formatDate(shownMonth, { month: 'long', year: 'numeric' })}</b>
+        <span className="push" />
+        {turn('Previous month', 'left', addMonths(shownMonth, -1))}
+        {turn('Next month', 'right', addMonths(shownMonth, 1))}
+      </div>
+      <div className="weekdays quiet only-narrow" aria-hidden="true">
+        {['Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun'].map((name) => (
+          <span key={name}>{name}</span>
+        ))}
+      </div>
       <table className="day-grid" role="grid" aria-label="Results by day">
         <thead>
           <tr>
@@ -90,11 +127,8 @@ export function DayGrid({ days, selected, select }: Props) {
         </thead>
         <tbody>
           {months.map((month) => (
-            <tr key={month}>
-              <th scope="row">
-                {formatDate(month, { month: 'short' })}
-                <span className="only-wide"> {month.slice(0, 4)}</span>
-              </th>
+            <tr key={month} className={month === shownMonth ? 'shown' : undefined}>
+              <th scope="row">{formatDate(month, { month: 'short', year: 'numeric' })}</th>
               {days.filter(({ date }) => startOfMonth(date) === month).map(cellOf)}
             </tr>
           ))}
