@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Fault injection for tests of a compiled node (docs/internals/testing.md). It is only active if the environment variable
+ * Fault injection for tests of a compiled node (test/campaigns/README.md). It is only active if the environment variable
  * `CARILLON_TEST_FAULTS` contains the path of a directory. To inject a fault, create a file in this directory with the
  * name of the actor. The file contains one of the names in `faults`. A file named `hang-ms` contains a different time
  * limit for threads that don't respond.
