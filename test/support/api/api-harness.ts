@@ -484,11 +484,12 @@ export class ApiHarness {
     const writes: Writes = {
       onBehalfOf: () => writes,
       recordAuditEntry: () => undefined,
-      setJob: (job, next, done, replaces, deleted) => {
+      setJob: (job, next, done, replaces, { deleted, isApplied } = {}) => {
         const failure = this.#takeFailure();
         const basis = {
           ...(replaces === undefined ? {} : { replaces: definitionChecksum(replaces) }),
           ...(deleted === undefined ? {} : restoredFields(deleted)),
+          ...(isApplied === true && { isApplied }),
         };
         const result =
           failure === null

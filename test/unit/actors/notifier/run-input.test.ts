@@ -25,7 +25,7 @@ it('the all-clear after a success with other parameters names the run that is st
     ['13', 'failed'],
     ['42', 'success'],
   ] as const) {
-    api.ask('POST', '/v1/jobs/export/runs', { params: { customer } });
+    api.ask('POST', '/v1/jobs/export/runs?wait=0', { params: { customer } });
     api.end(outcome, 'export');
     await world.pass(900);
   }

@@ -81,7 +81,7 @@ describe('carillon jobs apply', () => {
         '',
       ].join('\n'),
     );
-    expect(writes()).toEqual(['POST /v1/jobs', 'POST /v1/jobs']);
+    expect(writes()).toEqual(['POST /v1/jobs?applied', 'POST /v1/jobs?applied']);
     expect((await run('apply', '--yes')).out).toBe('0 to create, 0 to change, 0 to delete, 3 unchanged\n');
   });
 
