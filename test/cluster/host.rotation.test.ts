@@ -1,11 +1,18 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { freePorts } from '../support/processes/free-ports.ts';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { needsFeature } from '../support/processes/programs.ts';
+import { blocksOf } from '../support/repository/document-examples.ts';
+import { readText } from '../support/repository/source-tree.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { run } from './support/cli-process.ts';
-import { patience } from './support/host/guest.ts';
+import type { ShownExecution } from './support/dkron-client.ts';
+import { Guest, patience, serverAddress } from './support/host/guest.ts';
 import { asRoot, latestLog, PackagedNode, quoted, settingsFile } from './support/host/packaged-node.ts';
+import { fireTimer } from './support/host/timers.ts';
+import { call } from './support/outbound.ts';
 
 const inGuest = {
   ...needsFeature('the guest of npm run campaign host', 'HOST_IMAGE' in process.env),
@@ -317,5 +324,75 @@ describe.each(['agent', 'server'] as const)('patch night of one %s', inGuest, (r
     expect(await node.results('verify')).toMatchObject([{ success: true, output: 'verified\n' }]);
     await guest.until('[ "$(pgrep -cx carillon-keeper)" -le 1 ]');
     expect(await guest.sh('journalctl -t carillon')).not.toMatch(/actorFailed|can't outlive|Cannot find module/);
+  });
+});
+
+describe('the recipes for systemd timers', inGuest, () => {
+  const [watcher = '', heartbeat = '', pings = ''] = [...blocksOf(readText('docs/migrate/from-systemd-timers.md'))].map(
+    ({ text }) => text,
+  );
+  let guest: Guest;
+  let server: NodeProcess;
+  beforeAll(async () => {
+    const [port = 0] = await freePorts(1);
+    const flags = [fewThreads, `--inbound-addr=127.0.0.1:${port}`, `--inbound-url=http://${serverAddress}`];
+    server = await NodeProcess.start({ flags, servesWithinMs: patience.deadlineMs });
+    guest = new Guest(process.env.HOST_IMAGE ?? '');
+    await guest.boot(port);
+    await guest.until('systemctl is-active dbus.socket');
+  }, 2 * patience.deadlineMs);
+  afterAll(async () => {
+    await guest.dispose();
+    await server.dispose();
+  });
+
+  async function carillon(...args: readonly string[]): Promise<string> {
+    const { code, out, error } = await run(server, server.dataDir, args);
+    expect(code, error).toBe(0);
+    return out.trim();
+  }
+
+  async function apply(text: string): Promise<void> {
+    writeFileSync(path.join(server.dataDir, 'recipe.yaml'), text);
+    await carillon('apply', 'recipe.yaml', '--yes');
+  }
+
+  it("the job for all timers only fails while a timer's service has failed", async () => {
+    await apply(watcher);
+    const job = await call<{ executor_config: { command: string } }>(server, 'GET', '/v1/jobs/timers');
+    await guest.sh(`printf %s ${quoted(job.executor_config.command)} >timers.sh`);
+    // Like the jobs of the packaged node, the script runs in a service, without root and without a login session.
+    const watch = (): Promise<string> =>
+      guest.sh('systemd-run --quiet --collect --pipe -p User=nobody sh /srv/case/timers.sh && echo 0 || echo $?');
+    await guest.sh("systemctl stop '*.timer'");
+    expect(await watch()).toBe('0');
+    await fireTimer(guest, 'fine', 'ExecStart=true');
+    await guest.sh('systemd-run --quiet --wait --unit=no-timer false || systemctl is-failed no-timer');
+    expect(await watch()).toBe('0');
+    await fireTimer(guest, 'dump', 'ExecStart=test -e /srv/case/repaired');
+    expect(await watch()).toBe('dump.service has failed: see journalctl -u dump.service\n1');
+    await guest.sh('touch repaired; systemctl start dump.service');
+    expect(await watch()).toBe('0');
+  });
+
+  it.each([
+    { name: 'succeeds', settings: 'ExecStart=true', success: true },
+    { name: 'fails', settings: 'ExecStart=false', success: false },
+    { name: 'is-killed', settings: "ExecStart=sh -c 'kill -KILL $$$$'", success: false },
+    { name: 'has-a-sandbox', settings: 'DynamicUser=yes\nExecStart=true', success: true },
+  ])('the heartbeat gets the start and the result of a service that $name', async ({ name, settings, success }) => {
+    await apply(heartbeat.replace('name: host-backup', `name: ${name}`));
+    const [url = ''] = (await carillon('jobs', 'url', name)).split('\n');
+    await fireTimer(guest, name, settings, pings.replaceAll('URL', url));
+    const attempts = await call<ShownExecution[]>(server, 'GET', `/v1/jobs/${name}/executions`);
+    expect(attempts).toMatchObject([{ success }]);
+    // Without the first ping, the run would begin and end at the same time.
+    expect(attempts.map((one) => Date.parse(one.finished_at) > Date.parse(one.started_at))).toEqual([true]);
+  });
+
+  it('the service still runs if its pings fail', async () => {
+    const settings = 'PrivateNetwork=yes\nExecStart=touch /srv/case/offline.ran';
+    await fireTimer(guest, 'offline', settings, pings.replaceAll('URL', `http://${serverAddress}/ping/none`));
+    expect(await guest.sh('ls offline.ran; systemctl show -P Result offline.service')).toBe('offline.ran\nsuccess');
   });
 });
