@@ -19,13 +19,13 @@ it('the all-clear after a success with other parameters names the run that is st
   const api = new FateWorld();
   const world = new NotifiedWorld(api.state);
   await world.pass(35);
-  const notify = { to: ['mail:ann@example.com'] };
+  const notify = { on: ['failure', 'recovery'], to: ['mail:ann@example.com'] };
   api.save('export', { schedule: '@manually', params: [{ name: 'customer' }], notify });
   for (const [customer, outcome] of [
     ['13', 'failed'],
     ['42', 'success'],
   ] as const) {
-    api.ask('POST', '/v1/jobs/export/runs?wait=0', { params: { customer } });
+    api.ask('POST', '/v1/jobs/export/run', { params: { customer } });
     api.end(outcome, 'export');
     await world.pass(900);
   }

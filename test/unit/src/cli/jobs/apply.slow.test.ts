@@ -49,13 +49,15 @@ describe('carillon jobs apply', () => {
     ask('DELETE', '/newer');
     expect(api.harness.state.reader.get('appliedJobs', 'newer')).toBeUndefined();
 
+    // The state only keeps a deleted job if it knows who has deleted it.
+    api.harness.signature = { by: { who: 'ci', from: '10.1.2.3', atMs: api.harness.state.nowMs }, keepsFormer: true };
     folder.write('a.json', [job('returns'), job('old')]);
     await run('apply', '--yes');
     folder.write('a.json', [job('old')]);
-    await run('apply', '--yes', '--prune');
+    expect(await run('apply', '--yes', '--prune')).toMatchObject({ out: expect.stringContaining('- returns') });
     folder.write('a.json', [job('returns'), job('old')]);
-    await run('apply', '--yes');
-    expect(writes().at(-1)).toMatch(/undo$/);
+    const { error } = await run('apply', '--yes');
+    expect(writes().at(-1), error).toMatch(/undo$/);
     expect(isApplied('returns')).toBe(true);
   });
 
