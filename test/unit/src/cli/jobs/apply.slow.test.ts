@@ -5,6 +5,7 @@ import { makePlan } from '../../../../../src/cli/jobs/apply/plan.ts';
 import { plainRules } from '../../../../../src/cli/jobs/apply/value-mistakes.ts';
 import type { Terminal } from '../../../../../src/cli/program/types.ts';
 import { jobName, nodeName } from '../../../../../src/common/units.ts';
+import { textOf } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -32,6 +33,34 @@ const run = (command: 'apply' | 'diff', ...args: string[]) =>
 const writes = (): string[] => api.requests.filter((request) => !request.startsWith('GET'));
 
 describe('carillon jobs apply', () => {
+  it('the changes of a job say whether apply has last saved it', async () => {
+    const ask = (method: string, path: string, body?: object) =>
+      api.harness.send(method, `/v1/jobs${path}`, body === undefined ? {} : { body: JSON.stringify(body) });
+    const isApplied = (name: string): boolean => JSON.parse(textOf(ask('GET', `/${name}/changes`)))[0].applied === true;
+    api.create(job('old') as Record<string, unknown>);
+    expect(isApplied('old')).toBe(false);
+    folder.write('a.json', [job('old', { retries: 2 }), job('new')]);
+    await run('apply', '--yes');
+    expect(['old', 'new'].map(isApplied)).toEqual([true, true]);
+    ask('POST', '', job('old'));
+    ask('POST', '/new/toggle');
+    ask('POST', '/new/rename', { name: 'newer' });
+    expect(['old', 'newer'].map(isApplied)).toEqual([false, true]);
+    ask('DELETE', '/newer');
+    expect(api.harness.state.reader.get('appliedJobs', 'newer')).toBeUndefined();
+
+    // The state only keeps a deleted job if it knows who has deleted it.
+    api.harness.signature = { by: { who: 'ci', from: '10.1.2.3', atMs: api.harness.state.nowMs }, keepsFormer: true };
+    folder.write('a.json', [job('returns'), job('old')]);
+    await run('apply', '--yes');
+    folder.write('a.json', [job('old')]);
+    expect(await run('apply', '--yes', '--prune')).toMatchObject({ out: expect.stringContaining('- returns') });
+    folder.write('a.json', [job('returns'), job('old')]);
+    const { error } = await run('apply', '--yes');
+    expect(writes().at(-1), error).toMatch(/undo$/);
+    expect(isApplied('returns')).toBe(true);
+  });
+
   it('creates new jobs, updates changed ones, and prints the differences', async () => {
     api.create(job('same') as Record<string, unknown>);
     api.create(job('old', { executor_config: { command: 'date', shell: 'true' } }) as Record<string, unknown>);
@@ -54,7 +83,7 @@ describe('carillon jobs apply', () => {
         '',
       ].join('\n'),
     );
-    expect(writes()).toEqual(['POST /v1/jobs', 'POST /v1/jobs']);
+    expect(writes()).toEqual(['POST /v1/jobs?applied', 'POST /v1/jobs?applied']);
     expect((await run('apply', '--yes')).out).toBe('0 to create, 0 to change, 0 to delete, 3 unchanged\n');
   });
 
