@@ -102,6 +102,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
       // For a job that was never due, the server explains its first due time.
       ...(latest.outcome === 'upcoming' || nodes?.per_node ? [] : [`Latest run: ${textOf(latest, 'answer')}`]),
       ...runningLines,
+      ...(nodes === null ? await readHeldLines(client, name, textOf(latest, 'at'), time) : []),
       await readNextLine(client, job, latest.after_pause_at, time),
       `Attempts: ${numberOf(job, 'success_count')} succeeded, ${numberOf(job, 'error_count')} failed`,
       ...(await readFailureLines(client, job)),
@@ -155,3 +156,18 @@ async function readWaitLines(client: ApiClient, job: AnyJob, time: TimeFormat): 
     ...(await readPlanLines(client, textOf(job, 'name'))),
   ];
 }
+
+/** A queued run can wait for days, while the latest run is a later one, or one that was due. */
+async function readHeldLines(client: ApiClient, name: string, explainedAt: string, time: TimeFormat) {
+  const path = `v1/executions?${new URLSearchParams({ state: 'waiting', job: name, _end: '3' })}` as const;
+  const answer = await client.send({ method: 'GET', path, about: `job ${visible(name)}` });
+  const isExplained = (at: string): boolean => Math.abs(Date.parse(at) - Date.parse(explainedAt)) < 1_000;
+  return (answer.status === 200 ? objectsIn(answer) : [])
+    .filter((one) => heldCodes.includes(textOf(one, 'waits_for')) && !isExplained(textOf(one, 'scheduled_at')))
+    .map((one) => {
+      const until = textOf(one, 'starts_at') && `, until ${time(textOf(one, 'starts_at'))}`;
+      return `Waiting since ${time(textOf(one, 'scheduled_at'))}: ${textOf(one, 'reason')}${until}`;
+    });
+}
+
+const heldCodes = ['hours', 'spread', 'offline_node', 'queue'];

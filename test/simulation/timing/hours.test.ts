@@ -125,6 +125,7 @@ describe('the end of an opening', () => {
       ['work partially_failed'],
       [expect.stringContaining('its hours have ended')],
     ]);
+    expect((await cluster.must('why work')).text).toContain('Succeeded on only some nodes');
     await jumpTo(at('12:00'));
     await cluster.must('run work --failed-nodes --detach');
     await cluster.runFor(5_000);
@@ -170,9 +171,11 @@ describe('other work', () => {
     expect((await cluster.request('POST', '/v1/jobs/work/run')).status).toBe(409);
     expect((await cluster.cli('run work')).text).toMatch(/which open at 22:00.*--queue/);
     await cluster.ask('POST', '/v1/jobs/work/run', { queue: true });
+    await cluster.runFor(2_000);
     await cluster.ask('POST', '/v1/jobs/work/run', { anyway: true });
     await cluster.runFor(2_000);
     expect(await waiting()).toEqual(['work hours 22:00']);
+    expect((await cluster.must('status work')).text).toMatch(/Waiting since .*hours.*until 2026-01-01T22:00/);
     await jumpTo(at('22:01'));
     expect(starts()).toEqual(['12:00 for 12:00', '22:00 for 12:00']);
   });

@@ -109,6 +109,17 @@ describe('a queued run', () => {
   });
 });
 
+it("why doesn't answer for a time at which the job was deleted with the next run in that minute", full, async () => {
+  const { cluster, save } = await scene();
+  await save({ schedule: '*/20 * * * * *' });
+  await cluster.runTo(at('00:00:50'));
+  await cluster.must('jobs delete work');
+  await cluster.runTo(at('00:01:10'));
+  await cluster.must('jobs undo work');
+  await cluster.runTo(at('00:02'));
+  expect((await cluster.must('why work 00:01:00')).text).toMatch(/^work, 2026-01-01T00:01:00Z\n(?!Succeeded)/);
+});
+
 describe('the agenda', () => {
   it('announces a held planned run for the end of its pause', full, async () => {
     const { cluster, save, announced } = await scene();

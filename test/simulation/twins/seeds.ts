@@ -18,10 +18,11 @@ export function drawHistory(seed: number): History {
   return seed < FIRST_SEED_OF_DAYS ? drawMinutes(seed) : drawDays(seed);
 }
 
-/** All of these are known to agree: 100 histories of minutes, and 100 of days. */
+/** All of these are known to agree: 100 histories of minutes, 100 of days, and some of each with `hours`. */
 export const agreeingSeeds = {
   minutes: [...range(1, 38), 45, 77, ...range(200, 259)],
   days: range(FIRST_SEED_OF_DAYS, 1_100),
+  hours: [...range(10_001, 10_012), ...range(11_001, 11_012)],
 } as const;
 
 /** The mutants `green-…` name these, so each run plays them. */
@@ -31,7 +32,7 @@ const seedsOfMutants = [1_004, 1_006, 1_011, 1_016];
 export function chosenSeeds(): readonly number[] {
   const given = process.env.TWINS_SEEDS?.split(',').map((part) => part.split('-').map(Number));
   if (given !== undefined) return given.flatMap(([first = 0, last = first]) => range(first, last));
-  const count = isSample ? 4 : 12;
+  const count = isSample ? 3 : 9;
   const drawn = Object.values(agreeingSeeds).flatMap((seeds) => {
     const start = runSeed % seeds.length;
     return [...seeds, ...seeds].slice(start, start + count);

@@ -158,6 +158,13 @@ export class JobTimes {
     return past.length > 0 ? wallMs(Math.max(...past)) : (due.nextMs ?? this.#nowMs);
   }
 
+  /** Such a time wasn't due if the job was deleted then. The success of the next run in that minute must not answer for it. */
+  #isOnSchedule(job: JobRecord | undefined, atMs: WallMs): boolean {
+    if (job === undefined || job.parentJob !== '' || !hasDueTimes(job.schedule)) return false;
+    const [dueMs, nextMs] = this.#sources.rules.dueTimes(job, job.anchorMs, wallMs(atMs - 1));
+    return dueMs === atMs && nextMs !== undefined && nextMs < atMs + 60_000;
+  }
+
   /** If so, the latest run doesn't answer why the job no longer runs. */
   #wasDueWhileDisabled(job: JobRecord, latestMs: number): boolean {
     if (!job.disabled || job.openRuns > 0 || job.parentJob !== '' || !hasDueTimes(job.schedule)) return false;
@@ -226,7 +233,8 @@ export class JobTimes {
     const { state, cluster } = this.#sources;
     const job = state.job(this.#name);
     const due = this.#dueInfo(askedMs);
-    const atMs = due.isDue || this.#outcomes.of(askedMs) !== null ? askedMs : this.#nearbyRun(askedMs);
+    const isExact = due.isDue || this.#outcomes.of(askedMs) !== null || this.#isOnSchedule(job, askedMs);
+    const atMs = isExact ? askedMs : this.#nearbyRun(askedMs);
     const record = this.#runAt(atMs);
     const runs = record?.executions.toSorted((a, b) => a.attempt - b.attempt) ?? [];
     const waiting =

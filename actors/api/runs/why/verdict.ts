@@ -121,7 +121,9 @@ function verdictOnEnd(situation: Situation, end: RunResult): Verdict {
   const answers: Readonly<Record<RunResult, string>> = {
     succeeded: `Succeeded${onNode}${took}`,
     failed: `Failed${onNode}${took}${interruptionText(last)}`,
-    partially_failed: runs.every(hasSucceeded) ? `Succeeded${onNode}${took}` : endTexts.partially_failed,
+    partially_failed: runs.every(hasSucceeded)
+      ? `Succeeded${onNode || ' on only some nodes'}${took}`
+      : endTexts.partially_failed,
     lost: `Lost: ${lossText(last)}`,
     stopped: `Stopped by ${last.stoppedBy ?? 'a user'} after ${ranFor(last)}`,
     replaced: `Stopped after ${ranFor(last)}, because the next run replaced it`,

@@ -80,6 +80,7 @@ const examples: Readonly<Record<string, string>> = {
   ...sameFor('node host', 'node: web1'),
   ...sameFor('nodes hosts runson nodeselector', 'tags:\n  role: web'),
   queue: 'pool: database',
+  ...sameFor('allowedhours timewindow runwindow maintenancewindow', 'hours: 22:00-05:00'),
   secrets: 'env_secrets:\n  DB_PASSWORD: db-password',
   ...sameFor('inputs parameters', 'params:\n  - name: day\n    default: monday'),
   args: 'command: backup --full',
