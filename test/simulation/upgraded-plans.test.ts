@@ -1,9 +1,9 @@
-import { inUtc } from '../../src/state/runs/timing/may-start.ts';
 import { expect, it } from 'vitest';
 import { runToCompletion } from '../../src/common/time-slices.ts';
 import { wallMs } from '../../src/common/units.ts';
 import { planOfKey } from '../../src/state/runs/planned/find-plan.ts';
 import { readPlanBacklogs } from '../../src/state/runs/planned/plan-backlogs.ts';
+import { inUtc } from '../../src/state/runs/timing/may-start.ts';
 import { unrepeatedRuns } from '../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { startDuePlans } from '../support/state/due-plans.ts';
 import { StateHarness } from '../support/state/state-harness.ts';
@@ -27,7 +27,8 @@ it.each([
     ]);
     state.adoptRules();
     state.nowMs = wallMs(state.nowMs + 2 * 3_600_000);
-    const backlogOf = () => runToCompletion(readPlanBacklogs(reader, inUtc, reader.list('work'), state.nowMs)).get(remind);
+    const backlogOf = () =>
+      runToCompletion(readPlanBacklogs(reader, inUtc, reader.list('work'), state.nowMs)).get(remind);
     expect(backlogOf()).toMatchObject({ waiting: unsentKeys.length, notDone: undoneKeys.length + repeated.length });
     for (let round = 0; round < 3; round += 1) {
       const command = startDuePlans(reader, state.nowMs);

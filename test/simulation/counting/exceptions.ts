@@ -138,6 +138,7 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       bound: { records: 4_000 },
       because: "at most 1,000 of a job's open runs wait. Requests share their list, so any of them may have to read it",
     },
+    { costs: totals('carillon status'), bound: { records: 10_000 }, because: 'it sends several such requests' },
     {
       costs: [...turns('notifier'), ...commands('startPlannedRuns')],
       bound: { records: 10_000 },

@@ -65,6 +65,7 @@ const ofExecutors = (keys: string): readonly string[] => keys.split(/\s+/).map((
 /** The keys that aren't drawn, by the reason. */
 export const irrelevantKeys: Readonly<Record<string, readonly string[]>> = {
   'the generator draws it as `recipients` and `breakages`': ['notify.to'],
+  'the twins and the table draw it, and their audit checks it': ['hours'],
   'it is another way to give the size of a rollout': ['rollout.at_once_percent', 'rollout.stop_after_percent'],
   'the simulation sets it': ['executor_config', 'displayname', 'executor', 'executor_config.command'],
   'it only describes the job, or is the default of notify.to': ['owner', 'owner_email', 'metadata'],

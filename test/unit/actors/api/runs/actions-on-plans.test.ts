@@ -1,10 +1,10 @@
-import { inUtc } from '../../../../../src/state/runs/timing/may-start.ts';
 import { describe, expect, it } from 'vitest';
 import { jobName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { readVersion } from '../../../../../src/state/jobs/job-changes.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
 import { commandLevel, oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { readPlanBacklogs } from '../../../../../src/state/runs/planned/plan-backlogs.ts';
+import { inUtc } from '../../../../../src/state/runs/timing/may-start.ts';
 import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { unstartedRuns } from '../../../../../src/state/runs/waiting/held-runs.ts';
 import { HOUR_MS, plansPath, ReminderWorld } from '../../../../support/api/reminder-world.ts';

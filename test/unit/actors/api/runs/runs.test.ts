@@ -88,7 +88,11 @@ describe('a run with parameters or other options', () => {
 
   it.each([
     ['plain', { parms: { day: '1' } }, 'unknown key "parms" is ignored: did you mean params?'],
-    ['plain', { delay: '1h' }, 'unknown key "delay" is ignored: expected one of params, command, env, node, queue, anyway'],
+    [
+      'plain',
+      { delay: '1h' },
+      'unknown key "delay" is ignored: expected one of params, command, env, node, queue, anyway',
+    ],
   ])('causes a warning about a key that has no effect: %s with %j', (name, body, warning) => {
     const answer = run(withJobs(), name, body);
     expect([answer.status, header(answer, 'Carillon-Warning')]).toEqual([200, warning]);
