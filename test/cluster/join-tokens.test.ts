@@ -56,9 +56,10 @@ it('three servers and an agent join a cluster with nothing but a join token each
       (await members()).every(({ Tags }) => /^\d{4}-\d\d-\d\d$/.test(Tags.cert_until ?? ''));
     await waitUntil(areExpiryDatesKnown, { what: 'each node reports the expiry date of its certificate', seen: log });
 
-    const job = { name: 'everywhere', schedule: '@manually', executor: 'shell', executor_config: { command: 'true' } };
+    // A run only reaches the nodes that have already reported to the new leader, so a single one could lack some.
+    const job = { name: 'everywhere', schedule: '@every 1s', executor: 'shell', executor_config: { command: 'true' } };
     const body = JSON.stringify({ ...job, tags: { rack: '7' } });
-    expect((await s1.request({ method: 'POST', path: '/v1/jobs?runoncreate=true', body })).status).toBe(201);
+    expect((await s1.request({ method: 'POST', path: '/v1/jobs', body })).status).toBe(201);
     const ran = async (): Promise<boolean> => {
       const runs = (await get(s1, '/v1/jobs/everywhere/executions')) as { success: boolean; node_name: string }[];
       return ['a1', 's1', 's2', 's3'].every((name) => runs.some((one) => one.node_name === name && one.success));

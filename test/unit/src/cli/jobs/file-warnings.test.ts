@@ -48,6 +48,7 @@ const onFailure = { to: ['failure:mail:ann@example.com'] };
 const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [long('shell', { command: 'rm -f *.tmp' }), set],
   [long('shell', { command: 'first & wait' }), set],
+  [{ ...date, tags: { role: 'web:1 or api:1' } }, () => ({ tags: { role: 'web or api:1' } })],
   [{ ...date, timezone: 'Local' }, () => ({ timezone: 'UTC' })],
   [
     { ...date, schedule: undefined, after: 'b', placement: 'parent', tags: { role: 'db' } },
