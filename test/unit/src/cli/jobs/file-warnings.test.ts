@@ -48,7 +48,6 @@ const onFailure = { to: ['failure:mail:ann@example.com'] };
 const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [long('shell', { command: 'rm -f *.tmp' }), set],
   [long('shell', { command: 'first & wait' }), set],
-  [{ ...date, tags: { role: 'web:1 or api:1' } }, () => ({ tags: { role: 'web or api:1' } })],
   [{ ...date, timezone: 'Local' }, () => ({ timezone: 'UTC' })],
   [
     { ...date, schedule: undefined, after: 'b', placement: 'parent', tags: { role: 'db' } },
@@ -170,6 +169,12 @@ const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: strin
   [{ notify: { on: ['failure'] } }, { hasDefaultRecipients: false }, { hasDefaultRecipients: true }],
   [{ command: undefined, heartbeat: {} }, { hasDefaultRecipients: false }, { hasDefaultRecipients: true }],
   [{ owner_email: 'ann@example.com' }, { hasMailServer: false }, { hasMailServer: true }],
+  [
+    { tags: { role: 'web:1 or api:1' } },
+    { nodes: [{ role: 'web' }, { role: 'api' }] },
+    { nodes: [{ role: 'web' }, { role: 'api' }] },
+    () => ({ tags: { role: 'web or api:1' } }),
+  ],
   [{ tags: { role: 'web' } }, twoNodes, { nodes: [{ role: 'web' }] }],
   [{ tags: { role: 'web' } }, { nodes: [{ role: 'web' }, { role: 'Web' }] }, { nodes: [{ role: 'web' }] }],
   [{ tags: { region: 'global:0' } }, twoNodes, twoNodes, () => ({ tags: { region: 'global:1' } })],
