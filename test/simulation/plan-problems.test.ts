@@ -137,6 +137,16 @@ it(
   },
 );
 
+it('a missed run is named by its key, in the history and in the alert', slow, async () => {
+  const { cluster, plan, alerts } = await shop();
+  await plan('ann', '10s');
+  await cluster.must('jobs disable remind');
+  await cluster.runFor(2 * MINUTE_MS);
+  const notesWith = (state: string) => cluster.ask<object[]>('GET', `/v1/executions?state=${state}`);
+  const notes = [...(await notesWith('missed')), ...(await notesWith('skipped'))];
+  expect([notes, alerts()]).toMatchObject([[{ key: 'ann' }], [expect.stringContaining('key ann')]]);
+});
+
 it('a cancellation by prefix only responds when all keys are cancelled, and paging still works', slow, async () => {
   const { cluster } = await shop();
   const path = '/v1/jobs/remind/planned-runs';

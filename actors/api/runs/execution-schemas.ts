@@ -88,6 +88,7 @@ export const unrunLaunchSchema = named(
   'UnrunLaunch',
   objectOf({
     job_name: text,
+    key: plannedKey,
     ...noted,
     ...explained,
   }),

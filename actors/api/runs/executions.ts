@@ -25,6 +25,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
+import { findMissedKey } from '../../../src/state/runs/planned/missed-key.ts';
 import { readSleepers } from '../../../src/state/runs/planned/unopened-plans.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
 import { endStates, lastAttempts } from '../../../src/state/runs/results/run-results.ts';
@@ -367,7 +368,11 @@ const listAllExecutions = route('GET /v1/executions', {
       if (state === 'missed' || state === 'skipped') {
         const { total, records } = services.state.recentNotes(state, asked);
         answerEach(
-          mapLazily(records, (note) => ({ job_name: note.job, ...notedJson(note) })),
+          mapLazily(records, (note) => ({
+            job_name: note.job,
+            ...notedJson(note),
+            key: findMissedKey(services.state, note),
+          })),
           total,
         );
       } else if (state === 'waiting') answerWaiting(answerEach, services, asked);

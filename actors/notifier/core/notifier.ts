@@ -41,6 +41,7 @@ import { noEvidence } from '../../../src/state/problems/run-troubles.ts';
 import { readFailure } from '../../../src/state/problems/stored-failure.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { findMissedKey } from '../../../src/state/runs/planned/missed-key.ts';
 import { countSleepers } from '../../../src/state/runs/planned/plan-counts.ts';
 import { hasDuePlans, hasOpenPlansOf } from '../../../src/state/runs/planned/plan-lists.ts';
 import type { ExecutionRecord, Run, RunNote, RunResult } from '../../../src/state/runs/records.ts';
@@ -186,6 +187,7 @@ export class NotifierCore {
       hasPlansUnderWay: (job, atMs) => hasOpenPlansOf(reads.tables, job) || hasDuePlans(reads.tables, job, atMs),
       rowsOf: (job) => this.#sharedRowsOf?.(job) ?? rowsOf(reads.tables, job),
       undoneOf: (job) => unrepeatedRuns(reads.tables, job),
+      missedKeyOf: (note) => findMissedKey(reads.tables, note),
       inputOf: (job, runStamp) => describeInput(reads.tables.get('runs', keyOfRun(job, runStamp)), reads),
     };
     this.#problems = new ProblemMessages(sources);

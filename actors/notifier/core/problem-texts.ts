@@ -39,7 +39,7 @@ import type { NodeRow } from '../../../src/state/runs/node-rows/records.ts';
 import { groupByError } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../src/state/runs/node-rows/spread.ts';
 import type { Reason } from '../../../src/state/runs/reasons/reasons.ts';
-import type { ExecutionRecord, LateStartCause } from '../../../src/state/runs/records.ts';
+import type { ExecutionRecord, LateStartCause, RunNote } from '../../../src/state/runs/records.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { missedReason } from '../../../src/state/schedules/catchup.ts';
@@ -56,6 +56,7 @@ export interface TextSources {
   inputOf(job: JobName, runStamp: Stamp): readonly string[];
   /** Reads the whole list of a job's runs that are not done. */
   undoneOf(job: JobName): readonly UnrepeatedRun[];
+  missedKeyOf(note: Omit<RunNote, 'kind'>): string | undefined;
   rowsOf(job: JobName): readonly NodeRow[];
   countPlanRetries(job: JobName): number;
   /** Whether planned runs of the job are due, running or waiting for a retry. */
@@ -133,7 +134,7 @@ function writeTrouble(
     const why = cause === undefined ? '' : lateReasonOf(cause, part?.problem, evidence);
     return lateNotification(name, evidence.node, { dueAtMs: dueMs, startedAtMs: atMs }, why);
   }
-  if (evidence.reason !== null) return writeMiss(event, evidence.reason, part);
+  if (evidence.reason !== null) return writeMiss(sources, event, evidence.reason, part);
   const stored = isAlone ? sources.run(name, runStamp, execution) : null;
   // After a late success, only the problem still knows what had gone wrong.
   const isCorrected = stored?.outcome === 'success' && evidence.cause?.code !== 'incomplete';
@@ -150,6 +151,7 @@ function writeTrouble(
 }
 
 function writeMiss(
+  sources: TextSources,
   { job, evidence, isSkipped }: RunEvent,
   reason: Reason,
   part: JobInProblem | undefined,
@@ -161,10 +163,12 @@ function writeMiss(
   const fromMs = misses === count ? dueMs : wallMs(Math.min(sinceMs, dueMs));
   const result = isSkipped ? 'skipped' : 'missed';
   const note = { job, result, count: misses, reason, fromMs, toMs: atMs } as const;
-  return missedNotification(
+  const missed = missedNotification(
     note,
     part && isAboutNodes(part.problem, evidence) ? titleOfProblem(part.problem, null) : undefined,
   );
+  const key = sources.missedKeyOf(note);
+  return key === undefined ? missed : withRemark(missed, `with key ${shorten(key)}`);
 }
 
 const isAboutNodes = ({ cause }: Problem, { absent }: RunEvidence): boolean =>

@@ -165,8 +165,8 @@ interface NotStartedProps {
 function NotStartedRow({ run, hasMemory, hasParams }: NotStartedProps) {
   const waits = run.state === 'waiting';
   const at = waits ? run.scheduled_at : run.from;
-  const reason = waits ? withKey(run, waitingSentence(run)) : reasonWords(run);
-  const why = explanationPath(run.job_name, at, waits ? run.key : undefined);
+  const reason = withKey(run, waits ? waitingSentence(run) : reasonWords(run));
+  const why = explanationPath(run.job_name, at, run.key);
   return (
     <tr>
       <td>
