@@ -287,7 +287,11 @@ function* addPlansOf(
 
 function firstOf(refs: Iterable<UpcomingRef>, beforeMs: WallMs, limit: number): readonly UpcomingRef[] {
   const first: UpcomingRef[] = [];
-  for (const ref of limit === 0 ? [] : refs) if (ref.atMs >= beforeMs || first.push(ref) === limit) break;
+  for (const ref of limit === 0 ? [] : refs) {
+    if (ref.atMs >= beforeMs) break;
+    first.push(ref);
+    if (first.length === limit) break;
+  }
   return first;
 }
 
