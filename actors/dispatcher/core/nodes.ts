@@ -21,6 +21,8 @@ import type { CheckedRefusal, InitialState } from './types.ts';
 export const UNREACHABLE_MS = 1_000;
 /** After this time without a link to the leader, a node counts as failed, even if other servers can reach it. */
 export const UNLINKED_MS = 5_000;
+/** Examining this many nodes costs little. It is also the number of draws after which all of them are examined. */
+const NODES_WITHOUT_DRAWS = 32;
 
 /** What the leader knows about a node. */
 export interface NodeRecord {
@@ -443,7 +445,7 @@ export class Nodes {
 
   /**
    * Chooses nodes for a job, at most `most`. Returns none if this leader can't reach any node that qualifies. Nodes that
-   * respond are chosen by their rank, lowest first. With `mayWait`, the work can wait for a node. Without it, it would be
+   * respond are chosen by their rank, from 0 upwards. With `mayWait`, the work can wait for a node. Without it, it would be
    * refused, so two more kinds of nodes are accepted: those whose link broke less than a second ago, and connected ones
    * that don't respond, because they may only be busy.
    */
@@ -455,7 +457,7 @@ export class Nodes {
     most = UNLIMITED,
   ): Target[] {
     const selector = this.selectorFor(tags);
-    const available = this.#byTag.candidates(selector.indexKeys).flatMap((node) => this.#availableOf(node) ?? []);
+    const candidates = this.#byTag.candidates(selector.indexKeys);
     // Nodes that don't respond are chosen only if the job needs more nodes than respond. Nodes without a link come last.
     const rankOfAny = (worker: Worker): number => {
       const { status, silentSinceMs, link } = this.of(worker.node);
@@ -463,6 +465,9 @@ export class Nodes {
       return link === 'lost' ? Number.MAX_SAFE_INTEGER : Number.MAX_SAFE_INTEGER - 1;
     };
     const limit = Math.min(most, selector.maxNodes(this.untagged));
+    const isBest = (worker: Worker): boolean => selector.matches(worker.tags) && rankOfAny(worker) === 0;
+    const drawn = limit === 1 && order === null ? this.#drawWorker(candidates, isBest) : undefined;
+    const available = drawn === undefined ? candidates.flatMap((node) => this.#availableOf(node) ?? []) : [drawn];
     const chosen = chooseTargets(available, selector, this.#chooser, rankOfAny, order, limit);
     for (const node of chosen.map((target) => this.of(target.node))) node.isNeeded = node.status !== 'reported';
     const isReachable = (node: NodeRecord): boolean =>
@@ -470,5 +475,16 @@ export class Nodes {
         ? node.status === 'reported' && !this.isUnreachable(node)
         : node.status === 'reported' || !this.isUnreachable(node);
     return chosen.some(({ node }) => isReachable(this.of(node))) ? chosen : [];
+  }
+
+  /** Finds one of the best nodes without examining thousands for each run. Each of them is equally likely. */
+  #drawWorker(candidates: readonly NodeRecord[], isBest: (worker: Worker) => boolean): Worker | undefined {
+    if (candidates.length <= NODES_WITHOUT_DRAWS) return undefined;
+    for (let draws = 0; draws < NODES_WITHOUT_DRAWS; draws += 1) {
+      const node = candidates[this.#chooser.below(candidates.length)];
+      const worker = node && this.#availableOf(node);
+      if (worker !== undefined && isBest(worker)) return worker;
+    }
+    return undefined;
   }
 }
