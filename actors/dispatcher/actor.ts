@@ -298,6 +298,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         if (message.type === 'linkLost') this.#watch.linkLost(message.node);
         break;
       case 'members':
+        this.#core.setRejoining(message.isRejoining === true);
         this.#setWorkers(message.members, out);
         break;
       case 'proposalApplied':

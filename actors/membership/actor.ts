@@ -333,6 +333,7 @@ class MembershipActor implements Actor<MembershipCommand> {
   #remembered = '';
   #notifiedAt = Number.NEGATIVE_INFINITY;
   #hasTried = false;
+  #isRejoining = false;
   #isReady = false;
   #whenSpread: (() => void) | null = null;
   #whenLater: () => void = () => undefined;
@@ -382,6 +383,7 @@ class MembershipActor implements Actor<MembershipCommand> {
     const gaveUp = (reason: string): void => context.stopNode(1, reason);
     const events = { tried: () => this.#tried(), foundItself: () => this.#changed(true), gaveUp };
     const remembered = this.#known?.read() ?? [];
+    this.#isRejoining = remembered.length > 0;
     this.#joiner = new Joiner(context, gossip.join, remembered, this.#gossip, events);
     this.#open(gossip, ports.networks);
     // If this node doesn't expect other nodes, it starts without waiting until its port is open.
@@ -508,6 +510,10 @@ class MembershipActor implements Actor<MembershipCommand> {
   #tried(): void {
     if (!this.#hasTried) this.#addFormerAgents();
     this.#hasTried = true;
+    if (this.#isRejoining) {
+      this.#isRejoining = false;
+      this.#changed(true);
+    }
     this.#becomeReady();
   }
 
@@ -708,7 +714,12 @@ class MembershipActor implements Actor<MembershipCommand> {
 
   #notify(watcher: Ref<MembersEvent>, members: readonly Member[]): void {
     const joinsItself = this.#joiner?.hasFoundItself === true;
-    this.#context.send(watcher, { type: 'members', members, ...(joinsItself ? { joinsItself } : {}) });
+    this.#context.send(watcher, {
+      type: 'members',
+      members,
+      ...(joinsItself && { joinsItself }),
+      ...(this.#isRejoining && { isRejoining: true }),
+    });
   }
 }
 

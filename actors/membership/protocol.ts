@@ -127,4 +127,6 @@ export interface MembersEvent {
   readonly members: readonly Member[];
   /** True if all addresses given with `--join` belong to this node itself. */
   readonly joinsItself?: true;
+  /** True while a restarted node still asks the members that it knew before. Until then, the list may lack any of them. */
+  readonly isRejoining?: true;
 }
