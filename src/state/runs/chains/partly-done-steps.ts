@@ -39,13 +39,31 @@ export function findLackingParts(
   return lacks.length > 0 && ledger.hasRules(release013Level) ? lacks : undefined;
 }
 
-/** Called when a run has succeeded. If it lacks parts of its own, it is already listed for those. */
-export function listPartlyDone(ledger: Ledger, run: Run, purpose: RunPurpose, nowMs: WallMs): void {
+/**
+ * Called when a run has succeeded. While it lacks parts of its own, it is listed for those. `listed` is that record if the run
+ * has done these parts: the other nodes have still run without those of the parent.
+ */
+export function listPartlyDone(
+  ledger: Ledger,
+  { run: ended, purpose, listed }: { run: Run; purpose: RunPurpose; listed: UnrepeatedRun | undefined },
+  nowMs: WallMs,
+): void {
+  if (ended.absentNodes !== undefined || ended.startedBy?.how === 'done') return;
+  const isForSomeNodes = isPart(purpose) || ended.series !== undefined;
+  const begun = isForSomeNodes ? runWithLacks(ledger, listed) : undefined;
+  const run = begun ?? (isPart(purpose) ? undefined : ended);
+  if (run?.lacks === undefined) return;
   const { lacks } = run;
-  if (lacks === undefined || run.absentNodes !== undefined || isPart(purpose) || run.startedBy?.how === 'done') return;
   const nodes = [...new Set(lacks.flatMap((lack) => lack.nodes))];
   const reason = because('parts_missing', nodes.length, nodes[0] ?? '');
   addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), state: 'partially_failed', reason, lacks });
+}
+
+/** Returns the run of a step that is listed for some of its own nodes, if the others have run without parts of a parent. */
+function runWithLacks(ledger: Ledger, listed: UnrepeatedRun | undefined): Run | undefined {
+  if (listed?.runStamp === undefined || listed.nodes === undefined) return undefined;
+  const run = ledger.runs.get({ job: listed.job, runStamp: listed.runStamp });
+  return run?.lacks !== undefined && run.succeeded > 0 ? run : undefined;
 }
 
 /** Returns the listed work of the parents whose parts a partly done step still waits for. */
@@ -87,12 +105,14 @@ function isLackOf(
 export function partsEnded(ledger: Ledger, parent: JobRecord, work: WorkRef, how: 'done' | 'settled'): void {
   if (parent.dependentJobs === null) return;
   const isThis = isLackOf(ledger.reads, parent, work);
-  for (const child of childrenOf(ledger, parent))
-    for (const { lacks: before = [], ...run } of ledger.runs.openRunsOf(child)) {
+  for (const child of childrenOf(ledger, parent)) {
+    const ended = how === 'settled' ? runWithLacks(ledger, findUnrepeated(ledger.reads, child, work)) : undefined;
+    for (const { lacks: before = [], ...run } of [...ledger.runs.openRunsOf(child)].concat(ended ?? [])) {
       const lacks = before.filter((lack) => !isThis(lack));
       if (lacks.length === before.length || (how === 'done' && ledger.runs.executionsOf(run).length > 0)) continue;
       ledger.runs.put(lacks.length === 0 ? run : { ...run, lacks });
     }
+  }
   for (const step of how === 'settled' ? findPartlyDoneSteps(ledger.reads, parent, work) : []) {
     const lacks = step.lacks?.filter((lack) => !isThis(lack)) ?? [];
     if (lacks.length > 0) addUnrepeated(ledger, { ...step, lacks });

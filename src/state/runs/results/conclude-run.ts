@@ -240,7 +240,7 @@ function conclude(ledger: Ledger, ended: Ended): WorkEnd['outcome'] | null {
       markDone(ledger, ended);
       if (isPart(purpose)) ledger.runs.put({ ...run, completesWork: true });
       listAbsentParts(ledger, ended);
-      listPartlyDone(ledger, run, purpose, ended.nowMs);
+      listPartlyDone(ledger, ended, ended.nowMs);
       // A backfill can do the work of a run that waits for the end of a pause.
       if (!isPart(purpose)) cancelRunAfterPause(ledger, run.job, purpose);
       return hadNothingToDo(run) ? 'idle' : 'success';
