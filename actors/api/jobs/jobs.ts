@@ -307,7 +307,7 @@ class JobTexts {
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
     if (!this.#wantsHealth) return text;
     const runs = this.#runs > 0 ? latestRunsJson(state, name, this.#runs) : {};
-    const health = healthJson(this.#services, this.#caller, name, job);
+    const health = state.forPage(() => healthJson(this.#services, this.#caller, name, job));
     const pause = { runs_after_pause: runsAfterPause(state, this.#pauses, name) || undefined };
     return { ...text, json: withProperties(text.json, { ...health, ...pause, ...runs }) };
   }

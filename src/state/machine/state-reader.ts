@@ -49,6 +49,7 @@ import type { StoredRun } from '../runs/runs.ts';
 import { attemptsOf, findAttempt, isEarlier, visitExecutions } from '../runs/storage/attempt-reads.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { hasUnknownRules } from './command-levels.ts';
+import { DecodedRecords } from './decoded-records.ts';
 import {
   jobRange,
   jobsWith,
@@ -107,6 +108,8 @@ export class StateReader extends StoredTables {
   /** The latest job that was read twice in a row. */
   #repeatedJob: { readonly name: string; readonly bytes: Uint8Array; readonly settings: unknown } | null = null;
   readonly #deletedJobs = new DeletedNames(this);
+  readonly #recordsOfPages = new DecodedRecords();
+  #readsForPage = false;
 
   constructor(store: ReadOnlyStore) {
     super(store);
@@ -119,6 +122,17 @@ export class StateReader extends StoredTables {
    */
   refresh(): void {
     this.store.refresh();
+  }
+
+  /** Keeps the records that `read` decodes, because the same page will soon be requested again. */
+  forPage<Result>(read: () => Result): Result {
+    const before = this.#readsForPage;
+    this.#readsForPage = true;
+    try {
+      return read();
+    } finally {
+      this.#readsForPage = before;
+    }
   }
 
   jobsAfter(name: string, limit: number): readonly JobRecord[] {
@@ -147,6 +161,8 @@ export class StateReader extends StoredTables {
     key: Uint8Array,
     bytes: Uint8Array,
   ): RecordOf<Name> {
+    if (this.#readsForPage)
+      return this.#recordsOfPages.decode(`${table} ${name}`, bytes, () => super.decode(table, name, key, bytes));
     if (table !== 'jobs') return super.decode(table, name, key, bytes);
     const isRepeated = name === this.#lastJobName;
     this.#lastJobName = name;

@@ -1,0 +1,30 @@
+const limits = {
+  /** Number of records. A job on 2,000 nodes fits, and they need a few megabytes. */
+  records: 4_096,
+  /** Larger records, such as jobs with long scripts, are decoded each time. */
+  recordBytes: 2_048,
+} as const;
+
+interface Decoded {
+  readonly bytes: Uint8Array;
+  readonly record: unknown;
+}
+
+/**
+ * An open page reads the same records after each event, and few of them have changed. Comparing their bytes is much faster
+ * than decoding them, and never returns an outdated record.
+ */
+export class DecodedRecords {
+  readonly #records = new Map<string, Decoded>();
+
+  /** `bytes` may be reused after the call. */
+  decode<Value>(key: string, bytes: Uint8Array, decode: () => Value): Value {
+    const known = this.#records.get(key);
+    if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) return known.record as Value;
+    const record = decode();
+    if (bytes.length > limits.recordBytes) return record;
+    if (known === undefined && this.#records.size === limits.records) this.#records.clear();
+    this.#records.set(key, { bytes: new Uint8Array(bytes), record });
+    return record;
+  }
+}
