@@ -5,7 +5,7 @@ import { hasHashedTimes, spreadStartMs } from '../../../src/state/runs/timing/sp
 import { formatInZone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import type { Services } from '../server/services.ts';
 
-/** A job that runs once when its pause ends, for this due time. */
+/** A job with a run that its pause has held back, and the due time of that run. */
 export interface OwedJob {
   readonly name: JobName;
   readonly dueMs: WallMs;
@@ -34,9 +34,6 @@ function lastStartMs({ state, rules, nowMs }: Sources, [first, last]: Ends): num
   const openings = openingsOf(rules, job);
   const releasedMs = firstAllowedMs(openings, nowMs());
   const next = rules.next(job, job.anchorMs, releasedMs);
-  const limitMs = Math.min(
-    next === null ? Number.POSITIVE_INFINITY : wallMsOfInstant(next),
-    openings?.(releasedMs).untilMs ?? Number.POSITIVE_INFINITY,
-  );
-  return spreadStartMs({ firstMs: first.dueMs, lastMs: last.dueMs, releasedMs, limitMs }, last.dueMs);
+  const nextMs = next === null ? undefined : wallMsOfInstant(next);
+  return spreadStartMs({ firstMs: first.dueMs, lastMs: last.dueMs, releasedMs, nextMs, openings }, last.dueMs);
 }

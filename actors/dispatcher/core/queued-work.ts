@@ -71,7 +71,7 @@ export class QueuedWork implements Queues {
     return first;
   }
 
-  /** The same for the first item that waits for its turn on this node. */
+  /** Removes and returns the oldest late run of the job that waits for its turn on this node. */
   takeTurn(job: JobName, node: NodeName): WaitingWorkInput | undefined {
     const first = this.#jobs.get(job)?.find(({ work }) => work.waits?.isTurn === true && work.node === node);
     if (first !== undefined) this.#removeOfJob(first.work.stamp);

@@ -97,7 +97,8 @@ export class StartTimes {
     const family = jobOfInstance(work.job);
     const known = this.#spreads.get(family);
     if (known !== undefined) return known;
-    let [first, last] = [work, work];
+    let first = work;
+    let last = work;
     for (const { work: other } of this.#allWork()) {
       if (other.cause !== work.cause || other.awaits !== work.awaits || jobOfInstance(other.job) !== family) continue;
       if (!isFirstAttempt(other.reason)) continue;
@@ -105,13 +106,12 @@ export class StartTimes {
       if (other.scheduledAtMs > last.scheduledAtMs) last = other;
     }
     const next = this.#stored.job(last.job)?.next;
-    const nextMs = next === undefined ? 0 : wallMsOfInstant(next);
-    const endsMs = [nextMs, openings?.(nowMs).untilMs ?? 0].filter((atMs) => atMs > nowMs);
     const spread = {
       firstMs: first.scheduledAtMs,
       lastMs: last.scheduledAtMs,
       releasedMs: nowMs,
-      limitMs: Math.min(...endsMs),
+      nextMs: next && wallMsOfInstant(next),
+      openings,
     };
     this.#spreads.set(family, spread);
     return spread;

@@ -1,4 +1,5 @@
 import type { WallMs } from '../../../common/units.ts';
+import type { Openings } from '../../../schedule/hours/opening.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 
 /* `H` keeps the hosts of a job apart. Instances that were held back keep their order and distances when they are released. */
@@ -18,11 +19,14 @@ export interface Spread {
   readonly firstMs: number;
   readonly lastMs: number;
   readonly releasedMs: WallMs;
-  /** The end of the opening or, if that is earlier, the next due time of the last instance. */
-  readonly limitMs: number;
+  /** The next due time of the last instance, if it has one. */
+  readonly nextMs: number | undefined;
+  readonly openings: Openings | null;
 }
 
-export function spreadStartMs({ firstMs, lastMs, releasedMs, limitMs }: Spread, dueMs: number): number {
+export function spreadStartMs({ firstMs, lastMs, releasedMs, nextMs, openings }: Spread, dueMs: number): number {
+  const ends = [nextMs ?? 0, openings?.(releasedMs).untilMs ?? 0];
+  const limitMs = Math.min(...ends.filter((atMs) => atMs > releasedMs));
   const widthMs = lastMs - firstMs;
   const roomMs = Math.max(0, Math.min(widthMs, limits.spreadMs, USABLE_SHARE * (limitMs - releasedMs)));
   const share = widthMs === 0 ? 0 : Math.min(1, Math.max(0, (dueMs - firstMs) / widthMs));
