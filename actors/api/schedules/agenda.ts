@@ -344,7 +344,7 @@ function addRunsOf(
   { state, rules }: Sources,
   { fromMs, toMs, nodes, hasNode }: AgendaQuery,
   { name, tagPairs, placedBy }: ListedJob,
-  { entries, active }: Found,
+  { entries, active, nowMs }: Found,
 ): void {
   /** The entries in which this job was already counted. */
   const added = new Set<string>();
@@ -378,8 +378,10 @@ function addRunsOf(
   const heldMs = active.get(name) ?? null;
   if (hasNode({ tagPairs, placedBy })) {
     if (heldMs !== null && isInPeriod(heldMs)) add('waiting', undefined, heldMs, null);
-    for (const { scheduledAtMs } of waiting)
-      if (!open.has(scheduledAtMs)) add('waiting', undefined, scheduledAtMs, null);
+    // A run that waits for its hours is shown at the time of its start.
+    for (const work of waiting)
+      if (!open.has(work.scheduledAtMs) && !awaitsItsTime(work, nowMs))
+        add('waiting', undefined, work.scheduledAtMs, null);
   }
   for (const range of outcomes.between(fromMs, toMs)) {
     const { kind, reason } = range;

@@ -22,7 +22,10 @@ import { DueMinutes } from './due-minutes.ts';
 
 export interface ExpectedStart {
   readonly atMs: WallMs;
-  /** `hours`: the run is open, and waits for them or for its turn after them. `running`: the start is in the past, but the children of the run are still to come. */
+  /**
+   * - `hours`: a run that exists already waits for the hours of its job, or for its turn after they have opened.
+   * - `running`: the start is in the past, but the children of the run are still to come.
+   */
   readonly cause: 'schedule' | 'parents' | 'plan' | 'retry' | 'end_of_pause' | 'hours' | 'running';
   /** Whether a user has requested the run or begun its chain, so that pauses don't apply. */
   readonly ignoresPauses?: boolean;

@@ -175,6 +175,11 @@ describe('other work', () => {
     await cluster.ask('POST', '/v1/jobs/work/run', { anyway: true });
     await cluster.runFor(2_000);
     expect(await waiting()).toEqual(['work hours 22:00']);
+    const { entries } = await cluster.ask<{ entries: { state: string }[] }>(
+      'GET',
+      `/v1/agenda?from=${timeText(at('12:00'))}&to=${timeText(at('23:00'))}`,
+    );
+    expect(entries.map(({ state }) => state)).toEqual(['succeeded', 'upcoming']);
     expect((await cluster.must('status work')).text).toMatch(/Waiting since .*hours.*until 2026-01-01T22:00/);
     await jumpTo(at('22:01'));
     expect(starts()).toEqual(['12:00 for 12:00', '22:00 for 12:00']);
