@@ -1,5 +1,5 @@
 import type { NodeName } from '../../../src/common/units.ts';
-import { listOf, objectOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { listOf, objectOf, optional, text, time, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { isInstanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { PlannedStep } from '../../../src/state/reruns/records.ts';
 import { isPart } from '../../../src/state/runs/launch/purposes.ts';
@@ -14,6 +14,7 @@ const nodeGroup = objectOf({
 export const failedNodesPlan = objectOf({
   runs: { ...listOf(nodeGroup), description: 'The work to repeat. Nodes with the same input share an entry.' },
   left_out: { ...listOf(text), description: "Sentences about work that can't be repeated now." },
+  opens_at: optional({ ...time, description: "If the job's `hours` are closed: when they open." }),
 });
 
 interface NodeGroup {

@@ -57,6 +57,7 @@ import { propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import type { Writes } from '../server/writes.ts';
 import { stepDate } from './mark-done.ts';
+import { notesOnMissingNodes } from './missing-nodes.ts';
 import { earlierFlag, selectUnrepeated } from './not-repeated.ts';
 import { pauseTestFor } from './passed-pauses.ts';
 import { plannedJobs } from './planned-jobs.ts';
@@ -158,7 +159,7 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
   invalid: 'rerun_invalid',
   answers: { 200: ['The plan.', planSchema] },
   errors: ['problem_not_found', 'step_not_found', 'step_conflict'],
-  handle({ body, query, caller }, services: Planning & Pick<Services, 'jobOwner'>) {
+  handle({ body, query, caller }, services: Planning & Pick<Services, 'jobOwner' | 'cluster'>) {
     const request = requestIn(body, services);
     const isVisible = (job: string): boolean => mayAccessJob(caller, job);
     const fresh = (body.new_runs ?? []).filter((job) => isJobName(job) && isVisible(job)).map(jobName);
@@ -167,7 +168,8 @@ const showRerunPlan = route('POST /v1/reruns/plan', {
       const caused = yield* findCausedRuns({ state, nowMs: nowMs() }, plan, pauseTestFor(caller));
       const jobs = yield* plannedJobs(services, plan, { fresh, caused }, isVisible);
       const shown = planJson(services, request, plan, isVisible);
-      const notes = [...shown.notes, ...fresh.flatMap((job) => notesOnNewRun(services, caller, job))];
+      const withoutNodes = yield* notesOnMissingNodes(services, plan, isVisible);
+      const notes = [...shown.notes, ...withoutNodes, ...fresh.flatMap((job) => notesOnNewRun(services, caller, job))];
       return { ...shown, ...causedRunsJson(caused, isVisible), notes, jobs };
     }
     return planned(

@@ -38,6 +38,7 @@ import {
   running,
   showJob,
 } from '../runs/runs.ts';
+import { openingTimeOf } from '../schedules/opening-time.ts';
 import { jsonOf } from '../server/documentation.ts';
 import { headerText } from '../server/errors.ts';
 import type { Header } from '../server/http.ts';
@@ -103,12 +104,14 @@ const planOnFailedNodes = route('POST /v1/jobs/:job/run-failed/plan', {
     if (job.disabled) refuse('run_invalid', disabledText(job));
     if (job.heartbeat !== null) refuse('run_invalid', `job ${job.name} is a heartbeat, which Carillon doesn't run`);
     const repair = chooseRepair(services, caller, job, undefined);
-    if (repair.type === 'continuation') return { runs: groupByInput([repair.run]), left_out: [] };
+    const opensAt = openingTimeOf(services.rules, job, services.nowMs());
+    if (repair.type === 'continuation') return { runs: groupByInput([repair.run]), left_out: [], opens_at: opensAt };
     return withPlan(services, job, repair.planning, (plan) => ({
       runs: groupByInput(
         plan.steps.filter((step) => jobOfInstance(step.job) === jobOfInstance(job.name)).map(workOfStep),
       ),
       left_out: describePlan(services, job.name, plan),
+      opens_at: opensAt,
     }));
   },
 });

@@ -25,6 +25,7 @@ export interface RepeatOptions extends ApiOptions, Permission {
 interface Plan {
   readonly runs: readonly { readonly nodes: readonly string[]; readonly input: JsonObject }[];
   readonly left_out: readonly string[];
+  readonly opens_at?: string;
 }
 
 export function addRepeatOptions(rerun: Command): void {
@@ -112,7 +113,7 @@ async function readFailedNodes(client: ApiClient, name: string): Promise<Plan | 
   return objectIn(answer);
 }
 
-function showOnly(name: string, plan: Plan | null, { json, failedNodes }: RepeatOptions, host: CliHost): void {
+function showOnly(name: string, plan: Plan | null, { json, failedNodes, anyway }: RepeatOptions, host: CliHost): void {
   if (plan === null) {
     const advice = `'carillon status ${visible(name)}' shows the nodes, and --run repeats the work without a plan`;
     throw new CliError(`this plan requires a server of release 0.12. ${advice}`, exitCodes.refused);
@@ -123,6 +124,10 @@ function showOnly(name: string, plan: Plan | null, { json, failedNodes }: Repeat
   }
   host.output.out(describeRuns(name, plan));
   for (const sentence of plan.left_out) host.output.error(`Warning: ${visible(sentence)}\n`);
+  if (plan.opens_at !== undefined && !anyway)
+    host.output.error(
+      `${visible(name)} is outside its hours, until ${plan.opens_at}. With --anyway, it starts at once\n`,
+    );
   host.output.error(`To ${failedNodes ? 'repeat this work' : 'start this additional run'}, add --run\n`);
 }
 
