@@ -120,7 +120,7 @@ function firstWithOther(probe: OffsetProbe, from: number, to: number, offset: nu
   return high;
 }
 
-/** A moment at which a zone got other rules, and its UTC offset in seconds until then. See `zone-shifts.ts`. */
+/** A change of a zone's rules that has moved its local time, with the UTC offset before it. See `zone-shifts.ts`. */
 export interface ZoneShift {
   readonly atMs: number;
   readonly offsetBefore: number;

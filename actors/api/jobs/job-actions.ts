@@ -127,13 +127,16 @@ function kindOf({ startedBy, scheduledAtMs: dueMs }: StoredRun, times: LocalTime
 
 const namedSettings = 3;
 
-const changeActions = (state: StateReads, { name }: JobRecord): readonly Action[] =>
+const changeActions = (state: StateReads, { name, failure, lastDone }: JobRecord): readonly Action[] =>
   (changesOf(state, name) ?? []).flatMap((change) => {
     const { by, type, before, after } = change;
     if (by === null || type === 'not_kept') return [];
     return [{ atMs: by.atMs, by: nameOf(by.who), type: 'changed' as const, text: textOfChange() }];
     function textOfChange(): string {
-      if (type === 'created') return 'Created the job';
+      const hasEarlierResult = [failure?.sinceMs, lastDone?.atMs].some(
+        (atMs) => atMs !== undefined && atMs < (by?.atMs ?? 0),
+      );
+      if (type === 'created') return hasEarlierResult ? 'Restored the job' : 'Created the job';
       if (before === null || after === null) return 'Changed the job';
       const keys = changedKeys(change);
       if (keys.join() === 'disabled') return after.disabled ? 'Disabled the job' : 'Enabled the job';

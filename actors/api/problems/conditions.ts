@@ -23,6 +23,7 @@ import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
 import { workingSinceMs } from '../../../src/state/runs/attempts/outside-progress.ts';
+import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
@@ -272,7 +273,7 @@ class ConditionSearch {
       if (job === undefined) continue;
       // In a burst, the job may have started or ended since the lists were read.
       if (lacks === 'dueTime' && (open.has(name) || job.openRuns > 0 || job.status !== '')) continue;
-      const reason = lacks === 'node' ? explainMissingNode(job, this.#live) : null;
+      const reason = lacks === 'node' && !followsParentNodes(job) ? explainMissingNode(job, this.#live) : null;
       const noTime = hasExpired(job, nowMs())
         ? 'it expired before its first run'
         : 'its schedule has no future due times';

@@ -441,7 +441,7 @@ function countUndone(sources: TextSources, jobs: readonly AffectedJob[]): number
   return jobs.reduce((sum, { job }) => sum + countOf(job), 0);
 }
 
-/** With more runs that are not done, an all-clear only has their number. */
+/** An all-clear names up to this many runs that are still not done. Beyond that, it only counts them. */
 const NAMED_UNDONE_RUNS = 5;
 /** Parameters can have kilobytes, which wouldn't fit into a sentence. */
 const NAMED_INPUT_CHARACTERS = 100;

@@ -43,7 +43,7 @@ const hints: ReadonlyMap<string, string> = new Map([
   ['run_not_found', "'carillon runs JOB' lists the runs"],
   ['route_not_found', 'check the name and --api'],
   ['job_disabled', "use 'carillon jobs enable JOB'"],
-  ['has_dependents', "'carillon jobs list' shows the dependent jobs"],
+  ['has_dependents', "'carillon jobs get JOB' names the dependent jobs"],
 ]);
 
 /** Converts a response with an error to the error that is shown to the user. */

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { textOf } from '../../encoding/json-object.ts';
+import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
-import { executionPath, executionsOf, idOf, isRunning, reportHttpStatus } from '../runs/execution-requests.ts';
+import { executionPath, executionsOf, idOf, isRunning, jobPath, reportHttpStatus } from '../runs/execution-requests.ts';
 import { readJobNodes } from '../runs/node-requests.ts';
 import { commandForKey, readAttemptOfKey } from '../runs/planned-key.ts';
 import { describeRest } from './missing-output.ts';
@@ -113,8 +113,12 @@ async function newestExecution(client: ApiClient, job: string, host: CliHost): P
     return execution;
   }
   const [newest] = await executionsOf(client, job);
-  if (newest === undefined)
-    throw new CliError(`job ${shown} has no runs yet. To run it: carillon jobs run ${shown}`, exitCodes.notFound);
+  if (newest === undefined) {
+    const stored = objectIn(await client.ask({ method: 'GET', path: jobPath(job), about: `job ${shown}` }));
+    const hasRun = numberOf(stored, 'success_count') + numberOf(stored, 'error_count') > 0;
+    const lack = hasRun ? `the outputs of ${shown} are no longer stored` : `job ${shown} has no runs yet`;
+    throw new CliError(`${lack}. To run it: carillon jobs run ${shown}`, exitCodes.notFound);
+  }
   if (host.clock.nowMs() - Date.parse(newest.started_at) > RECENT_OUTPUT_MS) {
     const time = await timeFormatFor(client, job);
     host.output.error(`The latest attempt of ${shown} started at ${time(newest.started_at)}\n`);

@@ -35,6 +35,12 @@ describe('a job with per_node that has no matching node', () => {
     expect(await nights.verdict('dump')).toBe('missed');
     expect(await nights.alerts()).toEqual([expect.stringContaining('no running node had the tags of the job')]);
   });
+
+  it('has a rerun whose plan says that it lacks a node', async () => {
+    const nights = await Nights.with({ ...dump, tags: { kind: 'agnet:1' } });
+    await nights.pass();
+    expect(await nights.do('rerun dump')).toContain('at the moment: no running node has the tags kind=agnet');
+  });
 });
 
 describe.each([
@@ -402,4 +408,42 @@ it('a job with per_node can be run as soon as it is saved', async () => {
   expect((await cluster.request('POST', '/v1/jobs/fresh')).status).toBe(503);
   await cluster.runFor(2_000);
   expect((await cluster.request('POST', '/v1/jobs/fresh')).status).toBe(200);
+});
+
+describe('a step on all nodes, after a run that lacks the part of the same host', () => {
+  async function withoutO2(): Promise<Nights> {
+    const nights = await Nights.with(dump, { name: 'sum', after: ['dump'], command: 'sum', tags: dump.tags });
+    await nights.switchOff('o2');
+    await nights.pass();
+    await nights.at(5);
+    await nights.switchOn('o2');
+    return nights;
+  }
+
+  it('is still partly done when that host has done both parts, because the other one ran without it', async () => {
+    const nights = await withoutO2();
+    await nights.do('rerun --not-done --run');
+    expect([await nights.verdict('sum'), await nights.listed()]).toEqual(['partly_done', ['sum 1']]);
+    await nights.do('rerun sum --run');
+    const last = nights.cluster.starts.findLast(({ job, node }) => job === 'sum' && node === 'o1');
+    expect([last?.missingNodes, await nights.verdict('sum'), await nights.listed()]).toEqual([[], 'fine', []]);
+  });
+
+  it("is done with its own part if the parent's is no longer needed", async () => {
+    const nights = await withoutO2();
+    await nights.do('jobs dismiss --job dump --yes');
+    await nights.do('rerun sum --run');
+    expect([await nights.verdict('sum'), await nights.listed()]).toEqual(['fine', []]);
+  });
+});
+
+it('an instance is explained by its own parent, whatever its tags are', async () => {
+  const step = { name: 'sum', after: ['dump'], command: 'sum', placement: 'parent', tags: { kind: 'agnet' } };
+  const nights = await Nights.with({ ...perNode, hours: '01:00-05:00' }, { ...step, per_node: true });
+  nights.cluster.script = ({ node }) => ({ fails: node === 'o2' });
+  await nights.pass();
+  await nights.at(12);
+  expect(await nights.do('status')).not.toContain('No node matches');
+  expect(await nights.do('why sum')).toMatch(/parent +dump@o2 failed at 02:00/);
+  expect(await nights.do('rerun dump --failed-nodes')).toContain('outside its hours, until 2026-01-02T01:00:00Z');
 });

@@ -1,4 +1,11 @@
-import { executionId, type JobName, type NodeName, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import {
+  type ExecutionId,
+  executionId,
+  type JobName,
+  type NodeName,
+  type WallMs,
+  wallMs,
+} from '../../../../src/common/units.ts';
 import {
   count,
   listOf,
@@ -15,6 +22,7 @@ import { describeNames } from '../../../../src/encoding/name-ranges.ts';
 import { titleOfCause } from '../../../../src/notifications/problem-titles.ts';
 import { instanceName } from '../../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
+import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { groupOf, shortHash } from '../../../../src/state/problems/causes.ts';
 import type { NodeRow } from '../../../../src/state/runs/node-rows/records.ts';
 import { failureOfRow } from '../../../../src/state/runs/verdict/evidence.ts';
@@ -218,17 +226,21 @@ export const jobOnNode = ({ name, perNode }: Job, node: NodeName): JobName =>
 const latestResultOf = ({ failuresInRow, lastFailure, lastSuccess }: NodeRow) =>
   failuresInRow > 0 ? lastFailure : lastSuccess;
 
-export function jobNodeJson(
-  job: Job,
-  { row, state, verdict, sinceMs, absence }: JobNode,
-): ValueOf<typeof jobNodeSchema> {
+function attemptOfState({ row, state }: JobNode): ExecutionId | undefined {
+  const slow = state === 'slow' ? row.alarms.find(({ event }) => event === 'slow') : undefined;
+  const latest = latestResultOf(row);
+  return (
+    (slow?.execution as ExecutionId | undefined) ?? (latest === null ? undefined : executionId(latest.stamp, row.node))
+  );
+}
+
+export function jobNodeJson(job: Job, jobNode: JobNode): ValueOf<typeof jobNodeSchema> {
+  const { row, state, verdict, sinceMs, absence } = jobNode;
   const { node, lastSuccess, lastFailure } = row;
   const endedJson = ({ atMs, stamp }: NonNullable<typeof lastSuccess>) => ({
     at: timeOf(atMs),
     execution: executionId(stamp, node),
   });
-  const slow = state === 'slow' ? row.alarms.find(({ event }) => event === 'slow') : undefined;
-  const latest = latestResultOf(row);
   return {
     node,
     job: jobOnNode(job, node),
@@ -243,16 +255,24 @@ export function jobNodeJson(
       error: titleOfCause(lastFailure.cause),
       line: lastFailure.line,
     },
-    execution: slow?.execution ?? (latest === null ? undefined : executionId(latest.stamp, node)),
+    execution: attemptOfState(jobNode),
   };
 }
 
 const oldestOf = (times: readonly number[]): WallMs | null =>
   times.length === 0 ? null : wallMs(times.reduce((a, b) => Math.min(a, b)));
 
-export function nodeGroupJson(job: Job, { id, state, title, nodes }: NodeGroup): ValueOf<typeof nodeGroupSchema> {
+export function nodeGroupJson(
+  reads: Pick<StateReads, 'execution'>,
+  job: Job,
+  { id, state, title, nodes }: NodeGroup,
+): ValueOf<typeof nodeGroupSchema> {
   const endMsOf = ({ row }: JobNode): number => latestResultOf(row)?.atMs ?? 0;
   const successes = nodes.flatMap(({ row }) => row.lastSuccess?.atMs ?? []);
+  const latest = nodes.reduce((later, node) => (endMsOf(node) > endMsOf(later) ? node : later));
+  const attempt = attemptOfState(latest);
+  // Clients offer the output of the example. A row outlives its attempts, for example if a deletion is undone.
+  const isStored = attempt !== undefined && reads.execution(jobOnNode(job, latest.row.node), attempt) !== undefined;
   return {
     id,
     state,
@@ -261,9 +281,6 @@ export function nodeGroupJson(job: Job, { id, state, title, nodes }: NodeGroup):
     names: describeNames(nodes.map(({ row }) => row.node)),
     since: timeOrNull(oldestOf(nodes.flatMap(({ sinceMs }) => sinceMs ?? []))),
     last_success: timeOrNull(successes.length < nodes.length ? null : oldestOf(successes)),
-    example: jobNodeJson(
-      job,
-      nodes.reduce((latest, node) => (endMsOf(node) > endMsOf(latest) ? node : latest)),
-    ),
+    example: { ...jobNodeJson(job, latest), execution: isStored ? attempt : undefined },
   };
 }

@@ -110,5 +110,5 @@ export function nodeErrorsJson(sources: VerdictSources, name: JobName): ValueOf<
   const failed = rowsOf(state, name).filter(isFailing);
   const describe = nodeReaderOf(sources, job);
   const groups = groupNodes(failed.map((row) => describe(row, null)));
-  return [{ job: name, nodes, groups: groups.map((group) => nodeGroupJson(job, group)) }];
+  return [{ job: name, nodes, groups: groups.map((group) => nodeGroupJson(state, job, group)) }];
 }

@@ -104,7 +104,7 @@ const listNodes = route('GET /v1/jobs/:job/nodes', {
       (failing !== true || state === 'failed') &&
       (row.lastSuccess?.atMs ?? 0) < sinceMs &&
       row.node.toLowerCase().includes(q.toLowerCase());
-    const all = readJobNodes(services, job);
+    const all = services.state.forPage(() => readJobNodes(services, job));
     const groups = groupNodes(all.filter(isWanted)).filter(({ id }) => group === undefined || id === group);
     const selected = groups.flatMap(({ nodes }) => nodes);
     const counts = nodeStates.map((state) => [state, all.filter((node) => node.state === state).length]);
@@ -113,7 +113,7 @@ const listNodes = route('GET /v1/jobs/:job/nodes', {
       per_node: job.perNode === true,
       totals: { nodes: all.length, ...(Object.fromEntries(counts) as Record<NodeState, number>) },
       trouble: troubleOf(all),
-      groups: groups.map((one) => nodeGroupJson(job, one)),
+      groups: groups.map((one) => nodeGroupJson(services.state, job, one)),
       total: selected.length,
       nodes: selected.slice(start, query._end ?? start + limits.nodesPerPage).map((node) => jobNodeJson(job, node)),
     };

@@ -84,10 +84,14 @@ function definitionFacts({
   jobTimes,
   defaultZone,
   quarantine,
+  outcome,
+  unrepeated,
 }: Situation): readonly Fact[] {
   const facts: Fact[] = [];
   if (deleted !== null) facts.push(fact('deleted', `Deleted${byWhom(deleted)}`, deleted.atMs));
-  if (createdLater !== null) facts.push(fact('definition', `Created${byWhom(createdLater)}`, createdLater.atMs));
+  // A job that has a record from before its creation was deleted, or comes from a backup.
+  const arrival = outcome === null && unrepeated === null ? 'Created' : 'Restored';
+  if (createdLater !== null) facts.push(fact('definition', `${arrival}${byWhom(createdLater)}`, createdLater.atMs));
   if (definition === null) return facts;
   const { job, by, isCreated } = definition;
   const schedule =
@@ -223,7 +227,7 @@ function clusterFacts({
   }
   if (nodeProblem === null && caseMismatch !== null)
     facts.push(fact('nodes', `The job doesn't run on each node: ${caseMismatch}. Tags are case-sensitive`, null));
-  facts.push(...exclusions.map((text) => fact('nodes', text, null)));
+  for (const text of exclusions) facts.push(fact('nodes', text, null));
   // Requests have no due times. They only share a range if they happen to be evenly spaced.
   if (outcome?.kind === 'missed' && outcome.isRequest !== true && !isBlocked(outcome.reason)) {
     const { firstMs, lastMs, count } = outcome;

@@ -13,7 +13,7 @@ import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import type { Requester } from '../../../../src/state/access/records.ts';
 import { oldestDeliveries } from '../../../../src/state/inbound/deliveries.ts';
 import { shownPings } from '../../../../src/state/inbound/shown-pings.ts';
-import { isInstanceName } from '../../../../src/state/jobs/instances/names.ts';
+import { instanceName, isInstanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
 import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
@@ -257,8 +257,13 @@ export class JobTimes {
     const pauses = definition === null ? [] : this.#pausesAt(atMs, definition.job);
     // Users copy times from lists, which don't show milliseconds.
     const endOfSecondMs = wallMs(Math.min(this.#nowMs, atMs % 1_000 === 0 ? atMs + 999 : atMs));
-    const findParent = (parent: string): ParentSituation =>
-      isBlocked(outcome?.reason) ? this.#parentInCycle(parent, atMs, unrepeated) : findLastRun(state, parent, atMs);
+    const findParent = (defined: string): ParentSituation => {
+      // The versions of an instance are those of its job, but it follows the parent's instance on its own node.
+      const parent = isInstanceName(this.#name) ? instanceName(jobName(defined), nodeOfInstance(this.#name)) : defined;
+      return isBlocked(outcome?.reason)
+        ? this.#parentInCycle(parent, atMs, unrepeated)
+        : findLastRun(state, parent, atMs);
+    };
     return {
       atMs,
       nowMs: this.#nowMs,
