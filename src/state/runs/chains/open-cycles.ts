@@ -1,5 +1,6 @@
 import { stamp, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import type { Progress } from '../../jobs/records.ts';
+import { release013Level } from '../../machine/command-levels.ts';
 import { isBelated, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { isPoll } from './after.ts';
@@ -75,7 +76,11 @@ export class OpenCycles extends StoredCycles {
 
   /** Called after an edit. If another parent leads now, its results are cycles, and gather the spares that belong to them. */
   regroup(): void {
-    for (const { isLapsed: _, ...spare } of this.filter((one) => this.isSpare(one) && this.join.isCurrent(one)))
+    // A spare may have lapsed while it waited for the former leader. If its own parent leads now, its cycle is owed.
+    const wasSpare = (cycle: Cycle): boolean =>
+      this.isSpare(cycle) ||
+      (cycle.isChanged === true && cycle.results.length === 1 && this.ledger.hasRules(release013Level));
+    for (const { isLapsed: _, ...spare } of this.filter((one) => wasSpare(one) && this.join.isCurrent(one)))
       this.put(spare);
     for (const cycle of this.filter((one) => this.join.stateOf(one) === 'waiting' && !one.isUsed)) {
       const leading = cycle.results.find(this.#pairs.leads);

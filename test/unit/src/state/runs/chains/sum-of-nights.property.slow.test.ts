@@ -70,7 +70,11 @@ class Nights {
   }
 }
 
-const seeds = Array.from({ length: Number(process.env.SIM_SEEDS ?? 30) }, (_, at) => at + 1);
+/** In these, an edit makes a parent the leader after its result has lapsed as a spare. */
+const rareSeeds = [77, 136];
+const seeds = [
+  ...new Set([...rareSeeds, ...Array.from({ length: Number(process.env.SIM_SEEDS ?? 30) }, (_, at) => at + 1)]),
+];
 
 it.each(sampleOf(seeds, 10))('each night of a join is done once, listed, or left out by choice (seed %i)', (seed) => {
   const nights = new Nights(seed);
