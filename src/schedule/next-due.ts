@@ -9,11 +9,13 @@ import type { ZoneTable } from './zone-table.ts';
  * before the end of the fifth year.
  */
 export const HORIZON_YEARS = 5;
+/** The same for a plus before a weekday, which Dkron doesn't have. A date can take this long to fall on a weekday again. */
+const BOTH_DAYS_HORIZON_YEARS = 40;
 
 /**
  * Returns the first due time at or after `local`. Both `local` and the result are local times in seconds. The result is
  * only correct if the UTC offset doesn't change between them. Returns -1 if there is no due time until the end of
- * `lastYear`, which defaults to five years ahead.
+ * `lastYear`, which defaults to the table's horizon.
  */
 function nextLocalSecond(table: CronTable, local: number, lastYear?: number): number {
   const day = Math.floor(local / SECONDS_PER_DAY);
@@ -21,15 +23,15 @@ function nextLocalSecond(table: CronTable, local: number, lastYear?: number): nu
   const { year, month, day: dayOfMonth } = civilDay(day, { year: 0, month: 0, day: 0 });
   const firstDay = day - dayOfMonth + 1;
   if ((table.months & (1 << (month - 1))) === 0) {
-    return nextDay(table, year, month, dayOfMonth, firstDay, lastYear ?? year + HORIZON_YEARS);
+    return nextDay(table, year, month, dayOfMonth, firstDay, lastYear ?? year + table.horizonYears);
   }
   const admitted = dueDayBits(table, firstDay, daysInMonth(year, month));
   if ((admitted & (1 << (dayOfMonth - 1))) === 0) {
-    return nextDay(table, year, month, dayOfMonth, firstDay, lastYear ?? year + HORIZON_YEARS);
+    return nextDay(table, year, month, dayOfMonth, firstDay, lastYear ?? year + table.horizonYears);
   }
   const within = nextSecondOfDay(table, secondOfDay);
   if (within >= 0) return day * SECONDS_PER_DAY + within;
-  return nextDay(table, year, month, dayOfMonth, firstDay, lastYear ?? year + HORIZON_YEARS);
+  return nextDay(table, year, month, dayOfMonth, firstDay, lastYear ?? year + table.horizonYears);
 }
 
 function nextSecondOfDay(table: CronTable, secondOfDay: number): number {
@@ -116,10 +118,10 @@ class CronWalk {
     this.#table = table;
     this.#zone = zone;
     this.#moveTo(from);
-    this.#lastYear = this.#date.year + HORIZON_YEARS;
+    this.#lastYear = this.#date.year + table.horizonYears;
   }
 
-  /** Returns the first due time at or after the start, or -1 if there is none within five years. */
+  /** Returns the first due time at or after the start, or -1 if there is none within the horizon. */
   find(): number {
     while (this.#date.year <= this.#lastYear && this.#stepsLeft > 0) {
       // Each method searches for a match in one unit. It returns false if it reached the next larger unit, for example
@@ -267,8 +269,8 @@ class CronWalk {
 const ALL_MONTHS = 0xfff;
 
 /**
- * Returns the first due time after `afterSeconds` (both are Unix times in seconds), or -1 if there is none within five
- * years. The results are the same as with robfig/cron v3. Normally, bit masks find the next match in about 0.1 µs. Near
+ * Returns the first due time after `afterSeconds` (both are Unix times in seconds), or -1 if there is none within the
+ * horizon. The results are the same as with robfig/cron v3. Normally, bit masks find the next match in about 0.1 µs. Near
  * a change of the UTC offset, the original step-by-step search is needed, because its steps determine which times are
  * skipped or repeated.
  */
@@ -357,6 +359,7 @@ export interface CronTable {
    * and repeated times only once.
    */
   readonly isSteady: boolean;
+  readonly horizonYears: number;
 }
 
 const daysIndex = (length: number, firstWeekday: number): number => (length - 28) * 7 + firstWeekday;
@@ -377,6 +380,7 @@ export function cronTable(fields: CronFields, isSteady: boolean, holidays: Holid
   const months = bits(fields.month.values.map((month) => month - 1));
   const days = dayMasks((day, length, weekday) => admits(fields, day, length, weekday));
   const workingDays = workingDaysOf(fields, holidays);
+  const hasPlus = fields.needsBothDays && !fields.dayOfMonth.star && !fields.dayOfWeek.star;
   const table: CronTable = {
     seconds,
     minutes,
@@ -390,6 +394,7 @@ export function cronTable(fields: CronFields, isSteady: boolean, holidays: Holid
     perDay: fields.second.values.length * fields.minute.values.length * fields.hour.values.length,
     empty: false,
     isSteady: isSteady && fields.isFixedTime,
+    horizonYears: hasPlus ? BOTH_DAYS_HORIZON_YEARS : HORIZON_YEARS,
   };
   const empty =
     table.firstSecond < 0 ||

@@ -189,3 +189,8 @@ it.each([
   expect(schedule).toContain('+');
   expect(nextTimes(compiled(schedule), '2027-01-01T00:00:00Z', 12)).toEqual(expected);
 });
+
+it('a date that rarely falls on its weekday stays due', () => {
+  const times = nextTimes(compiled('0 0 9 13 8 +FRI'), '2027-01-01T00:00:00Z', 4);
+  expect(times.map((time) => time.slice(0, 4))).toEqual(['2027', '2032', '2038', '2049']);
+});
