@@ -1,5 +1,6 @@
-import { Dialog, DialogDescription, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
 import type { ReactNode } from 'react';
+import { DialogTitle } from './dialog-parts.tsx';
 
 interface Props {
   readonly title: string;
@@ -25,12 +26,12 @@ export function Confirm({
 }: Props) {
   return (
     <Dialog className="dialog" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>{title}</DialogHeading>
+      <DialogTitle>{title}</DialogTitle>
       <DialogDescription render={<div />}>{children}</DialogDescription>
       <div className="dialog-buttons">
-        <DialogDismiss className="button">{closeLabel}</DialogDismiss>
+        <DialogDismiss className="button plain">{closeLabel}</DialogDismiss>
         <button
-          className={`button ${isHarmless ? 'main' : 'danger-main'}`}
+          className={`button ${isHarmless ? 'main' : 'danger'}`}
           type="button"
           onClick={() => {
             onClose();

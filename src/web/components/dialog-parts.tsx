@@ -1,5 +1,19 @@
-import type { ComponentProps } from 'react';
+import { DialogDismiss, DialogHeading } from '@ariakit/react';
+import type { ComponentProps, ReactNode } from 'react';
 import { Icon } from './icon.tsx';
+
+/**
+ * The title of a dialog, and a button that closes it. That button is only for pointers: Escape and Cancel do the same,
+ * and as the first stop of Tab, it would take the initial focus from the first field.
+ */
+export const DialogTitle = ({ children }: { readonly children: ReactNode }) => (
+  <>
+    <DialogHeading>{children}</DialogHeading>
+    <DialogDismiss className="button plain square dialog-close" title="Close (Esc)" tabIndex={-1} aria-hidden="true">
+      <Icon name="close" />
+    </DialogDismiss>
+  </>
+);
 
 /** Shows the server's error message. */
 export const Problem = ({ error }: { readonly error: string | null }) =>

@@ -1,4 +1,4 @@
-import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useQuery } from '@tanstack/react-query';
 import { type FormEvent, useId, useState } from 'react';
 import type { Job, Operations } from '../../../dist/api-types.d.ts';
@@ -9,7 +9,7 @@ import { countText, pairTexts } from '../format/formats.ts';
 import { commonParams, defaultRules, type ParamRules, paramsAt } from '../format/run-params.ts';
 import { fieldTime, timeOfDay, whenWords } from '../format/time-of-day.ts';
 import { scheduledDuringBackfill } from '../format/waiting.ts';
-import { Problem, Select } from './dialog-parts.tsx';
+import { DialogTitle, Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
 import { ParamRulesFields } from './param-rules.tsx';
 import { Segments } from './segments.tsx';
@@ -73,7 +73,7 @@ export function Backfill({ job, onClose, onStarted }: Props) {
   const isExclusive = !['', 'allow'].includes(job.concurrency);
   return (
     <Dialog className="dialog wide run-with" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>Backfill {name}</DialogHeading>
+      <DialogTitle>Backfill {name}</DialogTitle>
       <form onSubmit={submit}>
         <div className="fields">
           <div className="field">
@@ -134,7 +134,7 @@ export function Backfill({ job, onClose, onStarted }: Props) {
         </div>
         <Problem error={refusal ?? error?.message ?? null} />
         <div className="dialog-buttons">
-          <DialogDismiss className="button">Cancel</DialogDismiss>
+          <DialogDismiss className="button plain">Cancel</DialogDismiss>
           {underWay !== null && underWay.left > 0 ? (
             <button
               className="button"

@@ -1,4 +1,4 @@
-import { Dialog, DialogDescription, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
 import type { RunInput } from '../../../dist/api-types.d.ts';
 import {
   describeObstacles,
@@ -10,6 +10,7 @@ import {
 import { request } from '../api/client.ts';
 import { capital } from '../format/formats.ts';
 import { timeOfDay } from '../format/time-of-day.ts';
+import { DialogTitle } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
 import { createQuestion } from './question.ts';
 
@@ -50,9 +51,9 @@ export function ObstacleQuestion() {
   const start = describeQueuedStart(obstacles, timeOfDay);
   return (
     <Dialog className="dialog" open onClose={() => answer(null)} backdrop={<div className="backdrop" />}>
-      <DialogHeading>
+      <DialogTitle>
         Run {job} {start}?
-      </DialogHeading>
+      </DialogTitle>
       <DialogDescription render={<div />}>
         {describeObstacles(obstacles, timeOfDay).map((text) => (
           <p key={text}>{capital(text)}.</p>
@@ -60,7 +61,7 @@ export function ObstacleQuestion() {
         <p className="quiet">The run can wait in a queue, where you can still stop it.</p>
       </DialogDescription>
       <div className="dialog-buttons">
-        <DialogDismiss className="button">Cancel</DialogDismiss>
+        <DialogDismiss className="button plain">Cancel</DialogDismiss>
         {obstacles.awayNodes.length === 0 && (
           <button
             className="button"

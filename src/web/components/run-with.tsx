@@ -1,4 +1,4 @@
-import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useQueryClient } from '@tanstack/react-query';
 import { type FormEvent, type KeyboardEvent, type ReactNode, useId, useState } from 'react';
 import type { Job, RunInput } from '../../../dist/api-types.d.ts';
@@ -11,7 +11,7 @@ import { capital } from '../format/formats.ts';
 import { readRunOn, runOnWords, tagsFor } from '../format/run-on.ts';
 import { choicesOf, type Param } from '../format/run-params.ts';
 import { fieldTime } from '../format/time-of-day.ts';
-import { Problem, Select } from './dialog-parts.tsx';
+import { DialogTitle, Problem, Select } from './dialog-parts.tsx';
 import { Icon } from './icon.tsx';
 import { runAfterAsking } from './run-obstacles.tsx';
 import { Segments } from './segments.tsx';
@@ -71,7 +71,7 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
   const given = Object.entries(values).filter(([, value]) => value !== '');
   return (
     <Dialog className="dialog wide run-with" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>Run {job.name} with options</DialogHeading>
+      <DialogTitle>Run {job.name} with options</DialogTitle>
       <form onSubmit={submit} onKeyDown={submitOnControlEnter}>
         {params.map((param, index) => (
           <Value
@@ -99,7 +99,7 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
         </div>
         <Problem error={error} />
         <div className="dialog-buttons">
-          <DialogDismiss className="button">Cancel</DialogDismiss>
+          <DialogDismiss className="button plain">Cancel</DialogDismiss>
           <button className="button main" type="submit" disabled={isBusy}>
             <Icon name={start === null ? 'run' : 'clock'} />
             {start === null ? 'Run' : 'Plan run'}

@@ -1,4 +1,5 @@
-import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDismiss } from '@ariakit/react';
+import { DialogTitle } from '../components/dialog-parts.tsx';
 
 const keys: readonly (readonly [keys: string, does: string])[] = [
   ['Ctrl K', 'find a job, page or action'],
@@ -19,7 +20,7 @@ const keys: readonly (readonly [keys: string, does: string])[] = [
 export default function KeyHelp({ close }: { readonly close: () => void }) {
   return (
     <Dialog className="dialog" open onClose={close} backdrop={<div className="backdrop" />}>
-      <DialogHeading>Keyboard shortcuts</DialogHeading>
+      <DialogTitle>Keyboard shortcuts</DialogTitle>
       <dl className="facts">
         {keys.map(([pressed, does]) => (
           <div key={pressed} className="fact">

@@ -1,4 +1,4 @@
-import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { type FormEvent, useId, useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
@@ -7,7 +7,7 @@ import { everyJob, type JobSelection, listedOnly, listedPrefix, selectorOf } fro
 import { pauseReasonCharacters } from '../../api/server-limits.ts';
 import { useWho } from '../../api/session.ts';
 import { useTeamNames } from '../../api/team-names.ts';
-import { Problem, Select } from '../../components/dialog-parts.tsx';
+import { DialogTitle, Problem, Select } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { locale } from '../../format/formats.ts';
@@ -56,7 +56,7 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
   };
   return (
     <Dialog className="dialog wide pause-dialog" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>Pause schedules</DialogHeading>
+      <DialogTitle>Pause schedules</DialogTitle>
       <form onSubmit={submit}>
         <JobFields scope={scope} setScope={setScope} selection={selection} setSelection={setSelection} />
         <UntilField value={until} set={setUntil} />
@@ -88,7 +88,7 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
         </div>
         <Problem error={error} />
         <div className="dialog-buttons">
-          <DialogDismiss className="button">Cancel</DialogDismiss>
+          <DialogDismiss className="button plain">Cancel</DialogDismiss>
           <button className="button main" type="submit" disabled={isBusy}>
             <Icon name="paused" />
             Pause schedules

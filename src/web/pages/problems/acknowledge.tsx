@@ -1,11 +1,11 @@
-import { Dialog, DialogDescription, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
 import { type FormEvent, type ReactNode, useContext, useState } from 'react';
 import type { ProblemAccount } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { acknowledgementCharacters } from '../../api/server-limits.ts';
 import { useWho } from '../../api/session.ts';
 import { ActionButton, HeldContext } from '../../components/action-button.tsx';
-import { Problem } from '../../components/dialog-parts.tsx';
+import { DialogTitle, Problem } from '../../components/dialog-parts.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { nextMorning, timeOfDay } from '../../format/time-of-day.ts';
 import { type Cause, textOf, titleOf } from './words.ts';
@@ -67,7 +67,7 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
   };
   return (
     <Dialog className="dialog wide" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>Acknowledge problem</DialogHeading>
+      <DialogTitle>Acknowledge problem</DialogTitle>
       <DialogDescription>{nameOf(cause)}</DialogDescription>
       <form className="acknowledge-form" onSubmit={submit}>
         <label className="field">
@@ -131,7 +131,7 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
         </p>
         <Problem error={error} />
         <div className="dialog-buttons">
-          <DialogDismiss className="button">Cancel</DialogDismiss>
+          <DialogDismiss className="button plain">Cancel</DialogDismiss>
           <ActionButton className="button main" type="submit" disabled={isBusy}>
             Acknowledge
           </ActionButton>

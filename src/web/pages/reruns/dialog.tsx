@@ -1,8 +1,8 @@
-import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDismiss } from '@ariakit/react';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { codeOf } from '../../api/client.ts';
-import { Problem } from '../../components/dialog-parts.tsx';
+import { DialogTitle, Problem } from '../../components/dialog-parts.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { Segments } from '../../components/segments.tsx';
@@ -88,7 +88,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
       hideOnInteractOutside={false}
       backdrop={<div className="backdrop" />}
     >
-      <DialogHeading>{titleOf(asked, sum, all === undefined && count === 0 ? null : count)}</DialogHeading>
+      <DialogTitle>{titleOf(asked, sum, all === undefined && count === 0 ? null : count)}</DialogTitle>
       {sum !== null && <p className="quiet">Choose what to rerun. Each run keeps its date and parameters.</p>}
       {!('runs' in asked) && (whole.data !== undefined || whole.isError || latest) && (
         <Extent whole={whole.data} latest={latest} setLatest={setLatest} />
@@ -131,7 +131,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
       <ClosedJobs closed={closed} isAnyway={isAnyway} setAnyway={setAnyway} />
       <Problem error={error ?? current.error?.message ?? null} />
       <div className="dialog-buttons">
-        <DialogDismiss className="button">Cancel</DialogDismiss>
+        <DialogDismiss className="button plain">Cancel</DialogDismiss>
         <button
           className="button main"
           type="button"

@@ -1,6 +1,6 @@
-import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDismiss } from '@ariakit/react';
 import { type FormEvent, type ReactNode, useState } from 'react';
-import { Problem, Select } from '../../components/dialog-parts.tsx';
+import { DialogTitle, Problem, Select } from '../../components/dialog-parts.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { NewSecret } from '../secrets/new-secret.tsx';
 
@@ -57,7 +57,7 @@ export function FormDialog({ title, label, fields, submit, onClose }: Props) {
       hideOnInteractOutside={isClosable}
       backdrop={<div className="backdrop" />}
     >
-      <DialogHeading>{title}</DialogHeading>
+      <DialogTitle>{title}</DialogTitle>
       {result === null ? (
         <form className="acknowledge-form" onSubmit={send}>
           {fields.map((field) => (
@@ -65,7 +65,7 @@ export function FormDialog({ title, label, fields, submit, onClose }: Props) {
           ))}
           <Problem error={error} />
           <div className="dialog-buttons">
-            <DialogDismiss className="button">Cancel</DialogDismiss>
+            <DialogDismiss className="button plain">Cancel</DialogDismiss>
             <button className="button main" type="submit" disabled={isBusy}>
               {label}
             </button>

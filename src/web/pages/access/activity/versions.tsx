@@ -1,10 +1,10 @@
-import { Dialog, DialogDescription, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
 import type { Job, JobChange, RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { maxRetentionCount } from '../../../api/server-limits.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
-import { Problem } from '../../../components/dialog-parts.tsx';
+import { DialogTitle, Problem } from '../../../components/dialog-parts.tsx';
 import { combined, Diff, reversed, type Setting } from '../../../components/diff.tsx';
 import { RunStrip } from '../../../components/run-strip.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
@@ -104,11 +104,11 @@ export function Restore({ job, version: { change, settings }, onClose }: Restore
   const count = countText(settings.length, 'setting');
   return (
     <Dialog className="dialog wide" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>
+      <DialogTitle>
         {isDeleted
           ? `Restore ${job}?`
           : `Restore the definition ${change.at === null ? 'from before the first stored change' : `of ${minuteWords(change.at).replace('Today', 'today')}`}?`}
-      </DialogHeading>
+      </DialogTitle>
       <DialogDescription render={<div />}>
         {isDeleted ? 'This restores its definition and counters, but not its runs.' : `${count} will change:`}
       </DialogDescription>
@@ -119,7 +119,7 @@ export function Restore({ job, version: { change, settings }, onClose }: Restore
       </p>
       <Problem error={error} />
       <div className="dialog-buttons">
-        <DialogDismiss className="button">Cancel</DialogDismiss>
+        <DialogDismiss className="button plain">Cancel</DialogDismiss>
         <ActionButton job={job} className="button main" disabled={isBusy} onClick={() => attempt(restore)}>
           {isDeleted ? 'Restore job' : `Restore ${count}`}
         </ActionButton>

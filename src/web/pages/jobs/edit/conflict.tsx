@@ -1,4 +1,5 @@
-import { Dialog, DialogDescription, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
+import { DialogTitle } from '../../../components/dialog-parts.tsx';
 import { changes, type Draft } from './draft.ts';
 
 interface Props {
@@ -17,7 +18,7 @@ export function Conflict({ base, mine, theirs, onSave, onClose }: Props) {
   const isShared = others.some(({ path }) => own.has(path));
   return (
     <Dialog className="dialog wide" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>Someone else has changed this job</DialogHeading>
+      <DialogTitle>Someone else has changed this job</DialogTitle>
       <DialogDescription>
         Only the settings that you changed are saved.
         {isShared && ' If both of you changed the same setting, your value is saved.'}

@@ -1,11 +1,11 @@
-import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDismiss } from '@ariakit/react';
 import { type FormEvent, useState } from 'react';
 import type { JobPatch } from '../../../api/bulk-changes.ts';
 import { messageOf } from '../../../api/client.ts';
 import { type JobSelection, listedOnly, listedPrefix } from '../../../api/job-selection.ts';
 import { useWho } from '../../../api/session.ts';
 import { useTeamNames } from '../../../api/team-names.ts';
-import { Problem, Select } from '../../../components/dialog-parts.tsx';
+import { DialogTitle, Problem, Select } from '../../../components/dialog-parts.tsx';
 import { EditPreview, useEditPreview } from '../../../components/edit-preview.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { useDebounced } from '../../../components/use-debounced.ts';
@@ -68,7 +68,7 @@ export default function ChangeDialog({ jobs, selection, executor, onConfirm, onC
   };
   return (
     <Dialog className="dialog wide change-dialog" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>Change {countText(jobs.length, 'job')}</DialogHeading>
+      <DialogTitle>Change {countText(jobs.length, 'job')}</DialogTitle>
       <form onSubmit={submit}>
         {fields.map((field) => (
           <div key={field.path} className="changed-setting">
@@ -105,7 +105,7 @@ export default function ChangeDialog({ jobs, selection, executor, onConfirm, onC
         {preview && settings !== null && <EditPreview preview={preview} />}
         <Problem error={error === null || settings === null ? null : messageOf(error)} />
         <div className="dialog-buttons">
-          <DialogDismiss className="button">Cancel</DialogDismiss>
+          <DialogDismiss className="button plain">Cancel</DialogDismiss>
           <button className="button main" type="submit" disabled={!isCurrent || changed === 0}>
             Change {isCurrent ? countText(changed, 'job') : 'jobs'}
           </button>

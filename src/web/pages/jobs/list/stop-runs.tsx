@@ -1,4 +1,4 @@
-import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useQuery } from '@tanstack/react-query';
 import { useRef, useState } from 'react';
 import { type ActiveRun, jobWords, type StartedRuns, startedIn } from '../../../api/active-runs.ts';
@@ -6,7 +6,7 @@ import { messageOf } from '../../../api/client.ts';
 import { refusalOf, useWho } from '../../../api/session.ts';
 import { loadActiveRuns, type StopResult, stopRuns } from '../../../api/stop-runs.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
-import { Problem } from '../../../components/dialog-parts.tsx';
+import { DialogTitle, Problem } from '../../../components/dialog-parts.tsx';
 import { JobNames } from '../../../components/job-names.tsx';
 import { Progress } from '../../../components/progress.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
@@ -85,7 +85,7 @@ export function StopRuns({ choice: { jobs, started }, onClose }: DialogProps) {
   const problem = error ?? (loadingError && messageOf(loadingError));
   return (
     <Dialog className="dialog" open onClose={onClose} backdrop={<div className="backdrop" />}>
-      <DialogHeading>{titleOf(data === undefined ? null : runs.length, stopping !== null, result)}</DialogHeading>
+      <DialogTitle>{titleOf(data === undefined ? null : runs.length, stopping !== null, result)}</DialogTitle>
       {stopping === null ? (
         <>
           <JobNames names={jobWords(runs)} />
@@ -111,7 +111,7 @@ export function StopRuns({ choice: { jobs, started }, onClose }: DialogProps) {
           {stopping === null && runs.length > 0 ? 'Cancel' : 'Close'}
         </DialogDismiss>
         {stopping === null && runs.length > 0 && (
-          <button className="button danger-main" type="button" onClick={stop}>
+          <button className="button danger" type="button" onClick={stop}>
             Stop {countText(runs.length, 'run')}
           </button>
         )}

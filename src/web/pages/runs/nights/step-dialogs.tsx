@@ -1,8 +1,8 @@
-import { Dialog, DialogDismiss, DialogHeading } from '@ariakit/react';
+import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useQuery } from '@tanstack/react-query';
 import { type ReactNode, useId, useState } from 'react';
 import { request } from '../../../api/client.ts';
-import { Problem } from '../../../components/dialog-parts.tsx';
+import { DialogTitle, Problem } from '../../../components/dialog-parts.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
 import { Notes } from '../../reruns/dialog.tsx';
@@ -35,11 +35,11 @@ function Frame({ title, label, refusal, submit, onClose, children }: FrameProps)
       hideOnInteractOutside={false}
       backdrop={<div className="backdrop" />}
     >
-      <DialogHeading>{title}</DialogHeading>
+      <DialogTitle>{title}</DialogTitle>
       {children}
       <Problem error={error ?? refusal?.message ?? null} />
       <div className="dialog-buttons">
-        <DialogDismiss className="button">Cancel</DialogDismiss>
+        <DialogDismiss className="button plain">Cancel</DialogDismiss>
         <button
           className="button main"
           type="button"
