@@ -1,4 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
@@ -21,7 +23,7 @@ describe('hours and queued runs', needsBrowser, () => {
     await node().request({ method: 'POST', path: '/v1/jobs/sync/run' });
     await visit('/ui/jobs/sync', async (page) => {
       await page.getByRole('button', { name: 'Run now' }).click();
-      await page.getByRole('dialog', { name: 'Run sync afterwards?' }).getByText('has been active on').waitFor();
+      await page.getByRole('dialog', { name: 'A run is still active' }).getByText('has been active on').waitFor();
       await page.locator('button:focus', { hasText: 'Run afterwards' }).waitFor();
       await page.keyboard.press('Enter');
       await expect.poll(() => count('sync', 'waiting'), { timeout: 10_000 }).toBe(1);
@@ -34,7 +36,7 @@ describe('hours and queued runs', needsBrowser, () => {
     await visit('/ui/jobs/reindex', async (page) => {
       await page.getByText(`Hours ${hours}`).first().waitFor();
       await page.getByRole('button', { name: 'Run now' }).click();
-      const question = page.getByRole('dialog', { name: /^Run reindex at / });
+      const question = page.getByRole('dialog', { name: 'Outside the allowed hours' });
       await question.waitFor();
       expect(await barriersOf(page, 'outside the hours')).toEqual([]);
       await takePicture(page, 'hours-question');
@@ -61,6 +63,38 @@ describe('hours and queued runs', needsBrowser, () => {
       await question.getByRole('button', { name: /^Run at / }).click();
       await options.waitFor({ state: 'detached' });
       await expect.poll(() => count('reindex', 'waiting'), { timeout: 10_000 }).toBe(1);
+    });
+  });
+
+  it('outside the hours, a rerun on the failed nodes can be cancelled, start anyway, or wait for them', async () => {
+    const failing = { per_node: true, tags: { region: 'global' }, executor_config: { command: 'false' } };
+    const agent = await NodeProcess.start({
+      name: 'db-1',
+      isAgent: true,
+      flags: [fewThreads, `--retry-join=${node().gossipAddress}`],
+    });
+    onTestFinished(() => agent.dispose());
+    await create({ name: 'vacuum', timezone: 'UTC', hours, ...failing });
+    const instances = [node().name, agent.name].map((name) => `vacuum@${name}`);
+    for (const instance of instances) {
+      const request = { method: 'POST', path: `/v1/jobs/${instance}/runs?wait=60`, body: '{"anyway": true}' };
+      await waitUntil(async () => (await node().request(request)).status === 200, { what: `${instance} has run` });
+    }
+    const counts = (state: string) => Promise.all(instances.map((instance) => count(instance, state)));
+    await visit('/ui/jobs/vacuum', async (page) => {
+      const question = page.getByRole('dialog', { name: 'Outside the allowed hours' });
+      const rerun = async (choice: string | RegExp): Promise<void> => {
+        await page.getByRole('region', { name: 'Status' }).getByRole('button', { name: 'Rerun on 2 nodes' }).click();
+        await question.getByRole('button', { name: choice }).click();
+        await question.waitFor({ state: 'detached' });
+      };
+      await rerun('Cancel');
+      await rerun('Rerun anyway');
+      await expect.poll(() => counts('failed')).toEqual([2, 2]);
+      await page.getByRole('complementary', { name: 'Rerun in progress' }).waitFor({ state: 'detached' });
+      await rerun(/^Rerun at /);
+      await expect.poll(() => counts('waiting')).toEqual([1, 1]);
+      expect(await counts('failed')).toEqual([2, 2]);
     });
   });
 

@@ -1,7 +1,7 @@
 import type { NotRepeatedRun } from '../../../../dist/api-types.d.ts';
-import { jobActions } from '../../api/actions.ts';
 import { request } from '../../api/client.ts';
 import { listedProblemJobs, rerunSteps } from '../../api/server-limits.ts';
+import { rerunFailedNodes } from '../../components/run-obstacles.tsx';
 import type { Problem } from '../../format/problem.ts';
 import { type Asked, rerunOrAsk } from '../reruns/start.ts';
 import type { Cause } from './words.ts';
@@ -27,7 +27,7 @@ export async function rerunJobs(cause: Cause, owner: string, { all, total, jobs,
   const { job_count: count, latest, state } = cause;
   if (total > 1 && jobs <= rerunSteps) await rerunOrAsk(all);
   else if (count > 1) await rerunOrAsk({ runs: await loadIdleJobs(cause, owner) });
-  else if (state === 'partially_failed' && !(await hasParents(latest.job))) await jobActions.runFailed(latest.job);
+  else if (state === 'partially_failed' && !(await hasParents(latest.job))) await rerunFailedNodes(latest.job);
   else await rerunOrAsk({ runs: total === 1 ? runs : [latest] });
 }
 

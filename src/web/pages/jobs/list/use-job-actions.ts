@@ -1,7 +1,6 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { RecentExecution, RunInput } from '../../../../../dist/api-types.d.ts';
-import { jobActions } from '../../../api/actions.ts';
 import type { StartedRuns } from '../../../api/active-runs.ts';
 import {
   type BulkChange,
@@ -16,7 +15,7 @@ import { type JobSelection, listedOnly, listedPrefix, selectorOf } from '../../.
 import { bulkChangeNames } from '../../../api/server-limits.ts';
 import { useWho } from '../../../api/session.ts';
 import { loadActiveRuns } from '../../../api/stop-runs.ts';
-import { runAfterAsking } from '../../../components/run-obstacles.tsx';
+import { rerunFailedNodes, runAfterAsking } from '../../../components/run-obstacles.tsx';
 import { locale } from '../../../format/formats.ts';
 import { runOrAskIfChild } from '../../reruns/run-now.tsx';
 import { type RunToStart, rerunOrAsk } from '../../reruns/start.ts';
@@ -120,9 +119,9 @@ export function useJobActions() {
     setRefused(null);
     setBusy(true);
     try {
-      if (kind === 'runFailed') await jobActions.runFailed(first);
-      else if (kind === 'run' && isOne) return (await runAfterAsking(first, input)) !== null;
-      else await change(kind, jobs, selection, settings);
+      if (kind === 'runFailed') return (await rerunFailedNodes(first)) !== null;
+      if (kind === 'run' && isOne) return (await runAfterAsking(first, input)) !== null;
+      await change(kind, jobs, selection, settings);
       return true;
     } catch (error) {
       setRefused({ title: titleOf(kind, jobs, error), ...reasonOf(error), job: isOne ? first : null });

@@ -1,7 +1,7 @@
 import type { JobNodes } from '../../../../../../dist/api-types.d.ts';
-import { jobActions } from '../../../../api/actions.ts';
 import { ActionButton } from '../../../../components/action-button.tsx';
 import { Problem } from '../../../../components/dialog-parts.tsx';
+import { rerunFailedNodes } from '../../../../components/run-obstacles.tsx';
 import { useAttempt } from '../../../../components/use-attempt.ts';
 import { countText, locale } from '../../../../format/formats.ts';
 import { useAskedFor } from '../../../reruns/not-repeated.tsx';
@@ -25,7 +25,7 @@ export function RerunFailing({ nodes: { job, per_node: isPerNode, totals }, hasP
   const rerun = (): Promise<unknown> => {
     if (isPerNode) return runOnNodes(job, { failing: true });
     // Only a rerun passes the values of the parents again.
-    return hasParents ? rerunOrAsk(undone) : jobActions.runFailed(job);
+    return hasParents ? rerunOrAsk(undone) : rerunFailedNodes(job);
   };
   return (
     <>

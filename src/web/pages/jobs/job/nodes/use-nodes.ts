@@ -2,7 +2,7 @@ import type { JobNode, JobNodes, Operations } from '../../../../../../dist/api-t
 import { isInstanceName } from '../../../../../state/jobs/instances/names.ts';
 import { request } from '../../../../api/client.ts';
 import { type LiveQuery, useLiveQuery } from '../../../../api/live.ts';
-import { runAfterAsking } from '../../../../components/run-obstacles.tsx';
+import { rerunFailedNodes, runAfterAsking } from '../../../../components/run-obstacles.tsx';
 import { jobPath } from '../../../../format/job-state.ts';
 import type { StateName } from '../../../../format/states.ts';
 import { started } from '../../../reruns/start.ts';
@@ -59,10 +59,7 @@ export async function runOnNodes(
   const nodes = body.nodes.filter(({ absence }) => absence === undefined).map(({ node }) => node);
   if (nodes.length === 0)
     throw new Error(body.total === 0 ? 'No node has this result any more.' : 'These nodes are away or cordoned.');
-  const response =
-    how === 'run'
-      ? await runAfterAsking(job, { nodes }, true)
-      : await request('POST /v1/jobs/{job}/run-failed', { path, body: { nodes } });
+  const response = how === 'run' ? await runAfterAsking(job, { nodes }, true) : await rerunFailedNodes(job, nodes);
   const rerun = response?.headers.get('Carillon-Rerun');
   if (rerun) started.ask(Number(rerun));
 }
