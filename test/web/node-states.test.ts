@@ -22,4 +22,18 @@ describe('the state of a job on the page of a node', needsBrowser, () => {
       await page.getByRole('row', { name: /^export Dismissed/ }).waitFor();
     });
   });
+
+  it('is the verdict of the server, even if the last result has succeeded', async () => {
+    await create({ name: 'report', schedule: '@daily', tags: { role: 'db' } });
+    await call(node(), 'POST', '/v1/jobs/report/runs?wait=60');
+    await visit(`/ui/nodes/${node().name}`, async (page) => {
+      await page.getByRole('row', { name: /^report Succeeded/ }).waitFor();
+      await page.route('**/v1/members/*/work*', async (route) => {
+        const work = await (await route.fetch()).json();
+        await route.fulfill({ json: { ...work, states: [{ job: 'report', state: 'failed', title: 'Failed' }] } });
+      });
+      await page.reload();
+      await page.getByRole('row', { name: /^report Failed/ }).waitFor();
+    });
+  });
 });

@@ -1,5 +1,5 @@
 import { Link } from 'wouter';
-import type { JobNode, Operations } from '../../../../dist/api-types.d.ts';
+import type { Operations } from '../../../../dist/api-types.d.ts';
 import { Nothing } from '../../components/nothing.tsx';
 import { SearchField } from '../../components/search-field.tsx';
 import { State } from '../../components/state.tsx';
@@ -133,27 +133,30 @@ function Rerun({ job, work }: RowProps) {
   );
 }
 
-/** In these states, the last result says more, and leads to its run. The page already shows whether the node is available. */
-const statesOfResults: readonly JobNode['state'][] = ['failed', 'lost', 'slow', 'away', 'cordoned', 'new', 'fine'];
-
+/**
+ * Shows the server's verdict on the job's latest work here. The last result takes its place if it says the same, because
+ * it leads to its run, or if there is no verdict, because other nodes can do the work too.
+ */
 function LastResult({ job, work }: RowProps) {
   const running = work.running.rows.find(isOf(job));
   const result = work.results?.find(isOf(job));
-  const { state = 'new', title = '' } = work.states?.find(isOf(job)) ?? {};
-  const verdict = !statesOfResults.includes(state) && <State state={shownNodeStates[state]} label={title} />;
-  if (running !== undefined)
+  const judged = work.states?.find(isOf(job));
+  const verdict = judged && <State state={shownNodeStates[judged.state]} label={judged.title} />;
+  if (running !== undefined) {
+    const isAboutRun = judged?.state === 'overdue' || judged?.state === 'slow';
     return (
       <Link href={runPath(running.job, running.execution)}>
-        {state === 'overdue' ? verdict : <State state="running" />}{' '}
+        {isAboutRun ? verdict : <State state="running" />}{' '}
         <span className="quiet">
           started <FromNow at={running.started_at} />
           {running.usual_ms !== undefined && `, usually ${roughly(running.usual_ms)}`}
         </span>
       </Link>
     );
-  if (verdict) return verdict;
-  if (result === undefined) return null;
+  }
+  if (result === undefined) return verdict;
   const shown = shownRun(result);
+  if (judged !== undefined && shownNodeStates[judged.state] !== shown.state) return verdict;
   return (
     <Link href={runPath(result.job, result.execution)}>
       <State state={shown.state} /> {shown.state !== 'succeeded' && <span className="quiet">{shown.due}</span>}
