@@ -85,6 +85,19 @@ async function exploreDays(page: Page): Promise<void> {
   await selected.getByText('could not obtain a lock').waitFor();
 }
 
+/** The page of the main failure has the number of its row, and the channel has received an alert about each problem. */
+async function checkProblemPages(page: Page, url: string): Promise<void> {
+  await page.getByRole('link', { name: /too many connections/ }).click();
+  await page.getByRole('region', { name: 'Not done' }).getByText('3 runs', { exact: true }).waitFor();
+  await page.getByRole('button', { name: 'Rerun 3 runs' }).waitFor();
+  await page.getByRole('region', { name: 'Alerts' }).getByText('ops-chat').waitFor();
+  const { causes } = (await (await fetch(`${url}/v1/problems`)).json()) as { causes: readonly { id: string }[] };
+  for (const { id } of causes) {
+    const problem = await (await fetch(`${url}/v1/problems/${id}`)).json();
+    expect(problem).toMatchObject({ notified: [{ to: 'webhook:ops-chat', at: expect.any(String) }] });
+  }
+}
+
 /** A job without tags, like that of the README, runs once. The cleanup really fails on one node. */
 async function checkNewRuns(url: string): Promise<void> {
   const headers = { 'content-type': 'application/json' };
@@ -132,7 +145,9 @@ describe('npm run demo', needsBrowser, () => {
       await page
         .getByRole('listitem')
         .filter({ hasText: /orders-export.*Blocks sales-report, sales-mail/ })
+        .getByText('3 not done')
         .waitFor();
+      await checkProblemPages(page, url);
       await showAs(page, { width: 390, height: 844 });
       await turnMonths(page);
       await showAs(page);

@@ -6,6 +6,7 @@ import { IntlZones } from '../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
 import { lmdbStores } from '../../store/lmdb-store.ts';
 import type { Store } from '../../store/port.ts';
+import { alertWebhook } from './settings.ts';
 import { descriptions, failedExportLines, isHeartbeat, type ShopJob, scriptOf, scriptPath, shopJobs } from './shop.ts';
 import { type Behaviour, VirtualServer } from './virtual-server.ts';
 
@@ -82,6 +83,7 @@ function lastNightMs({ zone, nowMs }: Demo): number {
  * - Last night, the export of the orders failed, which blocked the sales report. Then the server was down for 83
  *   minutes. Nobody has repeated these runs.
  * - For five hours, an import has been failing. Somebody is working on it.
+ * - The shop's chat has received an alert about each problem.
  * - The shop has planned reminders for the next days. The first one is due in five minutes.
  */
 export function playHistory(store: Store, demo: Demo): void {
@@ -118,6 +120,7 @@ export function playHistory(store: Store, demo: Demo): void {
     fromMs,
     untilMs: nowMs,
     nodes: [...new Set([demo.node, demo.databaseNode])],
+    alertWebhook,
     behave,
   });
   const save = (who: string, name: string, changes: object = {}): void => {

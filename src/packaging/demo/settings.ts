@@ -2,6 +2,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
+/** The name of the webhook that is the default recipient. */
+export const alertWebhook = 'ops-chat';
+
 export interface AlertMock {
   readonly url: string;
   readonly close: () => void;
@@ -27,9 +30,9 @@ function shopSettings(alertUrl: string): readonly (readonly [path: string, body:
     ['01-01', '05-01', '12-25', '12-26'].map((day) => `${year}-${day}`),
   );
   return [
-    ['webhooks/ops-chat', { url: alertUrl }],
-    ['settings', { default_recipients: ['webhook:ops-chat'] }],
-    ['summaries/morning', { at: '07:30', to: ['webhook:ops-chat'] }],
+    [`webhooks/${alertWebhook}`, { url: alertUrl }],
+    ['settings', { default_recipients: [`webhook:${alertWebhook}`] }],
+    ['summaries/morning', { at: '07:30', to: [`webhook:${alertWebhook}`] }],
     ['secrets/orders-db', { value: 'a made-up password' }],
     ['secrets/ads-token', { value: 'a made-up token' }],
     ['pools/database', { size: 2 }],

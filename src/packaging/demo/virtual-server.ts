@@ -28,6 +28,7 @@ import { decodeEntry, encodeEntry } from '../../state/machine/log-entries.ts';
 import { RecordReader } from '../../state/machine/record-reader.ts';
 import { StateReader } from '../../state/machine/state-reader.ts';
 import { stateWrites } from '../../state/machine/state-writes.ts';
+import { hashOf, labelOf } from '../../state/notifications/channels.ts';
 import { explainEnding } from '../../state/outputs/explain-ending.ts';
 import { kindOf } from '../../state/problems/causes.ts';
 import { problemsOfJob } from '../../state/problems/problem-reads.ts';
@@ -54,6 +55,8 @@ interface Options {
   readonly untilMs: number;
   /** The nodes that match the tags of jobs with `per_node`. */
   readonly nodes: readonly string[];
+  /** The webhook that gets the alerts of all jobs. */
+  readonly alertWebhook: string;
   readonly behave: (job: string, nowMs: number, node: string) => Behaviour;
 }
 
@@ -213,6 +216,21 @@ export class VirtualServer {
       reason,
     }));
     this.#apply({ type: 'missed', items });
+    for (const { name } of items) this.#recordAlerts(name);
+  }
+
+  /** Records that the webhook has received an alert about each problem of the job, as the leader does after a delivery. */
+  #recordAlerts(job: JobName): void {
+    const recipient = { type: 'namedWebhook', name: this.#options.alertWebhook } as const;
+    const sent = { recipient: hashOf(recipient), label: labelOf(recipient), job, sentMs: this.#nowMs };
+    // A webhook gets single events, so it has none of the counters of combined messages.
+    const counters = { revision: 0, messages: 0, isOver: false, allClears: 0, thread: '' };
+    const recipients = problemsOfJob(this.#state, job).map(({ problem }) => ({
+      problem: problem.id,
+      ...sent,
+      ...counters,
+    }));
+    if (recipients.length > 0) this.#apply({ type: 'recordTold', recipients });
   }
 
   #signedBy(who: string) {
@@ -281,6 +299,7 @@ export class VirtualServer {
       ...result,
     };
     this.#apply({ type: 'finish', nowNs, items: [item] });
+    if (result.outcome !== 'success') this.#recordAlerts(jobOfInstance(job));
   }
 
   #apply(proposed: Command): void {
