@@ -131,6 +131,16 @@ describe('the number of runs that are not done', needsBrowser, () => {
     });
   });
 
+  it('is the same in a row of Problems, on the page of its problem, and in the dialog there', async () => {
+    await visit('/ui/problems', async (page) => {
+      await page.getByRole('link', { name: 'error: no shop' }).click();
+      await page.getByText('6 runs were not done, including 4 blocked runs of later jobs.').waitFor();
+      await page.getByRole('region', { name: 'Not done' }).getByText('6 runs', { exact: true }).waitFor();
+      await page.getByRole('button', { name: 'Rerun 6 runs' }).click();
+      await page.getByRole('dialog', { name: '6 runs not done' }).waitFor();
+    });
+  });
+
   it('is the same on the command line', async () => {
     const { out } = await carillon(node(), node().dataDir, ['status']);
     expect(out).toMatch(new RegExp(`all ${total} runs|these ${total} runs`));

@@ -44,7 +44,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
 
   /** The first click is the link in the email. */
   async function rerun(page: Page, button: string | RegExp): Promise<void> {
-    await page.getByRole('region', { name: 'Status' }).getByRole('button', { name: button }).click();
+    await page.locator('.problem-head').getByRole('button', { name: button }).click();
     await page
       .getByRole('dialog')
       .getByRole('button', { name: /^Rerun \d/ })
@@ -117,7 +117,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       await page.getByText('It affects 2 jobs. 3 runs did not succeed.').waitFor();
       expect(await jobs.locator('a:first-child').allTextContents()).toEqual(['invoices', 'orders']);
       const backgrounds = await page.evaluate<readonly string[]>(
-        `[...document.querySelectorAll('.incident .button')].map((one) => getComputedStyle(one).backgroundColor)`,
+        `[...document.querySelectorAll('.problem-head .button')].map((one) => getComputedStyle(one).backgroundColor)`,
       );
       expect(backgrounds.map((colour) => colour === backgrounds.at(-1))).toEqual([false, false, true]);
       await page.getByRole('button', { name: /^Acknowledge/ }).click();

@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { Link, useParams } from 'wouter';
 import type { ProblemAccount } from '../../../../dist/api-types.d.ts';
+import { attentionRows } from '../../api/server-limits.ts';
 import { Crumbs } from '../../components/crumbs.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
@@ -17,7 +18,7 @@ import { notificationsPath } from '../notifications/channels.ts';
 import { recipientWords } from '../notifications/recipient-words.ts';
 import { NotRepeated, RerunButton, useAskedFor, useNotRepeated } from '../reruns/not-repeated.tsx';
 import { Acknowledge, AcknowledgeButton, UnacknowledgeButton } from './acknowledge.tsx';
-import { useProblem, useRenewProblems } from './count.tsx';
+import { useAttention, useProblem, useRenewProblems } from './count.tsx';
 import { DetailsLink } from './details-link.tsx';
 import { isSolvedByRerun, Solution } from './solution.tsx';
 import { detailOf, problemPath, relapseOf, runbookLabel, stateOfCause, statusOf, workOf } from './words.ts';
@@ -53,7 +54,9 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
   } = problem;
   const asked = useAskedFor({ problem: problem.id });
   const repeatable = useNotRepeated({ problem: problem.id }, 0).answer?.body.repeatable ?? unrepeated.total;
-  const work = { ...unrepeated, all: asked, repeatable };
+  const blockedRuns = useBlockedRuns(problem);
+  const total = unrepeated.total + blockedRuns;
+  const work = { ...unrepeated, all: asked, total, repeatable: repeatable === 0 ? 0 : repeatable + blockedRuns };
   const renew = useRenewProblems();
   const [isAcknowledging, setAcknowledging] = useState(false);
   const [refusal, setRefusal] = useState('');
@@ -63,6 +66,39 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
       <Crumbs above={[['Problems', '/problems']]} here={`Since ${timeOfDay(problem.opened_at)}`} />
       <div className="head wraps problem-head">
         <h1>{title}</h1>
+        {/* The last button is the main one. */}
+        <div className="do ends-with-main">
+          {resolvedAt === null && acknowledged === null && (
+            <AcknowledgeButton about={title} onClick={() => setAcknowledging(true)} />
+          )}
+          {acknowledged !== null && <UnacknowledgeButton cause={problem} renew={renew} />}
+          {runbooks.length === 1 && runbooks[0] !== undefined && <Runbook url={runbooks[0].runbook} label="Runbook" />}
+          {cause !== null && <Solution cause={cause} owner="" work={work} renew={renew} onRefusal={setRefusal} />}
+          {unrepeated.total > 0 && (cause === null || !isSolvedByRerun(cause)) && (
+            <RerunButton
+              asked={asked}
+              job={unrepeated.jobs === 1 ? unrepeated.runs[0]?.job : undefined}
+              className="button"
+            >
+              Rerun {countText(total, 'run')}
+            </RerunButton>
+          )}
+          {problem.kind === 'channel' && (
+            <Link className="button" href={notificationsPath}>
+              View channels
+            </Link>
+          )}
+          {cause === null && node !== undefined && (
+            <Link className="button" href={`/nodes?node=${encodeURIComponent(node)}`}>
+              View node
+            </Link>
+          )}
+          {problem.kind === 'delivery' && problem.job !== undefined && (
+            <Link className="button" href={jobPath(problem.job)}>
+              View job
+            </Link>
+          )}
+        </div>
       </div>
       <section className="card incident" aria-label="Status">
         <div className="item">
@@ -75,7 +111,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
             ) : (
               <SharedOutage {...problem.shared_outage} />
             )}
-            {count > 0 && <p>{missingWorkOf(problem)}</p>}
+            {count > 0 && <p>{missingWorkOf(total, blockedRuns)}</p>}
             {resolvedAt === null && <p>{workOf(acknowledged)}</p>}
             {refusal !== '' && (
               <p className="refused" role="alert">
@@ -88,41 +124,6 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
                   <Runbook key={runbook} url={runbook} label={runbookLabel(names)} />
                 ))}
               </div>
-            )}
-          </div>
-          {/* The last button is the main one. */}
-          <div className="do ends-with-main">
-            {resolvedAt === null && acknowledged === null && (
-              <AcknowledgeButton about={title} onClick={() => setAcknowledging(true)} />
-            )}
-            {acknowledged !== null && <UnacknowledgeButton cause={problem} renew={renew} />}
-            {runbooks.length === 1 && runbooks[0] !== undefined && (
-              <Runbook url={runbooks[0].runbook} label="Runbook" />
-            )}
-            {cause !== null && <Solution cause={cause} owner="" work={work} renew={renew} onRefusal={setRefusal} />}
-            {unrepeated.total > 0 && (cause === null || !isSolvedByRerun(cause)) && (
-              <RerunButton
-                asked={asked}
-                job={unrepeated.jobs === 1 ? unrepeated.runs[0]?.job : undefined}
-                className="button"
-              >
-                Rerun {countText(unrepeated.total, 'run')}
-              </RerunButton>
-            )}
-            {problem.kind === 'channel' && (
-              <Link className="button" href={notificationsPath}>
-                View channels
-              </Link>
-            )}
-            {cause === null && node !== undefined && (
-              <Link className="button" href={`/nodes?node=${encodeURIComponent(node)}`}>
-                View node
-              </Link>
-            )}
-            {problem.kind === 'delivery' && problem.job !== undefined && (
-              <Link className="button" href={jobPath(problem.job)}>
-                View job
-              </Link>
             )}
           </div>
         </div>
@@ -149,7 +150,7 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
               </div>
             </Section>
           )}
-          <NotRepeated scope={{ problem: problem.id }} className="card" hasButton={false} />
+          <NotRepeated scope={{ problem: problem.id }} className="card" hasButton={false} blockedRuns={blockedRuns} />
           {jobs.length > 0 && (
             <Section
               title="Jobs"
@@ -212,6 +213,13 @@ function Account({ problem }: { readonly problem: ProblemAccount }) {
   );
 }
 
+/** Returns the number of runs of later jobs that wait for the problem. Its rows on Problems and its rerun count them too. */
+function useBlockedRuns({ id, not_repeated: { total } }: ProblemAccount): number {
+  const rows = useAttention('', attentionRows, 2_000).answer?.body.rows ?? [];
+  if (total === 0) return 0;
+  return rows.filter(({ cause }) => cause?.id === id).reduce((sum, row) => sum + row.blocked_runs, 0);
+}
+
 const SharedOutage = ({ problem, nodes, job, job_count: count }: NonNullable<ProblemAccount['shared_outage']>) => (
   <p>
     It is one of {countText(nodes, 'node')} that went down together. Their outage affects <JobLink job={job} />
@@ -272,8 +280,10 @@ function stateOf({ resolved_at: resolvedAt, cause, not_repeated: { total } }: Pr
   return total === 0 ? 'succeeded' : 'unrepeated';
 }
 
-function missingWorkOf({ not_repeated: { total } }: ProblemAccount): string {
-  return total === 0 ? 'No run is left to repeat.' : `${countText(total, 'run was', 'runs were')} not done.`;
+function missingWorkOf(total: number, blockedRuns: number): string {
+  if (total === 0) return 'No run is left to repeat.';
+  const blocked = blockedRuns === 0 ? '' : `, including ${countText(blockedRuns, 'blocked run')} of later jobs`;
+  return `${countText(total, 'run was', 'runs were')} not done${blocked}.`;
 }
 
 /** Whether a job has no runs left to repeat. Null if this isn't known, because only some of the runs are named. */

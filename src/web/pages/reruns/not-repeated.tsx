@@ -85,6 +85,8 @@ interface Props {
   readonly className?: string;
   /** False if the page has its own button for these runs. */
   readonly hasButton?: boolean;
+  /** Number of runs of later jobs that wait for these runs. They are counted, but not listed. */
+  readonly blockedRuns?: number;
 }
 
 /** Answers which work is not done, and offers to repeat or dismiss it. Shows nothing if all work was done. */
@@ -130,7 +132,8 @@ export function rerunLabel(list: {
   return list.runs.some(({ state, actions }) => state === 'blocked' && actions.includes('rerun')) ? 'Rerun…' : null;
 }
 
-function Runs({ scope, className = '', hasButton = true, children }: Props & { readonly children?: ReactNode }) {
+function Runs(props: Props & { readonly children?: ReactNode }) {
+  const { scope, className = '', hasButton = true, blockedRuns = 0, children } = props;
   const [limit, setLimit] = useState(fewRuns);
   const { answer } = useNotRepeated(scope, limit);
   const all = useAskedFor(scope);
@@ -140,7 +143,8 @@ function Runs({ scope, className = '', hasButton = true, children }: Props & { r
   const job = jobs === 1 ? runs[0]?.job : undefined;
   const title = scope.earlier === true ? 'Earlier runs' : 'Not done';
   const label = rerunLabel(answer.body);
-  const counts = countText(total, 'run') + (jobs > 1 ? ` of ${countText(jobs, 'job')}` : '');
+  const ofJobs = jobs > 1 && blockedRuns === 0 ? ` of ${countText(jobs, 'job')}` : '';
+  const counts = countText(total + blockedRuns, 'run') + ofJobs;
   return (
     <section
       className={`not-repeated ${className}`}
@@ -169,6 +173,7 @@ function Runs({ scope, className = '', hasButton = true, children }: Props & { r
         ))}
       </ul>
       <MoreRows shown={runs.length} total={total} older={older} setLimit={setLimit} />
+      {blockedRuns > 0 && <p className="quiet">And {countText(blockedRuns, 'blocked run')} of later jobs.</p>}
       {children}
     </section>
   );
