@@ -106,6 +106,16 @@ describe('the number of runs that are not done', needsBrowser, () => {
     await visit('/ui/problems', async (page) => {
       await page.getByRole('button', { name: 'Rerun all…' }).click();
       const dialog = page.getByRole('dialog', { name: `${total} runs not done` });
+      // The acknowledged job isn't selected at first.
+      await dialog.getByRole('button', { name: `Rerun 11 of ${total}` }).waitFor();
+      expect(await linesOf(page)).toEqual([
+        'Start now7',
+        'Start after their parents4',
+        'Left out1',
+        'Not selected1',
+        `Runs not done${total}`,
+      ]);
+      await dialog.getByRole('checkbox', { name: 'sync', checked: false }).check();
       await dialog.getByRole('button', { name: `Rerun 12 of ${total}` }).waitFor();
       expect(await linesOf(page)).toEqual([
         'Start now8',

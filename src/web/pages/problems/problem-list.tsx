@@ -146,12 +146,13 @@ function mayRerunAny({ groups, rows }: Attention): boolean {
 function Head({ attention, owner }: Pick<Props, 'attention' | 'owner'>) {
   const { runs } = attention;
   const all = useAskedFor({ owner });
+  const acknowledged = attention.rows.flatMap(({ group, jobs = [] }) => (group === 'acknowledged' ? jobs : []));
   return (
     <div className="section-head">
       <h2>{countText(runs, 'run')} not done</h2>
       <span className="push" />
       {runs > 0 && mayRerunAny(attention) && (
-        <RerunButton asked={all} className="button main">
+        <RerunButton asked={{ ...all, acknowledged }} className="button main">
           <Icon name="repaired" />
           Rerun all…
         </RerunButton>

@@ -9,6 +9,7 @@ import { Segments } from '../../components/segments.tsx';
 import { toggled } from '../../components/toggled.ts';
 import { useAttempt } from '../../components/use-attempt.ts';
 import { countText, locale } from '../../format/formats.ts';
+import { definingJob } from '../../format/job-state.ts';
 import { withLocalTimes } from '../../format/time-of-day.ts';
 import { ClosedJobs, closedJobsOf } from './closed-jobs.tsx';
 import { detailsOf, followingText, limitedTo, type PlanRow, rowsOf, summaryOf } from './plan-rows.ts';
@@ -49,8 +50,13 @@ function tally(asked: Asked, whole: Plan | undefined, chosen: Plan | undefined) 
   return { sum: sumOf(whole, chosen, asked.others), counts: runsByJob(whole) };
 }
 
+function acknowledgedAmong(asked: Asked, rows: readonly PlanRow[]): ReadonlySet<string> {
+  const names = new Set('runs' in asked ? [] : asked.acknowledged);
+  return new Set(rows.map(({ job }) => job).filter((job) => names.has(job) || names.has(definingJob(job))));
+}
+
 function Choice({ asked }: { readonly asked: Asked }) {
-  const [unchecked, setUnchecked] = useState<ReadonlySet<string>>(new Set());
+  const [uncheckedByUser, setUnchecked] = useState<ReadonlySet<string> | null>(null);
   const [latest, setLatest] = useState(false);
   const [isAnyway, setAnyway] = useState(false);
   const { attempt, error, isBusy } = useAttempt();
@@ -59,13 +65,17 @@ function Choice({ asked }: { readonly asked: Asked }) {
   // The rows come from the plan for all jobs, so that they stay in place when the selection changes.
   const { data: all } = usePlan(scoped);
   const { own, followers } = rowsOf(asked, all);
+  const acknowledged = acknowledgedAmong(asked, own);
+  const isListed = own.length + followers.length <= listedJobs;
+  // Without a list, nobody could select these jobs again. If there are no others, the user means them.
+  const isPreselected = isListed && acknowledged.size < own.length;
+  const unchecked = uncheckedByUser ?? (isPreselected ? acknowledged : new Set<string>());
   const checked = new Set(own.map(({ job }) => job).filter((job) => !unchecked.has(job)));
   const wanted = all === undefined || unchecked.size === 0 ? scoped : limitedTo(scoped, all, checked);
   const isEmpty = own.length > 0 && checked.size === 0;
   const current = usePlan(wanted, !isEmpty);
   const plan = isEmpty ? undefined : current.data;
   const count = plan === undefined ? checked.size : countRepeated(plan) + newRunsOf(wanted).length;
-  const isListed = own.length + followers.length <= listedJobs;
   const isSummarized = own.length > summarizedJobs || !isListed;
   const details = all === undefined || !isListed ? undefined : detailsOf(asked, all);
   const starting = new Set(plan?.steps.map(({ job }) => job));
@@ -116,7 +126,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
             <span className="quiet">
               {unchecked.has(job) && starting.has(job) && !current.isPlaceholderData
                 ? 'Starts anyway, because a blocked job waits for it'
-                : details?.get(job)}
+                : [acknowledged.has(job) && 'Acknowledged', details?.get(job)].filter(Boolean).join('. ')}
             </span>
             <span className="number">{counts?.get(job)?.toLocaleString(locale)}</span>
           </li>

@@ -31,6 +31,8 @@ export interface Unrepeated {
   readonly earlier?: boolean | undefined;
   /** Number of runs that the page counts as not done, and that `earlier` leaves out. */
   readonly others?: number;
+  /** The jobs on whose problem somebody is working. They aren't selected at first. */
+  readonly acknowledged?: readonly string[];
 }
 
 export type Asked = Chosen | Unrepeated;
