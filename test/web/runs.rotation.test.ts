@@ -18,7 +18,7 @@ describe('the Runs page', needsBrowser, () => {
   const region = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
   const rows = (page: Page) => region(page, 'Runs').locator('tbody tr');
   const choose = async (page: Page, menu: string, item: string): Promise<void> => {
-    await page.locator('.filters').getByRole('button', { name: menu, exact: true }).click();
+    await page.locator('.filters, #runs > .section-head').getByRole('button', { name: menu, exact: true }).click();
     await page.getByRole('menuitem', { name: item, exact: true }).click();
   };
   /** Returns the text of an element as it is displayed, with spaces between its parts. */
@@ -89,7 +89,7 @@ describe('the Runs page', needsBrowser, () => {
       await page.mouse.up();
       await page.getByText('19:00–21:00: 46 runs, 13 failed').waitFor();
       await choose(page, 'Owner', 'Platform');
-      await choose(page, 'Not succeeded', 'Failed');
+      await choose(page, 'Result', 'Failed');
       await region(page, 'Runs').getByRole('button', { name: 'Job' }).click();
       await shows(rows(page), [/archive-logs/, /backup-media/]);
       await page.getByRole('button', { name: 'Copy link' }).click();
@@ -152,6 +152,7 @@ describe('the Runs page', needsBrowser, () => {
       expect(await heights('failed')).toEqual([18.9, 8.4, 3, 4.2, 3, 3]);
       await show([5_000, 1], [5_000, 100]);
       expect((await heights('failed')).slice(0, 2)).toEqual([3, 21]);
+      await page.getByText('Failed and missed runs at 16× scale').waitFor();
       // If half of the runs fail, the bars are equally long.
       await show([1_000, 1_000]);
       expect((await heights('failed'))[0]).toBe((await heights('succeeded'))[0]);
@@ -242,11 +243,12 @@ describe('the Runs page', needsBrowser, () => {
           ? /^tiles Failed \w+ 22:30 HTTP 502 Bad Gateway/
           : /^tiles Failed \w+ 22:30 .* HTTP 502 Bad Gateway.* Data$/,
       );
-      await list.getByRole('button', { name: 'Show all 113' }).click();
+      await list.getByRole('radio', { name: 'Not succeeded 20', checked: true }).waitFor();
+      await list.getByText('All 113').click();
       await list.getByText('50 of 113').waitFor();
       await list.getByRole('button', { name: 'Next' }).click();
       await list.getByText('Page 2 of 3').waitFor();
-      await choose(page, 'All results', 'Missed');
+      await choose(page, 'Result', 'Missed');
       await shows(rows(page), [/(?:loyalty|sales-report)\s+Missed/, /Missed/]);
       // Three jobs have succeeded since, but nobody has repeated their failed runs.
       await choose(page, 'Missed', 'Failed');
@@ -307,18 +309,17 @@ describe('the Runs page', needsBrowser, () => {
     for (const job of ['index', 'index', 'other'])
       await node().request({ method: 'POST', path: `/v1/jobs/${job}/run` });
     await visit('/ui/runs?result=running&owner=Search', async (page) => {
-      await page.getByRole('heading', { name: 'Running' }).waitFor();
-      const active = page.locator('tbody tr');
+      await page.getByRole('radio', { name: 'Active 1', checked: true }).waitFor();
+      const active = rows(page);
       await shows(active, [isNarrow ? /index\s+Running/ : /index\s+Running.*Search/s]);
-      expect(await page.getByRole('radio', { checked: true }).count()).toBe(0);
-      await choose(page, 'Running', 'Waiting');
-      await page.getByRole('heading', { name: 'Waiting' }).waitFor();
+      await choose(page, 'Result', 'Waiting');
+      await page.getByRole('button', { name: 'Waiting' }).waitFor();
       await shows(active, [
         isNarrow ? /index\s+Waiting.*The job/s : /index\s+Waiting.*The job has reached its concurrency limit.*Search/s,
       ]);
-      expect(await region(page, 'Summary').count()).toBe(0);
-      await page.getByText('Last 24 h').click();
-      await page.waitForURL('**/ui/runs?owner=Search&range=day');
+      expect(await region(page, 'Runs').getByRole('radio', { checked: true }).count()).toBe(0);
+      await page.getByText('Not succeeded').click();
+      await page.waitForURL('**/ui/runs?owner=Search');
     });
   });
 
@@ -353,7 +354,7 @@ describe('the Runs page', needsBrowser, () => {
     await visit('/ui/runs?owner=Support', async (page) => {
       await region(page, 'Summary').getByText('1 job still failing').waitFor();
       await shows(rows(page), [/just-now/]);
-      await choose(page, 'Not succeeded', 'All results');
+      await region(page, 'Runs').getByText('All 2').click();
       await shows(rows(page), [/fine/, /just-now/]);
       await page.getByText('Last night').click();
       await page.goto('/ui/runs');

@@ -1,8 +1,10 @@
 import { useId } from 'react';
+import { locale } from '../format/formats.ts';
 
 interface SegmentsProps<Value> {
   readonly label: string;
-  readonly options: readonly (readonly [value: Value, label: string])[];
+  /** `count`: the number of entries that the option shows. */
+  readonly options: readonly (readonly [value: Value, label: string, count?: number | undefined])[];
   /** The selected value. Null if none is selected. */
   readonly value: Value | null;
   readonly onSelect: (value: Value) => void;
@@ -17,7 +19,7 @@ export function Segments<Value extends string | number | boolean>(props: Segment
   const name = useId();
   return (
     <fieldset className={isGrid ? 'segments grid' : 'segments'} aria-label={label}>
-      {options.map(([option, words]) => (
+      {options.map(([option, words, count]) => (
         <label key={String(option)}>
           <input
             type="radio"
@@ -26,7 +28,8 @@ export function Segments<Value extends string | number | boolean>(props: Segment
             disabled={disabled && option !== value}
             onChange={() => onSelect(option)}
           />
-          {words}
+          {count === undefined ? words : <span>{words}</span>}
+          {count !== undefined && <b> {count.toLocaleString(locale)}</b>}
         </label>
       ))}
     </fieldset>

@@ -13,7 +13,7 @@ import { withParameters } from '../../format/address.ts';
 import { locale } from '../../format/formats.ts';
 import { PauseButton } from '../pauses/pauses.tsx';
 import { Queues } from '../runs/list/queues.tsx';
-import { useAttention, useOtherProblems, useRenewProblems } from './count.tsx';
+import { useAttention, useAttentionCounts, useOtherProblems, useRenewProblems, useResolvedProblems } from './count.tsx';
 import { NodeProblems, Resolved } from './other-problems.tsx';
 import { OutagePage } from './outage.tsx';
 import { ProblemList } from './problem-list.tsx';
@@ -35,14 +35,9 @@ export default function ProblemsPage() {
   return <ProblemsView />;
 }
 
-const tabs = [
-  ['', 'Open'],
-  ['resolved', 'Resolved'],
-] as const;
-
 function useTab() {
   const [parameters, setParameters] = useSearchParams();
-  const [tab] = tabs.find(([name]) => name === parameters.get('tab')) ?? tabs[0];
+  const tab = parameters.get('tab') === 'resolved' ? 'resolved' : '';
   const select = (name: string): void => setParameters(withParameters(parameters, { tab: name }), { replace: true });
   return [tab, select] as const;
 }
@@ -117,6 +112,11 @@ function ProblemsView() {
 
 function Head({ team }: { readonly team: string }) {
   const [tab, select] = useTab();
+  const resolved = useResolvedProblems(team).answer?.body;
+  const tabs = [
+    ['', 'Open', useAttentionCounts(team)?.groups.open.jobs],
+    ['resolved', 'Resolved', resolved?.length],
+  ] as const;
   return (
     <>
       <div className="head">

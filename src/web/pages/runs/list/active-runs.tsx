@@ -8,7 +8,7 @@ import { State } from '../../../components/state.tsx';
 import { askToStop, StopWaiting } from '../../../components/stop-run.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { roughly } from '../../../format/duration.ts';
-import { locale, percent } from '../../../format/formats.ts';
+import { percent } from '../../../format/formats.ts';
 import { explanationPath, runPath } from '../../../format/job-state.ts';
 import { withKey } from '../../../format/planned-run.ts';
 import { timeOfDay } from '../../../format/time-of-day.ts';
@@ -43,11 +43,7 @@ export function ActiveRuns({ state, scope, page, show }: Props) {
   const rows = answer?.body ?? [];
   const total = answer?.total ?? 0;
   return (
-    <section className="card flush" id="runs" aria-labelledby="runs-title">
-      <div className="section-head">
-        <h2 id="runs-title">{state === 'running' ? 'Running' : 'Waiting'}</h2>
-        <span className="quiet">{total.toLocaleString(locale)}</span>
-      </div>
+    <>
       {error !== null && (
         <Notice isBad title="Couldn't load the runs." action={{ label: 'Try again', run: renew }}>
           {error.message}
@@ -67,7 +63,7 @@ export function ActiveRuns({ state, scope, page, show }: Props) {
         </RunTable>
       )}
       <Pages page={page} total={total} show={show} />
-    </section>
+    </>
   );
 }
 

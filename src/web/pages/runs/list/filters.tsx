@@ -1,17 +1,13 @@
-import { Menu, MenuButton, MenuItem, MenuProvider } from '@ariakit/react';
 import { type FocusEvent, useState } from 'react';
 import { useJobNames } from '../../../api/job-names.ts';
 import { useMembers } from '../../../api/targets.ts';
-import { Icon } from '../../../components/icon.tsx';
 import { Segments } from '../../../components/segments.tsx';
-import { State } from '../../../components/state.tsx';
 import { TeamFilter } from '../../../components/team-filter.tsx';
 import { TextChip } from '../../../components/text-chip.tsx';
 import type { Period } from '../../../components/time-axis.tsx';
-import type { StateName } from '../../../format/states.ts';
 import { fieldTime } from '../../../format/time-of-day.ts';
 import { SearchField } from './output-search.tsx';
-import { activeStateOf, type Result, type View, type ViewChange } from './view.ts';
+import type { View, ViewChange } from './view.ts';
 
 interface Props {
   readonly view: View;
@@ -24,30 +20,17 @@ const ranges = [
   ['custom', 'Custom'],
 ] as const;
 
-const resultNames: readonly (readonly [result: Result, state: StateName, name: string])[] = [
-  ['succeeded', 'succeeded', 'Succeeded'],
-  ['failed', 'failed', 'Failed'],
-  ['recovered', 'repaired', 'Repeated'],
-  ['stopped', 'stopped', 'Stopped'],
-  ['missed', 'missed', 'Missed'],
-  ['skipped', 'skipped', 'Skipped'],
-  ['running', 'running', 'Running'],
-  ['waiting', 'waiting', 'Waiting'],
-];
-
 export function Filters({ view, change }: Props) {
-  const { kind, period, result, find } = view;
-  const shown = resultNames.find(([one]) => one === result);
-  const isActive = activeStateOf(view) !== null;
+  const { kind, period, find } = view;
   return (
     <div className={kind === 'custom' ? 'filters run-filters wraps' : 'filters run-filters'}>
       <Segments
         label="Time range"
         options={ranges}
-        value={isActive ? null : kind}
-        onSelect={(one) => change({ range: one === 'custom' ? period : one, ...(isActive ? { result: null } : {}) })}
+        value={kind}
+        onSelect={(one) => change({ range: one === 'custom' ? period : one })}
       />
-      {kind === 'custom' && !isActive && (
+      {kind === 'custom' && (
         <CustomRange key={`${period.fromMs} ${period.toMs}`} period={period} onChange={(range) => change({ range })} />
       )}
       <TextChip
@@ -65,24 +48,6 @@ export function Filters({ view, change }: Props) {
         useSuggestions={useNodeNames}
       />
       <TeamFilter />
-      <MenuProvider>
-        <MenuButton className={result === 'all' ? 'chip' : 'chip set'}>
-          {shown?.[2] ?? (result === 'all' ? 'All results' : 'Not succeeded')} <Icon name="down" />
-        </MenuButton>
-        <Menu className="menu" gutter={4} portal unmountOnHide aria-label="Result">
-          <MenuItem className="menu-item" onClick={() => change({ result: 'all' })}>
-            All results
-          </MenuItem>
-          <MenuItem className="menu-item" onClick={() => change({ result: null })}>
-            Not succeeded
-          </MenuItem>
-          {resultNames.map(([one, state, name]) => (
-            <MenuItem key={one} className="menu-item" onClick={() => change({ result: one })}>
-              <State state={state} label={name} />
-            </MenuItem>
-          ))}
-        </Menu>
-      </MenuProvider>
       <span className="push" />
       <SearchField key={find} text={find} find={(text) => change({ find: text })} />
     </div>

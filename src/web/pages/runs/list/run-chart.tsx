@@ -45,6 +45,11 @@ export function RunChart({ summary, selected, onSelect }: Props) {
             Clear
           </button>
         )}
+        {scale.enlarged > 1 && problemsIn(summary.runs) > 0 && (
+          <span className="quiet push">
+            Failed and missed runs at {Math.round(scale.enlarged).toLocaleString(locale)}× scale
+          </span>
+        )}
       </div>
       <TimeChart
         label={describe(summary, edgesMs)}
@@ -102,27 +107,21 @@ function pathOf({ kind, top, height }: Bar, x: number, width: number): string {
   return `M${round(x + border)} ${round(top + border)}h${w}v${h}h${-w}z`;
 }
 
-/** Minimum height for a label of the scale. */
 const labelHeight = 16;
 
-/** The ends of the scale only have a label if there are such runs, because it would otherwise look like their number. */
+/** The end of the scale only has a label if there are runs, because it would otherwise look like their number. */
 function Scale({ scale, runs }: { readonly scale: ChartScale; readonly runs: Step }) {
-  const { zero, succeeded, problems, enlarged } = scale;
-  const factor = enlarged < 1.5 ? '' : `, at ${Math.round(enlarged).toLocaleString(locale)}× scale`;
+  const zeroTop = chartHeight - labelHeight / 2;
   return (
     <>
-      {runs.succeeded > 0 && zero >= labelHeight && (
-        <span className="scale top-of-scale">{succeeded.toLocaleString(locale)}</span>
-      )}
-      <span className="scale" style={{ top: zero - labelHeight / 2 }}>
-        0
-      </span>
-      {problemsIn(runs) > 0 && (
-        <span className="scale end-of-scale failed" title={`Failed and missed runs${factor}`}>
-          {problems.toLocaleString(locale)}
-          <span className="only-reader"> failed or missed runs{factor}</span>
+      {runs.succeeded + problemsIn(runs) > 0 && (
+        <span className="scale" style={{ top: zeroTop - scale.height }}>
+          {scale.runs.toLocaleString(locale)}
         </span>
       )}
+      <span className="scale" style={{ top: zeroTop }}>
+        0
+      </span>
     </>
   );
 }

@@ -4,7 +4,6 @@ import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Nothing } from '../../../components/nothing.tsx';
 import { Params } from '../../../components/params.tsx';
-import type { Period } from '../../../components/time-axis.tsx';
 import { roughly } from '../../../format/duration.ts';
 import { repetitionWords } from '../../../format/follow-up.ts';
 import { locale } from '../../../format/formats.ts';
@@ -16,7 +15,7 @@ import { triggerWords } from '../../../format/trigger.ts';
 import { Pages, pageLength } from './pages.tsx';
 import { RunState, reasonOf } from './run-result.tsx';
 import { RunTable } from './run-table.tsx';
-import { type RunSummary, sumOf } from './summary.ts';
+import { countRuns, type RunSummary } from './summary.ts';
 import { scopeOf, type View, type ViewChange } from './view.ts';
 
 type Run = Operations['GET /v1/runs']['answer'][number];
@@ -38,7 +37,7 @@ const statusesOf = (result: View['result']): readonly Status[] => {
 
 /** Words that follow the number of runs, as in "12 runs missed". */
 const shownWords = {
-  all: '',
+  all: ' in all',
   succeeded: ' succeeded',
   failed: ' that failed, and were not repeated',
   recovered: ' that were repeated',
@@ -91,31 +90,9 @@ export function RunList({ summary, view, change, team }: Props) {
   const rows = answer?.body ?? [];
   const hasParams = rows.some(({ params = {} }) => Object.keys(params).length > 0);
   const total = answer?.total ?? 0;
-  const all = countAll(summary, selected);
+  const { all } = countRuns(summary, selected);
   return (
-    <section className="card flush" id="runs" aria-labelledby="runs-title">
-      <div className="section-head">
-        <h2 id="runs-title">Runs</h2>
-        {answer !== undefined && (
-          <span className="quiet">
-            {total > rows.length && `${rows.length} of `}
-            {total.toLocaleString(locale)}
-            {result === 'all' && total < all && ' latest'}
-            {result === null ? ' that did not succeed' : shownWords[result]}
-          </span>
-        )}
-        <span className="push" />
-        {result !== 'all' && all > 0 && (
-          <button className="link" type="button" onClick={() => change({ result: 'all' })}>
-            Show all {all.toLocaleString(locale)}
-          </button>
-        )}
-        {result === 'all' && (
-          <button className="link" type="button" onClick={() => change({ result: null })}>
-            Hide successful runs
-          </button>
-        )}
-      </div>
+    <>
       {error !== null && (
         <p className="card-foot failed" role="alert">
           {error.message}
@@ -131,18 +108,17 @@ export function RunList({ summary, view, change, team }: Props) {
           ))}
         </RunTable>
       )}
+      {total > 0 && (
+        <p className="card-foot">
+          {total > rows.length && `${rows.length} of `}
+          {total.toLocaleString(locale)}
+          {result === 'all' && total < all && ' latest'}
+          {result === null ? ' that did not succeed' : shownWords[result]}
+        </p>
+      )}
       <Pages page={page} total={total} show={(one) => change({ page: one })} />
-    </section>
+    </>
   );
-}
-
-/** Returns the number of runs in the period or in the selected part of it, including missed and skipped ones. */
-function countAll({ steps, step_seconds: seconds, from }: RunSummary, selected: Period | null): number {
-  const startOf = (step: number): number => Date.parse(from) + step * seconds * 1_000;
-  const isShown = (step: number): boolean =>
-    selected === null || (startOf(step) >= selected.fromMs && startOf(step) < selected.toMs);
-  const { succeeded, failed, stopped, missed, skipped } = sumOf(steps.filter((_, step) => isShown(step)));
-  return succeeded + failed + stopped + missed + skipped;
 }
 
 interface RowProps {

@@ -1,4 +1,4 @@
-import { type ComponentProps, useDeferredValue, useEffect } from 'react';
+import { useDeferredValue, useEffect } from 'react';
 import { expiredBefore } from '../../../../state/runs/explanations/incomplete-periods.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { Loading } from '../../../components/loading.tsx';
@@ -16,11 +16,12 @@ import { Figures } from './figures.tsx';
 import { Filters } from './filters.tsx';
 import { FoundOutputs } from './output-search.tsx';
 import { Queues } from './queues.tsx';
+import { ResultTabs } from './result-tabs.tsx';
 import { RunChart } from './run-chart.tsx';
 import { RunList } from './run-list.tsx';
 import type { RunSummary } from './summary.ts';
 import { Teams } from './teams.tsx';
-import { activeStateOf, scopeOf, useView } from './view.ts';
+import { activeStateOf, scopeOf, useView, type View, type ViewChange } from './view.ts';
 
 /** Minimum time between a response and the next request for the summary, in ms. */
 const restMs = 3_000;
@@ -34,14 +35,13 @@ export default function RunsPage() {
   const [view, change] = useView(useNow(15_000));
   const [team] = useTeam();
   const { period } = view;
-  const active = activeStateOf(view);
   const isSearch = view.find !== '';
   const scope = scopeOf(view, team);
   const query = { from: timeOf(period.fromMs), to: timeOf(period.toMs), ...scope };
   const summary = useLiveQuery('GET /v1/runs/summary', query, {
     concerns: ({ topic, type }) => (topic === 'execution' || topic === 'launch') && type !== 'started',
     restMs,
-    isOff: active !== null || isSearch,
+    isOff: isSearch,
   });
   const { answer, error, renew } = summary;
   // If there are many jobs, the server caches the summary for some seconds. If the response was outdated, the summary
@@ -55,11 +55,9 @@ export default function RunsPage() {
     <>
       <div className="head">
         <h1>Runs</h1>
-        {active === null && (
-          <span className="quiet">
-            {minuteWords(period.fromMs)} to {minuteWords(period.toMs).replace('Today', 'today')}
-          </span>
-        )}
+        <span className="quiet">
+          {minuteWords(period.fromMs)} to {minuteWords(period.toMs).replace('Today', 'today')}
+        </span>
         <span className="push" />
         <ActivityLink />
         <CopyLink view={view} />
@@ -73,8 +71,6 @@ export default function RunsPage() {
           period={view.selected ?? period}
           scope={scope}
         />
-      ) : active !== null ? (
-        <ActiveRuns state={active} scope={scope} page={view.page} show={(page) => change({ page })} />
       ) : (
         <>
           {error !== null && (
@@ -83,8 +79,13 @@ export default function RunsPage() {
             </Notice>
           )}
           {answer === undefined && error === null && <Loading />}
-          {answer !== undefined && error?.status !== 404 && (
-            <Report summary={answer.body} view={view} change={change} team={team} />
+          {(answer !== undefined || error !== null) && (
+            <Report
+              summary={error?.status === 404 ? undefined : answer?.body}
+              view={view}
+              change={change}
+              team={team}
+            />
           )}
         </>
       )}
@@ -92,22 +93,42 @@ export default function RunsPage() {
   );
 }
 
-function Report({ summary, view, change, team }: ComponentProps<typeof RunList>) {
+interface ReportProps {
+  /** Undefined if it couldn't be loaded. The active runs don't depend on it. */
+  readonly summary: RunSummary | undefined;
+  readonly view: View;
+  readonly change: (change: ViewChange) => void;
+  readonly team: string;
+}
+
+function Report({ summary, view, change, team }: ReportProps) {
   // The tables take longest to render, so the figures and the chart appear before them.
   const isWhole = useDeferredValue(true, false);
+  const active = activeStateOf(view);
+  const scope = scopeOf(view, team);
   return (
     <>
-      <Gaps summary={summary} />
-      <div className="card flush">
-        <Figures summary={summary} />
-        <RunChart summary={summary} selected={view.selected} onSelect={(selected) => change({ selected })} />
-      </div>
-      {isWhole && (
+      {summary !== undefined && (
         <>
-          <RunList summary={summary} view={view} change={change} team={team} />
-          <Teams teams={summary.teams} />
+          <Gaps summary={summary} />
+          <div className="card flush">
+            <Figures summary={summary} />
+            <RunChart summary={summary} selected={view.selected} onSelect={(selected) => change({ selected })} />
+          </div>
         </>
       )}
+      {isWhole && (
+        <section className="card flush" id="runs" aria-labelledby="runs-title">
+          <ResultTabs summary={summary} scope={scope} view={view} change={change} />
+          {active !== null && (
+            <ActiveRuns state={active} scope={scope} page={view.page} show={(page) => change({ page })} />
+          )}
+          {active === null && summary !== undefined && (
+            <RunList summary={summary} view={view} change={change} team={team} />
+          )}
+        </section>
+      )}
+      {isWhole && summary !== undefined && <Teams teams={summary.teams} />}
     </>
   );
 }

@@ -1,4 +1,5 @@
 import type { Operations } from '../../../../../dist/api-types.d.ts';
+import type { Period } from '../../../components/time-axis.tsx';
 import { dateFormat } from '../../../format/formats.ts';
 
 export type RunSummary = Operations['GET /v1/runs/summary']['answer'];
@@ -20,6 +21,16 @@ export const sumOf = (steps: readonly Totals[]): Totals =>
     }),
     noRuns,
   );
+
+/** Counts the runs in the period or in the selected part of it. `all` includes missed and skipped ones. */
+export function countRuns({ steps, step_seconds: seconds, from }: RunSummary, selected: Period | null) {
+  const startOf = (step: number): number => Date.parse(from) + step * seconds * 1_000;
+  const isShown = (step: number): boolean =>
+    selected === null || (startOf(step) >= selected.fromMs && startOf(step) < selected.toMs);
+  const { succeeded, failed, stopped, missed, skipped } = sumOf(steps.filter((_, step) => isShown(step)));
+  const unsuccessful = failed + stopped + missed;
+  return { unsuccessful, all: unsuccessful + succeeded + skipped };
+}
 
 const dayMs = 24 * 3_600_000;
 
