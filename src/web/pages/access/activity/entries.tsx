@@ -49,6 +49,7 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
   const { at, who, job, change, bulk_change: bulk, rerun, undoable, undone, from = change?.from } = entry;
   const { attempt, error, isBusy } = useAttempt();
   const when = at === null ? 'Earlier' : minuteWords(at);
+  const source = [change?.applied === true && 'carillon apply', from && `from ${from}`].filter(Boolean).join(', ');
   const title = bulk === undefined ? entry.text : changeWords(bulk);
   const undo = async (): Promise<void> => {
     if (job !== undefined && change !== undefined)
@@ -61,8 +62,9 @@ export function EntryRow({ entry, version, restore, renew }: Props) {
   return (
     <li>
       <p>
-        {when}
-        <span className="quiet">{[who, from].filter(Boolean).join(', ')}</span>
+        <b>{when}</b>
+        <span>{who}</span>
+        <span className="quiet small">{source}</span>
       </p>
       <div>
         <p className="name">{version === undefined ? <Title entry={entry} title={title} /> : title}</p>

@@ -3,13 +3,15 @@ import type { ListedJob, RecentExecution } from '../../../../../dist/api-types.d
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { usePlacement, useTargets } from '../../../api/targets.ts';
 import { FromNow } from '../../../components/times.tsx';
-import { roughly } from '../../../format/duration.ts';
+import { useNow } from '../../../components/use-now.ts';
+import { duration, elapsedMs, roughly } from '../../../format/duration.ts';
+import { placeWords } from '../../../format/elsewhere.ts';
 import { countText } from '../../../format/formats.ts';
 import { nextRun } from '../../../format/job-state.ts';
 import { placeOf } from '../../../format/place.ts';
 import { tagsFor } from '../../../format/run-on.ts';
 import { shownRun } from '../../../format/shown-run.ts';
-import { minuteWords } from '../../../format/time-of-day.ts';
+import { minuteWords, timeOfDay } from '../../../format/time-of-day.ts';
 
 interface Props {
   readonly job: ListedJob;
@@ -45,11 +47,22 @@ const Figure = ({
   </div>
 );
 
+function ActiveRun({ run }: { readonly run: RecentExecution }) {
+  const { started_at: startedAt, node_name: node } = run;
+  const takenMs = elapsedMs(startedAt, useNow(1_000));
+  return (
+    <Figure label="Active run" value={duration(takenMs)}>
+      Since {timeOfDay(startedAt)}, {placeWords(node)}
+    </Figure>
+  );
+}
+
 function LastRun({ job, runs: [latest] }: Props) {
+  if (latest?.state === 'running') return <ActiveRun run={latest} />;
   // A job with `per_node` has no runs of its own.
   const at = latest?.started_at ?? job.last_success;
   if (at === null) return <Figure label="Last run" value="–" />;
-  const took = latest === undefined || latest.state === 'running' ? '' : shownRun(latest).took;
+  const took = latest === undefined ? '' : shownRun(latest).took;
   return (
     <Figure label="Last run" value={minuteWords(at)}>
       {took && `Took ${took}`}

@@ -134,13 +134,13 @@ function Details({ job, hasNoNode, place, pausedUntil, actions }: Props) {
   const history = job.per_node === true ? [] : historyOf(runs, missed, shownRuns);
   return (
     <>
-      <td className="cell-words" title={shortSchedule(job.schedule)}>
+      <td className="only-wide" title={shortSchedule(job.schedule)}>
         <span className="words">
           {scheduleWords(job)}
           <ZoneLabel job={job} />
         </span>
       </td>
-      <td className="only-wide only-broad quiet" title={place}>
+      <td className="cell-place quiet" title={place}>
         {place.includes('=') ? <span className="tag">{place}</span> : place}
       </td>
       <td className="cell-strip">
@@ -240,7 +240,7 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
   if (next.type === 'never') return <span className="quiet">{whyNever(job)}</span>;
   return (
     <>
-      {job.skips_next === true && 'skips run '}
+      {job.skips_next === true ? 'skips run ' : <span className="only-narrow">Next: </span>}
       <FromNow at={next.at} zone={job.timezone} isDue />
     </>
   );

@@ -19,6 +19,7 @@ import { ownZone } from '../../../format/zone.ts';
 import { useProblemsOf } from '../../problems/count.tsx';
 import { problemPath } from '../../problems/words.ts';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
+import { ChosenJob } from './chosen-job.tsx';
 import { Drawing, focusJob } from './drawing.tsx';
 import { JobRows } from './job-rows.tsx';
 import { type Graph, loadGraph } from './load-graph.ts';
@@ -57,6 +58,7 @@ function useGraph(name: string) {
 function Chain({ name }: { readonly name: string }) {
   useTitle(`Chain of ${name}`);
   const run = useSearchParams()[0].get('run');
+  const [chosen, choose] = useState(name);
   const [search, setSearch] = useState('');
   const { data: graph, error: graphError } = useGraph(name);
   const { answer, error: runError } = useLiveQuery(
@@ -72,6 +74,7 @@ function Chain({ name }: { readonly name: string }) {
   const failure = graphError ?? runError;
   if (graph === undefined || answer === undefined) return failure && <Failure error={failure} />;
   const at = neighbours.findIndex(({ selected }) => selected);
+  const states = neighbours[at]?.states ?? {};
   const wanted = search.trim().toLowerCase();
   const found = wanted === '' ? null : [...graph.jobs.keys()].filter((job) => job.includes(wanted));
   const step = (to: Neighbour | undefined, label: string, icon: 'left' | 'right') =>
@@ -140,8 +143,9 @@ function Chain({ name }: { readonly name: string }) {
         <Problem error={runError?.message ?? null} />
       </div>
       <OtherCycles jobs={graph.jobs} shown={chain?.not_repeated.length ?? 0} />
-      <Drawing jobs={graph.jobs} name={name} found={found} states={neighbours[at]?.states ?? {}} />
-      <JobRows jobs={graph.jobs} chain={chain} found={found} states={neighbours[at]?.states ?? {}} />
+      <Drawing jobs={graph.jobs} chosen={chosen} choose={choose} found={found} states={states} />
+      <JobRows jobs={graph.jobs} chain={chain} found={found} states={states} />
+      <ChosenJob jobs={graph.jobs} name={chosen} states={states} />
     </>
   );
 }

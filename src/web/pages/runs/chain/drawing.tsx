@@ -1,4 +1,4 @@
-import { type CSSProperties, type KeyboardEvent, useState } from 'react';
+import type { CSSProperties, KeyboardEvent } from 'react';
 import { Link } from 'wouter';
 import { jobPath } from '../../../format/job-state.ts';
 import { type Place, placesOf, reachable } from './layout.ts';
@@ -14,7 +14,9 @@ const nodeShare = 0.8;
 
 interface Props {
   readonly jobs: Graph['jobs'];
-  readonly name: string;
+  /** The job that has the pointer or the focus, or has had it last. */
+  readonly chosen: string;
+  readonly choose: (name: string) => void;
   /** The jobs that the search has found. Null without a search. */
   readonly found: readonly string[] | null;
   /** The state of each job in the selected run. */
@@ -24,8 +26,7 @@ interface Props {
 export const focusJob = (name: string): void => document.getElementById(`graph-${name}`)?.focus();
 
 /** Draws which jobs run after which. The lines through the job that has the pointer or the focus are highlighted. */
-export function Drawing({ jobs, name: first, found, states }: Props) {
-  const [chosen, choose] = useState(first);
+export function Drawing({ jobs, chosen, choose, found, states }: Props) {
   const places = placesOf([...jobs.values()]);
   const columns = Math.max(...[...places.values()].map(({ column }) => column)) + 1;
   const rows = Math.max(...[...places.values()].map(({ row }) => row)) + 1;
