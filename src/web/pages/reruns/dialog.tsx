@@ -55,6 +55,10 @@ function acknowledgedAmong(asked: Asked, rows: readonly PlanRow[]): ReadonlySet<
   return new Set(rows.map(({ job }) => job).filter((job) => names.has(job) || names.has(definingJob(job))));
 }
 
+/** Without a list, nobody could select the acknowledged jobs again. If there are no others, the user means them. */
+const initiallyUnchecked = (acknowledged: ReadonlySet<string>, rows: readonly PlanRow[], isListed: boolean) =>
+  isListed && acknowledged.size < rows.length ? acknowledged : new Set<string>();
+
 function Choice({ asked }: { readonly asked: Asked }) {
   const [uncheckedByUser, setUnchecked] = useState<ReadonlySet<string> | null>(null);
   const [latest, setLatest] = useState(false);
@@ -67,9 +71,7 @@ function Choice({ asked }: { readonly asked: Asked }) {
   const { own, followers } = rowsOf(asked, all);
   const acknowledged = acknowledgedAmong(asked, own);
   const isListed = own.length + followers.length <= listedJobs;
-  // Without a list, nobody could select these jobs again. If there are no others, the user means them.
-  const isPreselected = isListed && acknowledged.size < own.length;
-  const unchecked = uncheckedByUser ?? (isPreselected ? acknowledged : new Set<string>());
+  const unchecked = uncheckedByUser ?? initiallyUnchecked(acknowledged, own, isListed);
   const checked = new Set(own.map(({ job }) => job).filter((job) => !unchecked.has(job)));
   const wanted = all === undefined || unchecked.size === 0 ? scoped : limitedTo(scoped, all, checked);
   const isEmpty = own.length > 0 && checked.size === 0;
