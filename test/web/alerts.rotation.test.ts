@@ -238,6 +238,8 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
       await page.getByRole('button', { name: 'Dismiss' }).click();
       await hint.waitFor({ state: 'detached' });
     });
-    expect(await ask('GET', '/v1/unheard-jobs')).toEqual({ count: 3, dismissed: true });
+    const { jobs, ...others } = await ask('GET', '/v1/unheard-jobs');
+    expect(others).toEqual({ count: 3, dismissed: true });
+    expect(jobs.toSorted()).toEqual(['export', 'report', 'usual']);
   });
 });

@@ -165,7 +165,12 @@ describe('a job in the web UI', needsBrowser, () => {
           await expect.poll(() => isSeen(50)).toBe(true);
           expect(await barriersOf(page, 'log')).toEqual([]);
           expect(await page.getByRole('link', { name: 'Download log' }).isVisible()).toBe(true);
-          await page.getByRole('link', { name: '110', exact: true }).click();
+          // Phones show no line numbers, so a line is chosen there by typing its number.
+          if (page.viewportSize()?.width === 390) {
+            await page.getByRole('searchbox').fill(':110');
+            await page.keyboard.press('Enter');
+          } else await page.getByRole('link', { name: '110', exact: true }).click();
+          await page.waitForURL(/#L110$/);
           await page.reload();
           await page.locator('#L110').waitFor();
           await expect.poll(() => isSeen(110)).toBe(true);

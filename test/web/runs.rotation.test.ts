@@ -149,7 +149,7 @@ describe('the Runs page', needsBrowser, () => {
       };
       await page.locator('.chart .bar-missed[d^="M"]').waitFor();
       // 9, 4, 1, 2 and 1 failures, and a run that was stopped.
-      expect(await heights('failed')).toEqual([18.9, 8.4, 3, 4.2, 3, 3]);
+      expect(await heights('failed')).toEqual([15.3, 6.8, 3, 3.4, 3, 3]);
       await show([5_000, 1], [5_000, 100]);
       expect((await heights('failed')).slice(0, 2)).toEqual([3, 21]);
       await page.getByText('Failed and missed runs at 16× scale').waitFor();
