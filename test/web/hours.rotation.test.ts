@@ -1,3 +1,4 @@
+import type { Locator, Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -95,6 +96,30 @@ describe('hours and queued runs', needsBrowser, () => {
       await rerun(/^Rerun at /);
       await expect.poll(() => counts('waiting')).toEqual([1, 1]);
       expect(await counts('failed')).toEqual([2, 2]);
+    });
+  });
+
+  it('Jobs and the page of a job name the time at which the next run really starts', async () => {
+    const tomorrow = new Date(Date.now() + 23 * 3_600_000);
+    const schedule = `0 0 ${tomorrow.getUTCHours()} * * *`;
+    await create({ name: 'night', schedule, timezone: 'UTC', hours });
+    const { next, waiting } = await get('/v1/schedule/preview?name=night&n=1');
+    const shows = async (page: Page, at: string): Promise<void> => {
+      const timeIn = async (part: Locator) => Date.parse((await part.locator('time').getAttribute('datetime')) ?? '');
+      await page.goto('/ui/jobs');
+      await expect.poll(() => timeIn(page.locator('[data-job="night"] .cell-next'))).toBe(Date.parse(at));
+      await page.goto('/ui/jobs/night');
+      await expect.poll(() => timeIn(page.locator('.figures > div', { hasText: 'Next run' }))).toBe(Date.parse(at));
+    };
+    expect(waiting).toEqual([{ time: next[0], starts_at: expect.any(String) }]);
+    await visit('/ui/jobs', async (page) => {
+      await shows(page, waiting[0].starts_at);
+      await node().request({ method: 'POST', path: '/v1/jobs/night/run', body: '{"queue": true}' });
+      await shows(page, (await get('/v1/jobs/night/obstacles')).opens_at);
+      await page
+        .getByText(/^Waiting for the allowed hours, until /)
+        .first()
+        .waitFor();
     });
   });
 

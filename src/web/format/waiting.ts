@@ -3,10 +3,11 @@ import { maxCountedHeldDueTimes } from '../api/server-limits.ts';
 import { nextAttemptWords } from './follow-up.ts';
 import { capital } from './formats.ts';
 import type { StateName } from './states.ts';
+import { timeOfDay } from './time-of-day.ts';
 
 /** Describes what an execution is waiting for. */
 export function waitingSentence(execution: WaitingExecution): string {
-  const { reason, waits_for: code, attempt, attempts, due_at: at, node_name: node } = execution;
+  const { reason, waits_for: code, attempt, attempts, due_at: at, node_name: node, starts_at: startsAt } = execution;
   if (attempts !== undefined) return nextAttemptWords({ attempt, attempts, at });
   switch (code) {
     case 'retry':
@@ -23,6 +24,8 @@ export function waitingSentence(execution: WaitingExecution): string {
       return node === undefined ? 'Waiting for a free slot on a node' : `Waiting for a free slot on ${node}`;
     case 'connection':
       return reason.startsWith('waiting') ? capital(reason) : 'Waiting for a free connection to its host';
+    case 'hours':
+      return `Waiting for the allowed hours${startsAt === undefined ? '' : `, until ${timeOfDay(startsAt)}`}`;
     case 'leader':
       return 'Due: starts when a leader is elected';
     default:

@@ -1,5 +1,6 @@
 import type { ReactNode } from 'react';
 import type { ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { useStartInHours } from '../../../api/next-start.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
 import { usePlacement, useTargets } from '../../../api/targets.ts';
 import { FromNow } from '../../../components/times.tsx';
@@ -73,7 +74,14 @@ function LastRun({ job, runs: [latest] }: Props) {
 function NextRun({ job }: Pick<Props, 'job'>) {
   const next = nextRun(job);
   const pause = pauseOf(usePauses(), job);
+  const start = useStartInHours(job);
   if (pause !== undefined && !job.disabled) return <Figure label="Next run" value="After the pause" />;
+  if (start !== undefined)
+    return (
+      <Figure label="Next run" value={minuteWords(start)}>
+        <FromNow at={start} zone={job.timezone} isDue />
+      </Figure>
+    );
   if (job.parent_job !== '' && !job.disabled) return <Figure label="Next run" value="After its parents" />;
   if (next.type !== 'due' || job.disabled) return <Figure label="Next run" value="–" />;
   return (

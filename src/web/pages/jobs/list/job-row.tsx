@@ -5,6 +5,7 @@ import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { uiBase } from '../../../api/client.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { allows } from '../../../api/job-actions.ts';
+import { useStartInHours } from '../../../api/next-start.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { ActionButton } from '../../../components/action-button.tsx';
 import { Icon } from '../../../components/icon.tsx';
@@ -208,8 +209,7 @@ function SoFar({ sinceMs }: { readonly sinceMs: number }) {
 function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode' | 'pausedUntil'>) {
   if (job.isGone) return <span className="quiet">no longer listed</span>;
   if (job.disabled) return <span className="quiet">disabled</span>;
-  const next = nextRun(job);
-  if (pausedUntil !== null || next.type === 'paused') {
+  if (pausedUntil !== null || nextRun(job).type === 'paused') {
     const failures = `after ${countText(job.paused_after_failures ?? 0, 'failure')} in a row`;
     return (
       <span title={`Paused ${pausedUntil === null ? failures : `until ${timeOfDay(pausedUntil)}`}`}>
@@ -225,6 +225,23 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
       </span>
     );
   }
+  return job.hours === undefined ? <NextDue job={job} /> : <NextInHours job={job} />;
+}
+
+/** This is a separate component, so that the rows of jobs without hours don't subscribe to events. */
+function NextInHours({ job }: Pick<Props, 'job'>) {
+  const start = useStartInHours(job);
+  if (start === undefined) return <NextDue job={job} />;
+  return (
+    <>
+      <span className="only-narrow">Next: </span>
+      <FromNow at={start} zone={job.timezone} isDue />
+    </>
+  );
+}
+
+function NextDue({ job }: Pick<Props, 'job'>) {
+  const next = nextRun(job);
   const awaited = awaitedBy(job);
   if (jobState(job) === 'blocked' && awaited.length === 0) {
     const words = jobStateWords('blocked', job).replace('B', 'b');
@@ -237,7 +254,7 @@ function NextRun({ job, hasNoNode, pausedUntil }: Pick<Props, 'job' | 'hasNoNode
   if (awaited.length > 0) return <span className="quiet">waits for {awaited.join(', ')}</span>;
   if (job.parent_job !== '')
     return <span className="quiet">after {job.after === undefined ? 'parent' : 'other jobs'}</span>;
-  if (next.type === 'never') return <span className="quiet">{whyNever(job)}</span>;
+  if (next.type !== 'due') return <span className="quiet">{whyNever(job)}</span>;
   return (
     <>
       {job.skips_next === true ? 'skips run ' : <span className="only-narrow">Next: </span>}

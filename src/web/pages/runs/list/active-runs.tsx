@@ -101,7 +101,8 @@ const progressWords = (share: number): string =>
 
 function WaitingRow({ run }: { readonly run: WaitingExecution }) {
   const { job_name: job, owner = '', scheduled_at: at, due_at: dueAt, attempts } = run;
-  const later = attempts === undefined && Date.parse(dueAt) > Date.now() ? `, at ${timeOfDay(dueAt)}` : '';
+  const hasTime = attempts !== undefined || run.waits_for === 'hours';
+  const later = !hasTime && Date.parse(dueAt) > Date.now() ? `, at ${timeOfDay(dueAt)}` : '';
   const why = withKey(run, `${waitingSentence(run)}${later}`);
   return (
     <tr data-row>
