@@ -80,6 +80,7 @@ const workSchema = objectOf({
       id: optional({ ...text, description: 'Identifies work that was not done, together with its time.' }),
       state: text,
       total_of_job: { ...count, description: 'How many runs of this job are not done on the node.' },
+      waiting_of_job: optional({ ...count, description: 'How many of these runs still wait for the node.' }),
       has_other_nodes: {
         ...flag,
         description: 'Whether this run is also not done on other nodes. A rerun includes them.',
@@ -120,32 +121,34 @@ interface OwedRun extends Partial<Pick<UnrepeatedRun, 'purpose' | 'reason' | 'no
 
 /** The jobs take turns in filling the rows, so that a thousand failed reminders don't hide a failed backup. */
 class OwedRuns {
-  readonly #byJob = new Map<JobName, { total: number; readonly first: OwedRun[] }>();
+  readonly #byJob = new Map<JobName, { total: number; waiting: number; readonly first: OwedRun[] }>();
   #total = 0;
 
   /** `runs`: for how many runs of its job it stands. */
   add(run: OwedRun, runs = 1): void {
     this.#total += runs;
     if (!this.#byJob.has(run.job) && this.#byJob.size >= limits.listedRows) return;
-    const ofJob = this.#byJob.get(run.job) ?? { total: 0, first: [] };
+    const ofJob = this.#byJob.get(run.job) ?? { total: 0, waiting: 0, first: [] };
     this.#byJob.set(run.job, ofJob);
     ofJob.total += runs;
+    if (run.state === 'waiting') ofJob.waiting += runs;
     if (ofJob.first.length < limits.listedRows) ofJob.first.push(run);
   }
 
   toJson(): Work['owed'] {
-    const all = [...this.#byJob.values()].flatMap(({ total, first }) =>
-      first.map((run, turn) => ({ run, turn, total })),
+    const all = [...this.#byJob.values()].flatMap(({ total, waiting, first }) =>
+      first.map((run, turn) => ({ run, turn, total, waiting })),
     );
     const chosen = new Set(all.toSorted((a, b) => a.turn - b.turn).slice(0, limits.listedRows));
     const rows = all
       .filter((one) => chosen.has(one))
-      .map(({ run, total }) => ({
+      .map(({ run, total, waiting }) => ({
         job: run.job,
         scheduled_at: timeOf(run.atMs),
         id: run.purpose?.id,
         state: run.state,
         total_of_job: total,
+        waiting_of_job: waiting,
         has_other_nodes: (run.nodes?.length ?? 0) > 1,
         ...listedMarksJson(run.reason),
       }));

@@ -87,6 +87,12 @@ export function targetsOf<Found extends Node>(tags: Tags, members: readonly Foun
   return members.filter((member) => member.Status === alive && isSelected(member, selector));
 }
 
+/** Finds the nodes that have the tags, but aren't online. */
+export function offlineTargetsOf<Found extends Node>(tags: Tags, members: readonly Found[]): readonly Found[] {
+  const selector = selectorOf(tags);
+  return members.filter((member) => member.Status !== alive && isSelected(member, selector));
+}
+
 /** Finds the nodes that have the tags, including those that are draining. */
 export function matchingMembers(tags: Tags, members: readonly Node[], { region }: Placement): readonly Node[] {
   const selector = selectorOf(tags);

@@ -5,7 +5,7 @@ import { SearchField } from '../../components/search-field.tsx';
 import { State } from '../../components/state.tsx';
 import { FromNow } from '../../components/times.tsx';
 import { roughly } from '../../format/duration.ts';
-import { countText } from '../../format/formats.ts';
+import { countText, locale } from '../../format/formats.ts';
 import { definingJob, jobPath, runPath } from '../../format/job-state.ts';
 import { shownRun } from '../../format/shown-run.ts';
 import { minuteWords } from '../../format/time-of-day.ts';
@@ -62,7 +62,8 @@ export function NodeJobs({ work, search, onSearch }: Props) {
       {isCut && (
         <p className="quiet foot">
           Only some are listed. In all, {countText(running.total, 'run is', 'runs are')} active,{' '}
-          {countText(owed.total, 'is', 'are')} not done, and {countText(bound.total, 'job')} can only run here.
+          {countText(owed.total, 'is', 'are')} waiting or not done, and {countText(bound.total, 'job')} can only run
+          here.
         </p>
       )}
     </section>
@@ -84,7 +85,9 @@ function Row({ job, work }: RowProps) {
   const isOwn = isOf(job);
   const success = work.results?.find(isOwn)?.last_success;
   const next = work.due.rows.find(isOwn);
-  const owed = work.owed.rows.find(isOwn)?.total_of_job ?? 0;
+  const { total_of_job: total = 0, waiting_of_job: waiting = 0 } = work.owed.rows.find(isOwn) ?? {};
+  // As on all other pages, a run that still waits doesn't count as not done.
+  const owed = total - waiting;
   const isBound = next?.only_here === true || work.only_here.rows.some(isOwn);
   return (
     <tr>
@@ -108,6 +111,7 @@ function Row({ job, work }: RowProps) {
             {countText(owed, 'run')}
           </Link>
         )}
+        {waiting > 0 && <span className="quiet"> {waiting.toLocaleString(locale)} waiting</span>}
       </td>
       <td className="act">
         <Rerun job={job} work={work} />

@@ -2,6 +2,7 @@ import { type MouseEvent, type ReactElement, useState } from 'react';
 import { Link } from 'wouter';
 import { messageOf } from '../../api/client.ts';
 import { useAllows } from '../../api/job-actions.ts';
+import { useLiveQuery } from '../../api/live.ts';
 import { listedProblemJobs, rerunSteps } from '../../api/server-limits.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
@@ -108,7 +109,8 @@ function Rerun({ cause, owner, work, renew, onRefusal }: Props) {
         Why?
       </Link>
     );
-  if (idle <= 0) return <State state="running" label={count === 1 ? 'Running' : `${count} running`} />;
+  if (idle <= 0)
+    return count === 1 ? <ActiveJob job={latest.job} /> : <State state="running" label={`${count} running`} />;
   const start = async (): Promise<void> => {
     setBusy(true);
     onRefusal(await rerunJobs(cause, owner, work).then(() => '', messageOf));
@@ -132,6 +134,17 @@ function Rerun({ cause, owner, work, renew, onRefusal }: Props) {
       {labelOf(cause, work, idle)}
     </ActionButton>
   );
+}
+
+/** The server also counts a job as running while its run waits, which takes long if its node is down. */
+function ActiveJob({ job }: { readonly job: string }) {
+  const { answer } = useLiveQuery(
+    'GET /v1/executions',
+    { job, state: 'waiting', _end: 1 },
+    { concerns: (event) => event.job === job || event.topic === 'member', restMs: 2_000, pollMs: 10_000 },
+  );
+  const needsNode = answer?.body.some((run) => 'waits_for' in run && run.waits_for === 'offline_node') === true;
+  return needsNode ? <State state="waiting" label="Waiting for a node" /> : <State state="running" />;
 }
 
 /** The button must not name another number than its dialog. `idle`: the number of jobs that aren't running. */

@@ -8,7 +8,9 @@ import { allows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { executionsPerJob } from '../../../api/server-limits.ts';
 import { useRefusal } from '../../../api/session.ts';
-import { useTargets } from '../../../api/targets.ts';
+import { selectorOf } from '../../../../state/nodes/node-selector.ts';
+import { hostNames } from '../../crontabs/groups.ts';
+import { useMembers, useTargets } from '../../../api/targets.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Loading } from '../../../components/loading.tsx';
 import { Nothing } from '../../../components/nothing.tsx';
@@ -22,7 +24,7 @@ import { useTitle } from '../../../components/use-title.ts';
 import { withParameters } from '../../../format/address.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
 import { definingJob, historyOf, jobPath, jobState, stateCounts } from '../../../format/job-state.ts';
-import { tagsFor } from '../../../format/run-on.ts';
+import { offlineTargetsOf, tagsFor } from '../../../format/run-on.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { runOrAsk } from '../../reruns/run-now.tsx';
 import { ConfirmDeletion } from '../list/confirm-deletion.tsx';
@@ -384,12 +386,21 @@ function NoNode({ job }: { readonly job: ListedJob }) {
   const { tags, disabled } = job;
   const [, navigate] = useLocation();
   const nodes = useTargets(tagsFor(job, tags));
+  const members = useMembers() ?? [];
   if (nodes === null || nodes.length > 0 || disabled || tags === null) return null;
-  const { [bindingTag]: node, ...wanted } = tags;
+  const offline = offlineTargetsOf(tagsFor(job, tags), members).map(({ Name: name }) => name);
+  // The stored tags can end with a number of nodes, which would look like a part of the value.
+  const { [bindingTag]: node, ...wanted } = selectorOf(tags).tags;
   return (
     <Notice title="No node for the next run." action={{ label: 'Show nodes', run: () => navigate('/nodes') }}>
-      {node === undefined ? 'No running node has' : `${node} is not running, or doesn't have`} the tags{' '}
-      <span className="code">{pairTexts(wanted).join(', ')}</span>.
+      {offline.length === 1 && `${offline[0]}, the only matching node, is offline.`}
+      {offline.length > 1 && `All matching nodes are offline: ${hostNames(offline)}.`}
+      {offline.length === 0 && (
+        <>
+          {node === undefined ? 'No running node has' : `${node} is not running, or doesn't have`} the tags{' '}
+          <span className="code">{pairTexts(wanted).join(', ')}</span>.
+        </>
+      )}
     </Notice>
   );
 }
