@@ -102,6 +102,8 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
       await page.locator('.log-frame').getByText('a1b2').waitFor();
       await takePicture(page, 'webhook');
       expect(await barriersOf(page, 'webhook')).toEqual([]);
+      await deliveries.getByRole('link', { name: 'Show run' }).click();
+      await page.locator('.log-box').getByText('a1b2').waitFor();
     });
   });
 

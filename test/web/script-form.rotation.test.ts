@@ -7,7 +7,7 @@ import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { addRow, commandIn, pasteScript, saveAndRun, select, textIn, yamlIn } from './support/job-form.ts';
+import { addRow, commandIn, fillCron, pasteScript, saveAndRun, select, textIn, yamlIn } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
 
 describe('scripts in the job form', needsBrowser, () => {
@@ -41,6 +41,35 @@ describe('scripts in the job form', needsBrowser, () => {
       await page.getByText('begin it with the line #!/bin/sh -e').waitFor();
       await takePicture(page, 'script-note');
       expect(await barriersOf(page, 'script')).toEqual([]);
+    });
+  });
+
+  it('recognizes a crontab in the schedule and in the YAML view', async () => {
+    await visit('/ui/new', async (page) => {
+      const line = '15 6 * * * /home/shop/run.sh';
+      await fillCron(page, line);
+      await nameIn(page).focus();
+      await page.getByText('This looks like a line of a crontab.').waitFor();
+      await select(page, 'YAML');
+      await yamlIn(page).fill(`MAILTO=ops\n${line}`);
+      await page.getByText('This is a crontab. To convert it to jobs').first().waitFor();
+    });
+  });
+
+  it('no longer offers the unsaved input for a new job after a job with this name was created', async () => {
+    await visit('/ui/new', async (page) => {
+      const offer = page.getByText('Unsaved changes to second-try');
+      page.on('dialog', (question) => void question.accept());
+      await nameIn(page).fill('second-try');
+      await page.waitForFunction(`Object.values(localStorage).some((text) => text.includes('second-try'))`);
+      await page.reload();
+      await offer.waitFor();
+      await nameIn(page).fill('second-try');
+      await commandIn(page).fill('true');
+      await save(page, 'second-try');
+      await page.goto('/ui/new');
+      await nameIn(page).waitFor();
+      expect(await offer.count()).toBe(0);
     });
   });
 

@@ -71,7 +71,9 @@ function failure(problem: Problem, why: readonly string[]): string {
     return [`Failed ${failures} times in a row${where} since ${timeOfDay(since)}`, ...why.slice(-1)].join(': ');
   }
   const [first = 'Failed', ...rest] = why;
-  const attempts = attempt > 1 ? ` after ${attempt} attempts` : '';
+  // The words for a time limit already end with "after 5 s".
+  const joint = timeLimitOf(problem) === null ? ' after' : ', in the last of';
+  const attempts = attempt > 1 ? `${joint} ${attempt} attempts` : '';
   return [`${capital(first)}${where}${attempts}`, ...rest].join(': ');
 }
 

@@ -31,6 +31,10 @@ export default function CrontabsPage() {
           {error.message}
         </Notice>
       )}
+      <Notice title="Have a crontab as a file?">
+        <code>carillon jobs import crontab.txt</code> converts it to jobs. This page only lists the crontabs of nodes
+        that allow it.
+      </Notice>
       {answer !== undefined && <Hosts report={answer.body} />}
       {answer !== undefined &&
         kinds.map((kind) => (

@@ -4,7 +4,7 @@ import type { AttentionRow, NotRepeatedRun } from '../../../../dist/api-types.d.
 import { Icon } from '../../components/icon.tsx';
 import { State } from '../../components/state.tsx';
 import { useNow } from '../../components/use-now.ts';
-import { capital, locale } from '../../format/formats.ts';
+import { capital, countText, locale } from '../../format/formats.ts';
 import { chainPath, undonePath } from '../../format/job-state.ts';
 import { type StateName, stateWords } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
@@ -152,9 +152,14 @@ interface OpenerProps {
 
 /** Counts the runs of a row, and opens it. A row of several jobs opens below its title instead. */
 function Opener({ row, isOpen, toggle }: OpenerProps) {
-  const { job, cause, group, runs } = row;
+  const { job, cause, group, runs, blocked_runs: blocked } = row;
   const badge = runs > 0 && (
-    <span className={group === 'open' ? 'badge bad' : 'badge'}>{runs.toLocaleString(locale)} not done</span>
+    <span
+      className={group === 'open' ? 'badge bad' : 'badge'}
+      title={blocked > 0 ? `Including ${countText(blocked, 'blocked run')} of later jobs` : undefined}
+    >
+      {runs.toLocaleString(locale)} not done
+    </span>
   );
   const hasContent = runs > 0 || (cause !== undefined && hasOutput(cause));
   if (isShared(row) || !hasContent) return <span className="runs-of-row">{badge}</span>;

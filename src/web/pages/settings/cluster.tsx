@@ -53,7 +53,7 @@ const choices: readonly Choice[] = [
     name: 'Late runs',
     about: 'How late a run may still start after an outage.',
     options: [
-      ['half_interval', 'Until halfway to the next run, at most an hour'],
+      ['half_interval', 'Until halfway to the next run, but between a minute and an hour'],
       ['minute', 'Up to one minute'],
     ],
   },

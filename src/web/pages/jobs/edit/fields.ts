@@ -318,7 +318,7 @@ export const eventsField: Field = {
   options: [
     ['failure', 'a run fails after all retries'],
     ['recovery', 'the job succeeds again'],
-    ['recovery_for_people', 'it recovers (only emails and chats)'],
+    ['recovery_for_people', 'the job works again, but only by email and chat'],
     ['not_run', 'a run is missed, or no node is available'],
     ['missed', 'a run is missed or skipped for any reason'],
     ['late', 'a run starts more than 10 s late'],
@@ -636,6 +636,7 @@ const sections: readonly Section[] = [
         kind: 'pairs',
         width: 'full',
         example: 'commit=after, author=pusher.name',
+        hint: 'A missing value still starts the job, unless its parameter is required',
         applies: hasTrigger,
       },
     ],

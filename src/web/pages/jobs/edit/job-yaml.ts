@@ -6,12 +6,20 @@ import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { type ReadJob, readJob } from '../../../../state/jobs/spelling/read-job.ts';
 import { writeJob } from '../../../../state/jobs/spelling/write-job.ts';
 import { jobInYaml } from '../../../../state/jobs/spelling/yaml-types.ts';
+import { hasCrontabLine } from '../../../format/crontab.ts';
 import type { Draft } from './draft.ts';
 
 export const writeYaml = (draft: Draft): string => yamlOf(writeJob(draft));
 
 /** Reads a text with one job, as `carillon apply` does. If the text is invalid, the result has problems. */
 export function readYaml(text: string): ReadJob {
+  const read = readOneJob(text);
+  // A script in a valid job can contain such lines too.
+  const isCrontab = Object.keys(read.job).length === 0 && !/^\s*(?:- )?name:/m.test(text) && hasCrontabLine(text);
+  return isCrontab ? invalid('This is a crontab. To convert it to jobs, run: carillon jobs import FILE') : read;
+}
+
+function readOneJob(text: string): ReadJob {
   try {
     const yaml = new YamlText(text);
     const [node, ...others] = yaml.documents.flatMap(({ contents }) => jobsIn(contents));

@@ -1,3 +1,4 @@
+import { endsWithCommand } from '../../../format/crontab.ts';
 import { useEffect, useId, useRef, useState } from 'react';
 import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { usualSchedule } from '../../../../state/jobs/spelling/usual-forms.ts';
@@ -337,9 +338,13 @@ const writeCron = (value: unknown): string =>
 
 const fieldsHelp = 'Five fields, or six with the second first. One expression per line.';
 
-function Cron({ form, isKnown, error }: CronProps) {
+const crontabError =
+  'This looks like a line of a crontab. Enter only its five time fields here, and the rest as the command.';
+
+function Cron({ form, isKnown, error: scheduleError }: CronProps) {
   const id = useId();
   const schedule = textAt(form.draft, 'schedule');
+  const error = scheduleError !== null && endsWithCommand(schedule) ? crontabError : scheduleError;
   return (
     <Row label="As cron">
       <div className="cron">

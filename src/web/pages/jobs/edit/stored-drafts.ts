@@ -58,6 +58,11 @@ export function storeDraft(stored: StoredDraft): void {
 
 export const removeDraft = (id: string): void => attempt((storage) => storage.removeItem(prefix + id), undefined);
 
+/** Removes the earlier attempts to create a job, because they could only fail now that it exists. */
+export function removeDraftsOfNewJob(name: string): void {
+  for (const { id, job, draft } of storedDrafts()) if (job === '' && draft.name === name) removeDraft(id);
+}
+
 /** Returns all stored drafts, latest first. Old ones are removed. */
 export function storedDrafts(): readonly StoredDraft[] {
   const keys = attempt((storage) => Object.keys(storage), []).filter((key) => key.startsWith(prefix));

@@ -1,3 +1,4 @@
+import { removeDraftsOfNewJob } from './stored-drafts.ts';
 import { useQueryClient } from '@tanstack/react-query';
 import { useRef, useState } from 'react';
 import { useLocation } from 'wouter';
@@ -51,6 +52,7 @@ export function useSave(base: Draft | null, query: SavingQuery, onSaved: () => v
     const { body: saved } = await request('POST /v1/jobs', { query, body: bodyOf(draft) });
     allowLeaving();
     onSaved();
+    if (base === null) removeDraftsOfNewJob(job);
     const { path, notRun } = isRunning.current ? await startRun(saved) : { path: jobPath(job) };
     await client.invalidateQueries();
     navigate(path, { state: { notRun } });

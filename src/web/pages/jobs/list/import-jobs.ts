@@ -1,3 +1,4 @@
+import { hasCrontabLine } from '../../../format/crontab.ts';
 import { request } from '../../../api/client.ts';
 
 /**
@@ -24,8 +25,7 @@ const inspectedBytes = 65_536;
 function adviceFor(start: string, name: string): string | null {
   if (/^\s*[[{]/.test(start) || start.includes('\0')) return null;
   const file = /^[\w.-]+$/.test(name) ? name : 'FILE';
-  if (/^\s*(?:@[a-z]+|[\d*][\d*,/-]*(?:[ \t]+[\w*,/-]+){4})[ \t]+\S/m.test(start))
-    return `This is a crontab. To convert it to jobs, run: carillon jobs import ${file}`;
+  if (hasCrontabLine(start)) return `This is a crontab. To convert it to jobs, run: carillon jobs import ${file}`;
   if (/^(?:name|jobs|- name):/m.test(start))
     return `This is a file of jobs. To create them, run: carillon apply ${file}`;
   return `This isn't a backup. To convert the jobs of another scheduler, run: carillon jobs import ${file}`;

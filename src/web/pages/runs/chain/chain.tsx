@@ -13,7 +13,7 @@ import { StateIcon } from '../../../components/state.tsx';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
-import { jobChainPath, jobPath } from '../../../format/job-state.ts';
+import { jobChainPath, jobPath, runPath } from '../../../format/job-state.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { useProblemsOf } from '../../problems/count.tsx';
@@ -32,11 +32,15 @@ export default function ChainPage() {
   return run === undefined ? <Chain key={name} name={name} /> : <ChainOfRun run={run} />;
 }
 
-/** Finds the job for an address that only contains a run. */
+/** Finds the job for an address that only contains a run. If no other job belongs to the run, its log says more. */
 function ChainOfRun({ run }: { readonly run: string }) {
   const { answer, error } = useLiveQuery('GET /v1/runs/{run}/chain', {}, { path: { run }, concerns: () => false });
-  const job = answer?.body.runs[0]?.job;
-  return job === undefined ? error && <Failure error={error} /> : <Redirect to={jobChainPath(job, run)} replace />;
+  const [first, ...others] = answer?.body.runs ?? [];
+  if (first === undefined) return error && <Failure error={error} />;
+  const execution = others.length === 0 ? first.execution : undefined;
+  return (
+    <Redirect to={execution === undefined ? jobChainPath(first.job, run) : runPath(first.job, execution)} replace />
+  );
 }
 
 const Failure = ({ error }: { readonly error: ApiError }) => (

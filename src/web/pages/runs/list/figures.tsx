@@ -58,7 +58,8 @@ const Figure = ({ result, label, count, children }: FigureProps) => (
 function successWords({ runs, statuses }: RunSummary): string {
   const total = runs.succeeded + runs.failed + runs.missed + runs.stopped;
   if (total === 0) return 'No runs';
-  return `${share(statuses.succeeded, total)} of ${countText(total, 'run')}`;
+  const skipped = runs.skipped > 0 ? `, without ${runs.skipped.toLocaleString(locale)} skipped` : '';
+  return `${share(statuses.succeeded, total)} of ${countText(total, 'run')}${skipped}`;
 }
 
 /** Formats a percentage. It is rounded down, so that it is only 100 % if no run has failed. */

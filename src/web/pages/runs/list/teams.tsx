@@ -16,7 +16,7 @@ export const Teams = memo(function Teams({ teams }: { readonly teams: RunSummary
         <thead>
           <tr>
             <th>Owner</th>
-            <th className="number">Runs</th>
+            <th className="number">Started</th>
             <th className="number">Failing</th>
             <th className="number">Not run</th>
             <th className="number">Recovered</th>
