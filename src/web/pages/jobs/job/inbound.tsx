@@ -163,7 +163,7 @@ function Requests({ title, requests }: { readonly title: string } & Pick<Arrival
           <span className="quiet">
             {[event, reason, count > 1 && `${count.toLocaleString(locale)} times`].filter(Boolean).join(' · ')}{' '}
             {run !== undefined && (
-              <Link className="link" href={chainPath(run)}>
+              <Link className="link" href={`${chainPath(run)}?log`}>
                 Show run
               </Link>
             )}

@@ -32,12 +32,13 @@ export default function ChainPage() {
   return run === undefined ? <Chain key={name} name={name} /> : <ChainOfRun run={run} />;
 }
 
-/** Finds the job for an address that only contains a run. If no other job belongs to the run, its log says more. */
+/** Finds the job for an address that only contains a run. With `?log`, it shows the log of a run without followers. */
 function ChainOfRun({ run }: { readonly run: string }) {
   const { answer, error } = useLiveQuery('GET /v1/runs/{run}/chain', {}, { path: { run }, concerns: () => false });
+  const prefersLog = useSearchParams()[0].has('log');
   const [first, ...others] = answer?.body.runs ?? [];
   if (first === undefined) return error && <Failure error={error} />;
-  const execution = others.length === 0 ? first.execution : undefined;
+  const execution = prefersLog && others.length === 0 ? first.execution : undefined;
   return (
     <Redirect to={execution === undefined ? jobChainPath(first.job, run) : runPath(first.job, execution)} replace />
   );
