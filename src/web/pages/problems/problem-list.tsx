@@ -1,5 +1,5 @@
 import { useRef, useState } from 'react';
-import { useSearchParams } from 'wouter';
+import { Link, useSearchParams } from 'wouter';
 import type { Attention, AttentionRow } from '../../../../dist/api-types.d.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Nothing } from '../../components/nothing.tsx';
@@ -87,7 +87,15 @@ export function ProblemList({ attention, owner, hasOthers, renew, showMore }: Pr
         <div ref={list} {...listeners}>
           <section aria-label="Open problems">
             {entries.length === 0 ? (
-              <Nothing icon="succeeded" title={hasOthers ? 'No problems with jobs' : 'No problems'}>
+              <Nothing
+                icon="succeeded"
+                title={hasOthers ? 'No problems with jobs' : 'No problems'}
+                action={
+                  <Link className="button" href="/runs">
+                    View runs
+                  </Link>
+                }
+              >
                 Jobs appear here if they fail, miss a run or can't start.
               </Nothing>
             ) : (

@@ -35,7 +35,7 @@ export function Empty() {
         </Notice>
       )}
       <div className="card flush">
-        <Welcome>A job runs a command on a schedule. Create one and watch it run within seconds.</Welcome>
+        <Welcome>A job runs a script or calls a URL on a schedule, and tells you when it fails.</Welcome>
         <div className="ways">
           <section>
             <h3>Start with an example</h3>
@@ -118,6 +118,7 @@ function CopyButton({ text }: { readonly text: string }) {
         )
       }
     >
+      <Icon name="copy" />
       {isCopied ? 'Copied' : 'Copy'}
     </button>
   );
