@@ -240,6 +240,6 @@ describe('alerts in the web interface', { ...needsBrowser, timeout: 180_000 }, (
     });
     const { jobs, ...others } = await ask('GET', '/v1/unheard-jobs');
     expect(others).toEqual({ count: 3, dismissed: true });
-    expect(jobs.toSorted()).toEqual(['export', 'report', 'usual']);
+    expect(jobs.toSorted()).toEqual(['export', 'hello', 'report']);
   });
 });

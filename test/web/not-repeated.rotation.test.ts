@@ -95,10 +95,11 @@ describe('work that was not done', needsBrowser, () => {
       await page.goto('/ui/problems');
       await page.getByRole('heading', { name: '9 runs not done' }).waitFor();
       await page.getByRole('link', { name: 'error: the shop is down', exact: true }).click();
-      await region(page, 'Status').getByText('4 runs were not done.').waitFor();
+      await region(page, 'Status').getByText('8 runs were not done, including 4 blocked runs of later jobs.').waitFor();
       await takePicture(page, 'unrepeated-problem');
       rmSync(broken);
-      await region(page, 'Status')
+      await page
+        .locator('.problem-head')
         .getByRole('button', { name: /^Rerun/ })
         .click();
       await dialog.getByText('Start now5').waitFor();

@@ -125,7 +125,8 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
       await page.getByRole('button', { name: 'Acknowledge', exact: true }).click();
       await page.getByText(/^Mira is working on it since/).waitFor();
       rmSync(broken);
-      await rerun(page, 'Rerun 3 runs');
+      // The two blocked runs of the report count too, as in the dialog.
+      await rerun(page, 'Rerun 5 runs');
       await page
         .getByRole('region', { name: 'What happened' })
         .getByText(/orders: Rerun/)
@@ -142,7 +143,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
         await page.getByText('Nobody has acknowledged this problem.').waitFor();
         await page.getByText('The problem occurred again').waitFor();
         rmSync(broken);
-        await rerun(page, 'Rerun 2 jobs');
+        await rerun(page, 'Rerun 3 runs');
       },
       phone,
     );
