@@ -25,8 +25,12 @@ describe('jobs whose node cannot run them', needsBrowser, () => {
     const empty = new TemporaryFolder();
     onTestFinished(() => empty.remove());
     await startAgent('alpine', { PATH: empty.path });
-    const job = { name: 'dump', tags: { kind: 'alpine' } };
-    await create({ ...job, executor_config: { command: `${scriptStart}echo dumped` } });
+    // The short key `command` runs a script by its first line, as the form does.
+    const save = async (command: string): Promise<void> => {
+      const body = JSON.stringify({ name: 'dump', schedule: '@manually', tags: { kind: 'alpine' }, command });
+      expect((await node().request({ method: 'POST', path: '/v1/jobs', body })).status).toBe(201);
+    };
+    await save(`${scriptStart}echo dumped`);
     expect(await call(node(), 'POST', '/v1/jobs/dump/runs?wait=60')).toMatchObject({ state: 'failed' });
     await visit('/ui/jobs/dump', async (page) => {
       await page
@@ -35,7 +39,7 @@ describe('jobs whose node cannot run them', needsBrowser, () => {
         .click();
       await page.locator('.log-box').getByText('bash was not found where this job runs').waitFor();
     });
-    await create({ ...job, executor_config: { command: '#!/bin/sh -e\necho dumped' } });
+    await save('#!/bin/sh -e\necho dumped');
     expect(await call(node(), 'POST', '/v1/jobs/dump/runs?wait=60')).toMatchObject({ state: 'succeeded' });
   });
 

@@ -189,7 +189,8 @@ describe('tasks of users', needsBrowser, () => {
       await page
         .getByRole('listitem')
         .filter({ hasText: 'jobs deleted' })
-        .getByText(/^oli, /)
+        .filter({ hasText: 'from 127.0.0.1' })
+        .getByText('oli', { exact: true })
         .waitFor();
       await page.getByLabel('Search the activity').fill('problem acknowledged');
       await page.getByText('Problem acknowledged: invoices').first().waitFor();
