@@ -1,4 +1,3 @@
-import { endsWithCommand } from '../../../format/crontab.ts';
 import { useEffect, useId, useRef, useState } from 'react';
 import { shortSchedule } from '../../../../schedule/foreign-schedules.ts';
 import { usualSchedule } from '../../../../state/jobs/spelling/usual-forms.ts';
@@ -7,6 +6,7 @@ import { useClusterClockChange } from '../../../api/cluster-zone.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Segments } from '../../../components/segments.tsx';
+import { endsWithCommand } from '../../../format/crontab.ts';
 import { countText } from '../../../format/formats.ts';
 import {
   type DayOfMonth,

@@ -1,4 +1,3 @@
-import { removeDraftsOfNewJob } from './stored-drafts.ts';
 import { useQueryClient } from '@tanstack/react-query';
 import { useRef, useState } from 'react';
 import { useLocation } from 'wouter';
@@ -15,6 +14,7 @@ import { bodyOf, type Draft, textAt } from './draft.ts';
 import type { SavingQuery } from './form-state.ts';
 import { inWordsOfForm } from './form-words.ts';
 import { plainSentence } from './server-errors.ts';
+import { removeDraftsOfNewJob } from './stored-drafts.ts';
 
 interface Save {
   readonly save: (draft: Draft) => void;

@@ -1,5 +1,5 @@
-import { hasCrontabLine } from '../../../format/crontab.ts';
 import { request } from '../../../api/client.ts';
+import { hasCrontabLine } from '../../../format/crontab.ts';
 
 /**
  * Imports jobs from a file that was created by `GET /v1/jobs` or as a backup. Throws an error that lists the rejected
