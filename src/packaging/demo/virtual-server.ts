@@ -299,7 +299,10 @@ export class VirtualServer {
       ...result,
     };
     this.#apply({ type: 'finish', nowNs, items: [item] });
-    if (result.outcome !== 'success') this.#recordAlerts(jobOfInstance(job));
+    if (result.outcome === 'success') return;
+    // A child that the failure blocks has a problem of its own.
+    const children = this.#state.job(job)?.dependentJobs ?? [];
+    for (const name of [jobOfInstance(job), ...children]) this.#recordAlerts(name);
   }
 
   #apply(proposed: Command): void {
