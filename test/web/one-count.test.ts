@@ -106,6 +106,16 @@ describe('the number of runs that are not done', needsBrowser, () => {
     await visit('/ui/problems', async (page) => {
       await page.getByRole('button', { name: 'Rerun all…' }).click();
       const dialog = page.getByRole('dialog', { name: `${total} runs not done` });
+      // The acknowledged job isn't selected at first.
+      await dialog.getByRole('button', { name: `Rerun 11 of ${total}` }).waitFor();
+      expect(await linesOf(page)).toEqual([
+        'Start now7',
+        'Start after their parents4',
+        'Left out1',
+        'Not selected1',
+        `Runs not done${total}`,
+      ]);
+      await dialog.getByRole('checkbox', { name: 'sync', checked: false }).check();
       await dialog.getByRole('button', { name: `Rerun 12 of ${total}` }).waitFor();
       expect(await linesOf(page)).toEqual([
         'Start now8',
@@ -128,6 +138,16 @@ describe('the number of runs that are not done', needsBrowser, () => {
         .getByRole('dialog', { name: '6 runs not done' })
         .getByRole('button', { name: 'Rerun 6 runs' })
         .waitFor();
+    });
+  });
+
+  it('is the same in a row of Problems, on the page of its problem, and in the dialog there', async () => {
+    await visit('/ui/problems', async (page) => {
+      await page.getByRole('link', { name: 'error: no shop' }).click();
+      await page.getByText('6 runs were not done, including 4 blocked runs of later jobs.').waitFor();
+      await page.getByRole('region', { name: 'Not done' }).getByText('6 runs', { exact: true }).waitFor();
+      await page.getByRole('button', { name: 'Rerun 6 runs' }).click();
+      await page.getByRole('dialog', { name: '6 runs not done' }).waitFor();
     });
   });
 

@@ -1,11 +1,11 @@
 import { Link } from 'wouter';
-import type { JobNode, Operations } from '../../../../dist/api-types.d.ts';
+import type { Operations } from '../../../../dist/api-types.d.ts';
 import { Nothing } from '../../components/nothing.tsx';
 import { SearchField } from '../../components/search-field.tsx';
 import { State } from '../../components/state.tsx';
 import { FromNow } from '../../components/times.tsx';
 import { roughly } from '../../format/duration.ts';
-import { countText } from '../../format/formats.ts';
+import { countText, locale } from '../../format/formats.ts';
 import { definingJob, jobPath, runPath } from '../../format/job-state.ts';
 import { shownRun } from '../../format/shown-run.ts';
 import { minuteWords } from '../../format/time-of-day.ts';
@@ -62,7 +62,8 @@ export function NodeJobs({ work, search, onSearch }: Props) {
       {isCut && (
         <p className="quiet foot">
           Only some are listed. In all, {countText(running.total, 'run is', 'runs are')} active,{' '}
-          {countText(owed.total, 'is', 'are')} not done, and {countText(bound.total, 'job')} can only run here.
+          {countText(owed.total, 'is', 'are')} waiting or not done, and {countText(bound.total, 'job')} can only run
+          here.
         </p>
       )}
     </section>
@@ -84,7 +85,9 @@ function Row({ job, work }: RowProps) {
   const isOwn = isOf(job);
   const success = work.results?.find(isOwn)?.last_success;
   const next = work.due.rows.find(isOwn);
-  const owed = work.owed.rows.find(isOwn)?.total_of_job ?? 0;
+  const { total_of_job: total = 0, waiting_of_job: waiting = 0 } = work.owed.rows.find(isOwn) ?? {};
+  // As on all other pages, a run that still waits doesn't count as not done.
+  const owed = total - waiting;
   const isBound = next?.only_here === true || work.only_here.rows.some(isOwn);
   return (
     <tr>
@@ -108,6 +111,7 @@ function Row({ job, work }: RowProps) {
             {countText(owed, 'run')}
           </Link>
         )}
+        {waiting > 0 && <span className="quiet"> {waiting.toLocaleString(locale)} waiting</span>}
       </td>
       <td className="act">
         <Rerun job={job} work={work} />
@@ -133,27 +137,30 @@ function Rerun({ job, work }: RowProps) {
   );
 }
 
-/** In these states, the last result says more, and leads to its run. The page already shows whether the node is available. */
-const statesOfResults: readonly JobNode['state'][] = ['failed', 'lost', 'slow', 'away', 'cordoned', 'new', 'fine'];
-
+/**
+ * Shows the server's verdict on the job's latest work here. The last result takes its place if it says the same, because
+ * it leads to its run, or if there is no verdict, because other nodes can do the work too.
+ */
 function LastResult({ job, work }: RowProps) {
   const running = work.running.rows.find(isOf(job));
   const result = work.results?.find(isOf(job));
-  const { state = 'new', title = '' } = work.states?.find(isOf(job)) ?? {};
-  const verdict = !statesOfResults.includes(state) && <State state={shownNodeStates[state]} label={title} />;
-  if (running !== undefined)
+  const judged = work.states?.find(isOf(job));
+  const verdict = judged && <State state={shownNodeStates[judged.state]} label={judged.title} />;
+  if (running !== undefined) {
+    const isAboutRun = judged?.state === 'overdue' || judged?.state === 'slow';
     return (
       <Link href={runPath(running.job, running.execution)}>
-        {state === 'overdue' ? verdict : <State state="running" />}{' '}
+        {isAboutRun ? verdict : <State state="running" />}{' '}
         <span className="quiet">
           started <FromNow at={running.started_at} />
           {running.usual_ms !== undefined && `, usually ${roughly(running.usual_ms)}`}
         </span>
       </Link>
     );
-  if (verdict) return verdict;
-  if (result === undefined) return null;
+  }
+  if (result === undefined) return verdict;
   const shown = shownRun(result);
+  if (judged !== undefined && shownNodeStates[judged.state] !== shown.state) return verdict;
   return (
     <Link href={runPath(result.job, result.execution)}>
       <State state={shown.state} /> {shown.state !== 'succeeded' && <span className="quiet">{shown.due}</span>}

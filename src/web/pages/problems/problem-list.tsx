@@ -1,5 +1,5 @@
 import { useRef, useState } from 'react';
-import { useSearchParams } from 'wouter';
+import { Link, useSearchParams } from 'wouter';
 import type { Attention, AttentionRow } from '../../../../dist/api-types.d.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Nothing } from '../../components/nothing.tsx';
@@ -87,7 +87,15 @@ export function ProblemList({ attention, owner, hasOthers, renew, showMore }: Pr
         <div ref={list} {...listeners}>
           <section aria-label="Open problems">
             {entries.length === 0 ? (
-              <Nothing icon="succeeded" title={hasOthers ? 'No problems with jobs' : 'No problems'}>
+              <Nothing
+                icon="succeeded"
+                title={hasOthers ? 'No problems with jobs' : 'No problems'}
+                action={
+                  <Link className="button" href="/runs">
+                    View runs
+                  </Link>
+                }
+              >
                 Jobs appear here if they fail, miss a run or can't start.
               </Nothing>
             ) : (
@@ -146,12 +154,13 @@ function mayRerunAny({ groups, rows }: Attention): boolean {
 function Head({ attention, owner }: Pick<Props, 'attention' | 'owner'>) {
   const { runs } = attention;
   const all = useAskedFor({ owner });
+  const acknowledged = attention.rows.flatMap(({ group, jobs = [] }) => (group === 'acknowledged' ? jobs : []));
   return (
     <div className="section-head">
       <h2>{countText(runs, 'run')} not done</h2>
       <span className="push" />
       {runs > 0 && mayRerunAny(attention) && (
-        <RerunButton asked={all} className="button main">
+        <RerunButton asked={{ ...all, acknowledged }} className="button main">
           <Icon name="repaired" />
           Rerun all…
         </RerunButton>

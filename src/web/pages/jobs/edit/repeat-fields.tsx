@@ -6,6 +6,7 @@ import { useClusterClockChange } from '../../../api/cluster-zone.ts';
 import { Select } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Segments } from '../../../components/segments.tsx';
+import { endsWithCommand } from '../../../format/crontab.ts';
 import { countText } from '../../../format/formats.ts';
 import {
   type DayOfMonth,
@@ -337,9 +338,13 @@ const writeCron = (value: unknown): string =>
 
 const fieldsHelp = 'Five fields, or six with the second first. One expression per line.';
 
-function Cron({ form, isKnown, error }: CronProps) {
+const crontabError =
+  'This looks like a line of a crontab. Enter only its five time fields here, and the rest as the command.';
+
+function Cron({ form, isKnown, error: scheduleError }: CronProps) {
   const id = useId();
   const schedule = textAt(form.draft, 'schedule');
+  const error = scheduleError !== null && endsWithCommand(schedule) ? crontabError : scheduleError;
   return (
     <Row label="As cron">
       <div className="cron">

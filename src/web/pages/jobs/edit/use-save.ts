@@ -14,6 +14,7 @@ import { bodyOf, type Draft, textAt } from './draft.ts';
 import type { SavingQuery } from './form-state.ts';
 import { inWordsOfForm } from './form-words.ts';
 import { plainSentence } from './server-errors.ts';
+import { removeDraftsOfNewJob } from './stored-drafts.ts';
 
 interface Save {
   readonly save: (draft: Draft) => void;
@@ -51,6 +52,7 @@ export function useSave(base: Draft | null, query: SavingQuery, onSaved: () => v
     const { body: saved } = await request('POST /v1/jobs', { query, body: bodyOf(draft) });
     allowLeaving();
     onSaved();
+    if (base === null) removeDraftsOfNewJob(job);
     const { path, notRun } = isRunning.current ? await startRun(saved) : { path: jobPath(job) };
     await client.invalidateQueries();
     navigate(path, { state: { notRun } });

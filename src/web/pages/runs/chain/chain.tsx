@@ -13,12 +13,13 @@ import { StateIcon } from '../../../components/state.tsx';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { countText } from '../../../format/formats.ts';
-import { jobChainPath, jobPath } from '../../../format/job-state.ts';
+import { jobChainPath, jobPath, runPath } from '../../../format/job-state.ts';
 import { minuteWords } from '../../../format/time-of-day.ts';
 import { ownZone } from '../../../format/zone.ts';
 import { useProblemsOf } from '../../problems/count.tsx';
 import { problemPath } from '../../problems/words.ts';
 import { RerunButton } from '../../reruns/not-repeated.tsx';
+import { ChosenJob } from './chosen-job.tsx';
 import { Drawing, focusJob } from './drawing.tsx';
 import { JobRows } from './job-rows.tsx';
 import { type Graph, loadGraph } from './load-graph.ts';
@@ -31,11 +32,16 @@ export default function ChainPage() {
   return run === undefined ? <Chain key={name} name={name} /> : <ChainOfRun run={run} />;
 }
 
-/** Finds the job for an address that only contains a run. */
+/** Finds the job for an address that only contains a run. With `?log`, it shows the log of a run without followers. */
 function ChainOfRun({ run }: { readonly run: string }) {
   const { answer, error } = useLiveQuery('GET /v1/runs/{run}/chain', {}, { path: { run }, concerns: () => false });
-  const job = answer?.body.runs[0]?.job;
-  return job === undefined ? error && <Failure error={error} /> : <Redirect to={jobChainPath(job, run)} replace />;
+  const prefersLog = useSearchParams()[0].has('log');
+  const [first, ...others] = answer?.body.runs ?? [];
+  if (first === undefined) return error && <Failure error={error} />;
+  const execution = prefersLog && others.length === 0 ? first.execution : undefined;
+  return (
+    <Redirect to={execution === undefined ? jobChainPath(first.job, run) : runPath(first.job, execution)} replace />
+  );
 }
 
 const Failure = ({ error }: { readonly error: ApiError }) => (
@@ -57,6 +63,7 @@ function useGraph(name: string) {
 function Chain({ name }: { readonly name: string }) {
   useTitle(`Chain of ${name}`);
   const run = useSearchParams()[0].get('run');
+  const [chosen, choose] = useState(name);
   const [search, setSearch] = useState('');
   const { data: graph, error: graphError } = useGraph(name);
   const { answer, error: runError } = useLiveQuery(
@@ -72,6 +79,7 @@ function Chain({ name }: { readonly name: string }) {
   const failure = graphError ?? runError;
   if (graph === undefined || answer === undefined) return failure && <Failure error={failure} />;
   const at = neighbours.findIndex(({ selected }) => selected);
+  const states = neighbours[at]?.states ?? {};
   const wanted = search.trim().toLowerCase();
   const found = wanted === '' ? null : [...graph.jobs.keys()].filter((job) => job.includes(wanted));
   const step = (to: Neighbour | undefined, label: string, icon: 'left' | 'right') =>
@@ -140,8 +148,9 @@ function Chain({ name }: { readonly name: string }) {
         <Problem error={runError?.message ?? null} />
       </div>
       <OtherCycles jobs={graph.jobs} shown={chain?.not_repeated.length ?? 0} />
-      <Drawing jobs={graph.jobs} name={name} found={found} states={neighbours[at]?.states ?? {}} />
-      <JobRows jobs={graph.jobs} chain={chain} found={found} states={neighbours[at]?.states ?? {}} />
+      <Drawing jobs={graph.jobs} chosen={chosen} choose={choose} found={found} states={states} />
+      <JobRows jobs={graph.jobs} chain={chain} found={found} states={states} />
+      <ChosenJob jobs={graph.jobs} name={chosen} states={states} />
     </>
   );
 }
