@@ -23,6 +23,8 @@ export interface FleetShape {
   readonly seed: number;
   /** Folder for CPU profiles. Null for none. */
   readonly profiles: string | null;
+  /** By default, the servers can't run jobs themselves. */
+  readonly canServersRunJobs?: boolean;
 }
 
 /** Returns false if the time is over first. */
@@ -35,7 +37,7 @@ export async function within(limitMs: number, isSo: () => boolean | Promise<bool
   return true;
 }
 
-/** Real servers that run no jobs, and outbound agents with the tag `fleet`. The agents are always those of this build. */
+/** Real servers, and outbound agents with the tag `fleet`. The agents are always those of this build. */
 export class Fleet {
   readonly cluster: Cluster;
   readonly agents: Agents;
@@ -55,7 +57,9 @@ export class Fleet {
     outer.defer(() => scope.close());
     try {
       const rawProfiles = scope.makeDirectory();
+      const fromMs = Date.now();
       const fleet = await Fleet.#start(scope, shape, rawProfiles);
+      fleet.#periods.push({ name: 'registration', fromMs, untilMs: Date.now() });
       const result = await work(fleet);
       if (shape.profiles !== null) await fleet.#saveProfiles(rawProfiles, shape.profiles, shape);
       return result;
@@ -69,7 +73,7 @@ export class Fleet {
     const program = profiles === null ? system.program : profiled(system.program, rawProfiles);
     const key = `--encrypt=${randomBytes(32).toString('base64')}`;
     // The agents use the address of each server's API. This URL only appears in the printed command.
-    const flags = [key, '--inbound-url=http://127.0.0.1', '--executor-mode=none'];
+    const flags = [key, '--inbound-url=http://127.0.0.1', ...(shape.canServersRunJobs ? [] : ['--executor-mode=none'])];
     const cluster = await Cluster.start(scope, servers, program, flags);
     const leader = await cluster.leader();
     const hosts = { prefix: 'host-', count, tags: { fleet: 'yes' } };
@@ -87,6 +91,13 @@ export class Fleet {
 
   get hosts(): number {
     return this.agents.names.length;
+  }
+
+  /** From the start of the first agent until the leader had attached all of them. */
+  get registrationMs(): number {
+    const { attachments, beganAtMs } = this.agents;
+    const firstTimes = new Map(attachments.toReversed().map(({ agent, atMs }) => [agent, atMs]));
+    return Math.max(...firstTimes.values()) - beganAtMs;
   }
 
   /** Saves a job for all hosts. By default, it only runs on request. */

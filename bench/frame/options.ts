@@ -75,7 +75,7 @@ With --only midnight, fleet or reminders:
   --case NAME        only run this case; can be repeated
   --system NAME      only measure this system: ${systemKeys.join(', ')}; can be repeated
   --jobs NUMBER      number of jobs (default: depends on the case; Dkron gets at most 5000)
-  --hosts NUMBER     size of the fleet (default: 1000); its cases also use a tenth of this, and twice as many
+  --hosts NUMBER     size of the fleet (default: 1000, and 10000 for 'scale'); cases also use a tenth, and twice as many
   --previous FOLDER  a built clone of the previous release (default: it is built from the history of this clone)
   --dkron PROGRAM    Dkron's program (default: dkron in PATH, if there is one)
   --profile FOLDER   write a V8 CPU profile of each thread during the measurement to this folder
@@ -145,8 +145,8 @@ function comparisonOptions(values: ReturnType<typeof parse>, cases: SuiteNames['
   checkReminderOptions(values);
   const isFleet = values.only.includes('fleet');
   if (hosts !== undefined && !isFleet) throw new UsageError('--hosts requires --only fleet');
-  if (hosts !== undefined && !(/^\d+$/.test(hosts) && Number(hosts) >= 10 && Number(hosts) <= 5_000)) {
-    throw new UsageError(`--hosts takes a whole number from 10 to 5000, not '${hosts}'`);
+  if (hosts !== undefined && !(/^\d+$/.test(hosts) && Number(hosts) >= 10 && Number(hosts) <= 10_000)) {
+    throw new UsageError(`--hosts takes a whole number from 10 to 10000, not '${hosts}'`);
   }
   if (isFleet && values.system.includes('dkron')) throw new UsageError("the suite 'fleet' can't measure Dkron");
   if (jobs !== undefined && !/^[1-9]\d{0,5}$/.test(jobs)) {

@@ -17,6 +17,8 @@ export class Agents {
   readonly disconnected = new Set<string>();
   /** The number of connections so far. */
   connectionCount = 0;
+  /** The number of lost connections so far. */
+  disconnectionCount = 0;
   readonly beganAtMs = Date.now();
   readonly attachments: EventOf<'attached'>[] = [];
   /** Number of agents that are left after `killLastTenth`. */
@@ -70,8 +72,10 @@ export class Agents {
       this.connections.set(event.agent, event);
       this.disconnected.delete(event.agent);
       this.connectionCount += 1;
-    } else if (event.type === 'disconnected') this.disconnected.add(event.agent);
-    else if (event.type === 'attached') this.attachments.push(event);
+    } else if (event.type === 'disconnected') {
+      this.disconnected.add(event.agent);
+      this.disconnectionCount += 1;
+    } else if (event.type === 'attached') this.attachments.push(event);
     else if (event.type === 'started') addToJob(this.#starts, event);
     else addToJob(this.#ends, event);
   }

@@ -1,7 +1,9 @@
+import { nodeLimits } from '../../src/state/nodes/limits.ts';
 import { childCost, plainCost, rolloutCost, warmUp } from '../fleet/cost.ts';
 import { Fleet } from '../fleet/fleet.ts';
 import { type HoursOutcome, measureHours } from '../fleet/hours.ts';
 import { measurePerNode, type PerNodeOutcome } from '../fleet/per-node.ts';
+import { scaleCases, scaleExperiments } from '../fleet/scale-figures.ts';
 import { type Recovery, troubles } from '../fleet/trouble.ts';
 import { measureVerdicts, type VerdictCost } from '../fleet/verdicts.ts';
 import type { Effort } from '../frame/effort.ts';
@@ -12,7 +14,7 @@ import type { Experiment, Suite } from '../frame/suite.ts';
 import { type System, systemsOf } from '../midnight/systems.ts';
 
 export const fleetName = 'fleet';
-export const fleetCases = ['cost', ...troubles.map(({ name }) => name), 'per-node', 'hours', 'verdicts'];
+export const fleetCases = ['cost', ...troubles.map(({ name }) => name), 'per-node', 'hours', 'verdicts', ...scaleCases];
 
 interface Setting {
   readonly scope: Scope;
@@ -53,6 +55,9 @@ export const fleetSuite = (options: ComparisonOptions): Suite => ({
       ...(ours.length === 0 ? [] : [perNodeExperiment({ ...setting, systems: ours }, options.jobs)]),
       ...(ours.length === 0 ? [] : [hoursExperiment({ ...setting, systems: ours })]),
       verdictExperiment(setting),
+      ...ours.flatMap((system) =>
+        scaleExperiments({ scope, effort, system, hosts: options.hosts, profiles: options.profiles }),
+      ),
     ];
     const isSelected = (name: string): boolean => options.cases.some((one) => name.startsWith(`${one} `));
     return experiments.filter(({ name }) => options.cases.length === 0 || isSelected(name));
@@ -148,6 +153,8 @@ function troubleExperiment(
   );
 }
 
+const twiceOf = (hosts: number): number => Math.min(2 * hosts, nodeLimits.outboundAgents);
+
 const SECOND_MS = 1_000;
 const GIBIBYTE_MB = 2 ** 30 / 1e6;
 
@@ -164,7 +171,7 @@ const perNodeFigures: readonly Figure<PerNodeOutcome>[] = [
 ];
 
 function perNodeExperiment({ scope, effort, profiles, systems, ...setting }: Setting, jobs: number | null): Experiment {
-  const hosts = 2 * setting.hosts;
+  const hosts = twiceOf(setting.hosts);
   const load = {
     jobs: jobs ?? effort.amount(30, 2),
     schedule: effort.isSmoke ? 'H * * * * *' : 'H H * * * *',
@@ -200,7 +207,7 @@ const hoursFigures: readonly Figure<HoursOutcome>[] = [
 ];
 
 function hoursExperiment({ scope, effort, profiles, hosts: usual, systems }: Setting): Experiment {
-  const hosts = 2 * usual;
+  const hosts = twiceOf(usual);
   const load = { reminders: effort.amount(100_000, 100), periodMs: effort.amount(30, 5) * SECOND_MS };
   return experiment(`hours (${hosts} instances, ${load.reminders} reminders)`, systems, hoursFigures, (system) =>
     Fleet.with(scope, { system, servers: 1, hosts, seed: effort.seed, profiles }, (fleet) => measureHours(fleet, load)),

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { request } from 'undici';
 import type { Scope } from '../frame/scope.ts';
 import { freePorts } from './free-ports.ts';
+import { memoryOf } from './processes.ts';
 
 const program = fileURLToPath(new URL('../../bundle/actors/main.js', import.meta.url));
 const startTries = 3;
@@ -92,6 +93,15 @@ export class NodeProcess {
   get pid(): number {
     if (this.#child?.pid === undefined) throw new Error('the node is not running');
     return this.#child.pid;
+  }
+
+  /** The end of the node's log. */
+  get output(): string {
+    return this.#output;
+  }
+
+  get privateMegabytes(): number {
+    return memoryOf(this.pid).anonymousMegabytes;
   }
 
   get isRunning(): boolean {

@@ -42,6 +42,27 @@ export async function processorMsOf(
   return totalNs / 1e6;
 }
 
+/** Returns a function that returns the processor time of the process since this call, by the name of the thread. */
+export function processorMsByThread(pid: number): () => ReadonlyMap<string, number> {
+  const before = threadTimesNs([pid], '');
+  return () => {
+    const usedMs = new Map<string, number>();
+    for (const [path, timeNs] of threadTimesNs([pid], '')) {
+      const name = threadNameOf(path);
+      usedMs.set(name, (usedMs.get(name) ?? 0) + (timeNs - (before.get(path) ?? 0)) / 1e6);
+    }
+    return usedMs;
+  };
+}
+
+function threadNameOf(path: string): string {
+  try {
+    return readFileSync(`${path}/comm`, 'utf8').trimEnd();
+  } catch {
+    return 'ended threads';
+  }
+}
+
 const threadPaths = (pids: readonly number[]): readonly string[] =>
   pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`));
 

@@ -84,6 +84,9 @@ export const systemRandom: Random = { below: (boundExclusive) => randomInt(bound
 /** Maximum delay of `setTimeout` (24.8 days). If a delay is longer, the timer is set again when it fires. */
 const LONGEST_TIMEOUT_MS = 0x7fffffff;
 
+/** The buffers belong to the thread, on which benchmarks run thousands of platforms. */
+const buffers = new BufferCollector();
+
 interface ThreadPlatformOptions {
   readonly metrics: Metrics;
   readonly logLevel: LogLevel;
@@ -107,7 +110,6 @@ export interface ClosablePlatform extends Platform {
 export function makeThreadPlatform(options: ThreadPlatformOptions): ClosablePlatform {
   const { metrics, logLevel, checkAlways, log, report } = options;
   const clock = new Clock();
-  const buffers = new BufferCollector();
   let immediate: NodeJS.Immediate | null = null;
   let timeout: NodeJS.Timeout | null = null;
   let armedFor: MonoMs | null = null;
