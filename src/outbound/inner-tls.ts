@@ -1,3 +1,4 @@
+import { constants } from 'node:crypto';
 import { Duplex } from 'node:stream';
 import { connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import { fingerprintOf, type KeyPair } from '../security/certificates.ts';
@@ -34,7 +35,9 @@ export type OpenInnerTls = (listener: InnerTlsListener) => InnerTls;
  * doesn't matter.
  */
 export function innerTls(side: 'server' | 'agent', { certificate: cert, key }: KeyPair): OpenInnerTls {
-  const secureContext = createSecureContext({ cert, key, ca: [], minVersion: 'TLSv1.3' });
+  // No session is ever resumed. A ticket would contain the agent's certificate, which costs time and a larger buffer.
+  const secureOptions = constants.SSL_OP_NO_TICKET;
+  const secureContext = createSecureContext({ cert, key, ca: [], minVersion: 'TLSv1.3', secureOptions });
   return (listener) => open(side, secureContext, listener);
 }
 
