@@ -264,6 +264,8 @@ export interface ApiPorts {
   readonly loginProvider: LoginProvider | null;
   readonly calendarReader: Pick<CalendarReader, 'read'>;
   readonly findStoredOutput: (query: StoredOutputQuery) => Promise<StoredOutput>;
+  /** For how long this thread has waited for a CPU since its start. Undefined if the system doesn't report that. */
+  readonly waitedMs?: () => number;
 }
 
 /** How long a node that shuts down waits for open requests. */
@@ -345,6 +347,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#standstill = new Standstill(context.monoNow());
     this.#deadline = new ReadDeadline({
       monoNow: () => context.monoNow(),
+      waitedMs: ports.waitedMs ?? (() => 0),
       warn: (message, fields) => context.log.warn(message, fields),
     });
     this.#state = ports.state(() => this.#deadline.check());
@@ -586,6 +589,10 @@ class ApiActor implements Actor<ApiCommand> {
     this.#context.gauge('api_writes_waiting', this.#lanes.waiting);
     this.#context.gauge('leader_lost_timestamp_seconds', Math.floor((this.#cluster.leaderlessSince() ?? 0) / 1_000));
     this.#context.arm(GAUGES_TIMER, monoMs(this.#context.monoNow() + GAUGES_MS));
+  }
+
+  endOfTurn(): void {
+    this.#deadline.turnEnded();
   }
 
   /**

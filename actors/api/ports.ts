@@ -15,6 +15,7 @@ import { CalendarReader } from '../../src/importers/calendars/calendar-reader.ts
 import { callS3 } from '../../src/notifications/senders.ts';
 import type { S3Account } from '../../src/notifications/settings.ts';
 import { connectionLimit, openFileLimit } from '../../src/platform/open-files.ts';
+import { watchProcessorWaits } from '../../src/runtime/threads/hang-watch.ts';
 import type { PortsContext } from '../../src/runtime/threads/module.ts';
 import { type SecretKeySource, SecretKeys } from '../../src/security/secret-keys.ts';
 import { KeyPairFiles, keepServedCertificate } from '../../src/security/tls-files.ts';
@@ -238,6 +239,7 @@ const portsOf = (config: ApiPortsConfig, world: PortsContext): Omit<ApiPorts, 'l
   secrets: new JobSecrets(config.declaredSecrets),
   secretKeys: new SecretKeys(config.secretKeys),
   metrics: world.metrics,
+  waitedMs: watchProcessorWaits(),
   newSecret,
   ownToken: new OwnTokenFile(config.dataDirectory),
   webFiles: config.ui ? readWebFiles(import.meta.url) : new Map(),

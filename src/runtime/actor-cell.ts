@@ -152,6 +152,11 @@ export class ActorCell {
     this.#actor = actor;
   }
 
+  /** The first turn creates the actor, so it may not exist yet. */
+  endTurn(): void {
+    this.#actor?.endOfTurn?.();
+  }
+
   get context(): Context<unknown> {
     assert(this.#context !== null, `${this.id} has no context yet`);
     return this.#context;

@@ -61,6 +61,7 @@ class TurnRunner {
     cell.onTurn?.();
     try {
       action();
+      cell.endTurn();
     } catch (error) {
       this.#listener.failed(cell, error);
     } finally {

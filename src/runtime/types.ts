@@ -159,6 +159,8 @@ export interface Actor<Message> {
    * restarted.
    */
   peerStarted?(actor: string): void;
+  /** Called at the end of each turn. */
+  endOfTurn?(): void;
   /** Called after a batch of turns, so that the results of all of them can be processed together. */
   endOfBatch?(): void;
   /**

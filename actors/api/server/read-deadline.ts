@@ -6,12 +6,18 @@ import type { Call } from './call.ts';
 export const limits = {
   /** A request that only reads is ended when the actor has been reading for this long without a pause, in ms. */
   uninterruptedReadMs: 10_000,
-  /** Other work can't be ended halfway, so the actor is restarted after this time, in ms. */
+  /**
+   * Other work can't be ended halfway, so the actor is restarted if a single turn takes this long, in ms. The time for
+   * which the thread waits for a CPU doesn't count.
+   */
   uninterruptedWorkMs: 15_000,
 } as const;
 
 /** A longer time between two records probably means that the process was suspended, so no more of it counts. */
 const MAX_GAP_MS = 2_000;
+
+/** Finding out how long the thread has waited for a CPU is too expensive for shorter turns. */
+const LONG_TURN_MS = 1_000;
 
 const tooLong =
   'Reading this took so long that it blocked the server: request a smaller page, a shorter period or fewer jobs.';
@@ -27,6 +33,8 @@ interface Read {
 
 interface Sources {
   readonly monoNow: () => MonoMs;
+  /** For how long the thread has waited for a CPU since its start. */
+  readonly waitedMs: () => number;
   readonly warn: (message: string, fields: Readonly<Record<string, string>>) => void;
 }
 
@@ -39,6 +47,9 @@ export class ReadDeadline {
   #current: Read | null = null;
   #lastRecordMs: MonoMs | null = null;
   #blockedMs = 0;
+  #turnMs = 0;
+  /** The latest result of `waitedMs` in this turn. Null while the turn is short. */
+  #waitedMs: number | null = null;
 
   constructor(sources: Sources) {
     this.#sources = sources;
@@ -47,11 +58,28 @@ export class ReadDeadline {
   /** Must be called before each record is read. Throws if the time is up. */
   check(): void {
     const nowMs = this.#sources.monoNow();
-    this.#blockedMs += Math.min(nowMs - (this.#lastRecordMs ?? nowMs), MAX_GAP_MS);
+    const passedMs = Math.min(nowMs - (this.#lastRecordMs ?? nowMs), MAX_GAP_MS);
     this.#lastRecordMs = nowMs;
-    if (this.#blockedMs < limits.uninterruptedReadMs) return;
-    if (this.#current?.call.hasResponded === false) throw new ReadEnded();
-    assert(this.#blockedMs < limits.uninterruptedWorkMs, 'the API must pause while it reads many records');
+    this.#blockedMs += passedMs;
+    this.#turnMs += passedMs;
+    if (this.#blockedMs >= limits.uninterruptedReadMs && this.#current?.call.hasResponded === false)
+      throw new ReadEnded();
+    if (this.#turnMs >= LONG_TURN_MS) this.#checkLongTurn();
+  }
+
+  #checkLongTurn(): void {
+    this.#waitedMs ??= this.#sources.waitedMs();
+    if (this.#turnMs < limits.uninterruptedWorkMs) return;
+    const waitedMs = this.#sources.waitedMs();
+    this.#turnMs -= waitedMs - this.#waitedMs;
+    this.#waitedMs = waitedMs;
+    assert(this.#turnMs < limits.uninterruptedWorkMs, 'the API must pause while it reads many records');
+  }
+
+  /** Many short turns in a row only show that the server is busy, which a restart wouldn't change. */
+  turnEnded(): void {
+    this.#turnMs = 0;
+    this.#waitedMs = null;
   }
 
   /** Must be called when the actor lets its thread do other work. */

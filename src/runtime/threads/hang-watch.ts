@@ -104,3 +104,9 @@ export function readProcessorTimes(file: string): ProcessorTimes {
     return UNKNOWN_TIMES;
   }
 }
+
+/** Returns a function that returns how long the current thread has waited for a CPU, or 0 if that isn't known. */
+export function watchProcessorWaits(): () => number {
+  const file = findSchedulerStatFile();
+  return () => (file === null ? 0 : readProcessorTimes(file).waitedMs);
+}

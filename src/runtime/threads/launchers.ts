@@ -209,15 +209,23 @@ export class WorkerLauncher implements ActorLauncher {
 
   start(row: ThreadRow, incarnation: number): void {
     const { id: actor, module, config, guestOf: host } = row;
+    const turnCounter = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
     if (host !== undefined) {
-      const turnCounter = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
       const task = { actor, incarnation, module: module.href, config, turnCounter };
       this.#guests.set(actor, { host, task, hangMs: getHangTimeoutMs(row.hangMs), isSent: false });
       this.#sendGuests(host);
       return;
     }
     const { placement, threadMain: _, ...options } = this.#options;
-    const task = { ...options, actor, incarnation, module: module.href, config, placement: [...placement] };
+    const task = {
+      ...options,
+      actor,
+      incarnation,
+      module: module.href,
+      config,
+      turnCounter,
+      placement: [...placement],
+    };
     const toMain = new MessageChannel();
     this.#listener.peer(actor, toMain.port1);
     const fresh = this.#prepared.get(actor) ?? this.#freshThread(row);

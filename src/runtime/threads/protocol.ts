@@ -25,16 +25,15 @@ export interface ThreadTask {
   readonly logDescriptor: number;
   readonly logFormat: LogFormat;
   readonly checkAlways: boolean;
+  /** A counter in shared memory, which increases at the beginning and at the end of each turn of the actor. */
+  readonly turnCounter: Int32Array;
   /** Port for messages between this thread and the main thread. It closes when this thread ends. */
   readonly control: MessagePort;
   readonly peers: readonly PeerPort[];
 }
 
 /** A further actor for a thread that is already running (`ChildSpec.guestOf`). */
-export interface GuestTask extends Pick<ThreadTask, 'actor' | 'incarnation' | 'module' | 'config'> {
-  /** A counter in shared memory, which increases at the beginning and at the end of each turn of the guest. */
-  readonly turnCounter: Int32Array;
-}
+export type GuestTask = Pick<ThreadTask, 'actor' | 'incarnation' | 'module' | 'config' | 'turnCounter'>;
 
 export type ToThread =
   | { readonly type: 'stop'; readonly actor: string }

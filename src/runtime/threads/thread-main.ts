@@ -31,6 +31,8 @@ export async function prepareThread({ module }: Pick<ThreadTask, 'module'>): Pro
   await loadActor(module);
 }
 
+const countingIn = (counter: Int32Array) => (): void => void Atomics.add(counter, 0, 1);
+
 class ActorThread {
   readonly #task: ThreadTask;
   readonly #platform: ClosablePlatform;
@@ -64,12 +66,12 @@ class ActorThread {
   }
 
   start(definition: Parameters<ActorHost['start']>[0]['definition'], ports: unknown): void {
-    const { actor: id, incarnation, config, control, peers } = this.#task;
+    const { actor: id, incarnation, config, control, peers, turnCounter } = this.#task;
     for (const { thread, port } of peers) this.#peers.connect(thread, port);
     control.on('message', (message: ToThread) => this.#obey(message));
     const file = findSchedulerStatFile();
     if (file !== null) this.#tell({ type: 'waits', file });
-    this.#host.start({ id, incarnation, definition, config, ports });
+    this.#host.start({ id, incarnation, definition, config, ports, onTurn: countingIn(turnCounter) });
   }
 
   #obey(message: ToThread): void {
@@ -98,8 +100,7 @@ class ActorThread {
     const { definition, openPorts } = await loadActor(module);
     armTestFaults(actor);
     const ports = await openPorts(config, { node: this.#task.node, actor, metrics: this.#metrics });
-    const onTurn = (): void => void Atomics.add(turnCounter, 0, 1);
-    this.#host.start({ id: actor, incarnation, definition, config, ports, onTurn });
+    this.#host.start({ id: actor, incarnation, definition, config, ports, onTurn: countingIn(turnCounter) });
   }
 
   #guestEnded(actor: string, error: string | null): void {

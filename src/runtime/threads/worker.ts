@@ -27,6 +27,8 @@ export class ActorWorker {
   #detector: HangDetector | null = null;
   #waitsFile: string | null = null;
   readonly #watches = new Map<string, NodeJS.Timeout>();
+  /** Those of the thread's own actor, and of its guests. */
+  readonly #turnCounters = new Map<string, Int32Array>();
   #hasBegun = false;
 
   constructor(
@@ -36,6 +38,7 @@ export class ActorWorker {
     listener: WorkerListener,
   ) {
     this.#thread = thread;
+    this.#turnCounters.set(OWN_ACTOR, task.turnCounter);
     const channel = new MessageChannel();
     this.#control = channel.port1;
     const closed = new Promise<void>((resolve) => {
@@ -65,8 +68,9 @@ export class ActorWorker {
   }
 
   /**
-   * Pings the thread regularly, and calls `hung` if it doesn't respond for `hangMs`. The time for which it waits for a
-   * CPU isn't counted, because a restart would need even more CPU time.
+   * Pings the thread regularly, and calls `hung` if it neither responds nor completes a turn for `hangMs`. A ping can wait
+   * behind thousands of short turns. The time for which the thread waits for a CPU isn't counted. In both cases, a restart
+   * would only add to the load.
    */
   watch(hangMs: number, hung: () => void): void {
     const everyMs = hangMs / PINGS_PER_HANG;
@@ -75,10 +79,18 @@ export class ActorWorker {
     // Each ping contains the interval of the pings. With this, the thread can in turn detect that the main thread
     // hangs.
     this.post({ type: 'ping', everyMs });
+    let before = this.#countTurns();
     this.#lookRegularly(OWN_ACTOR, everyMs, hung, () => {
       this.post({ type: 'ping', everyMs });
+      const count = this.#countTurns();
+      if (count !== before) detector.answered();
+      before = count;
       return detector.isHung();
     });
+  }
+
+  #countTurns(): number {
+    return [...this.#turnCounters.values()].reduce((sum, counter) => sum + Atomics.load(counter, 0), 0);
   }
 
   /**
@@ -88,6 +100,7 @@ export class ActorWorker {
   watchGuest({ actor, turnCounter }: GuestTask, hangMs: number, hung: () => void): void {
     const everyMs = hangMs / PINGS_PER_HANG;
     const detector = new HangDetector(everyMs, () => this.#readTimes());
+    this.#turnCounters.set(actor, turnCounter);
     let before = 0;
     this.#lookRegularly(actor, everyMs, hung, () => {
       const count = Atomics.load(turnCounter, 0);

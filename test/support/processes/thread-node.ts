@@ -21,6 +21,7 @@ export type FixtureMessage =
   | { readonly type: 'awaitPeer'; readonly peer: string }
   | { readonly type: 'relay'; readonly to: string; readonly timeoutMs: number }
   | { readonly type: 'flood'; readonly to: string; readonly count: number }
+  | { readonly type: 'block'; readonly durationMs: number }
   | { readonly type: 'fault'; readonly fault: Fault }
   | { readonly type: 'stopNode'; readonly exitCode: number }
   | { readonly type: 'write'; readonly value: number };

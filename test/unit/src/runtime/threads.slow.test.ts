@@ -157,6 +157,14 @@ describe('a thread', () => {
     expect(node.events).toContainEqual({ type: 'actorKilled', actor: 'first', incarnation: 1, missed: 'answer' });
   });
 
+  it('a monitored thread is not killed while its pings wait behind many short turns', async () => {
+    const node = await start({ actors: [{ id: 'first', hangMs: 600 }] });
+    await node.seen({ type: 'nodeStarted' });
+    for (let turn = 0; turn < 200; turn += 1) node.send('first', { type: 'block', durationMs: 10 });
+    expect(await node.ask('first', { type: 'read' }, 60_000)).toMatchObject({ ok: true });
+    expect(node.actorsOf('actorKilled')).toEqual([]);
+  });
+
   it('a thread that never becomes ready is killed at its start deadline', async () => {
     const node = await start({ actors: [{ id: 'first', startMs: 100, config: { neverReady: true } }] });
     expect(await node.node.ended).toEqual({ exitCode: 71, message: expect.stringMatching(/ready in time.*host$/) });
