@@ -44,7 +44,7 @@ const CATCH_UP_MS = 2_000;
 const AGENTS_PER_GATHER_MS = 25;
 const LONGEST_GATHER_MS = 25;
 const TICK = 'tick';
-const HANDSHAKES = 'handshakes';
+const ROUND = 'round';
 const api = localRef<SocketCommand>('api');
 
 /**
@@ -112,8 +112,7 @@ class HubActor implements Actor<HubCommand> {
         break;
       case 'socketData':
         if (!this.#core.mayRead(now, message.socket, message.bytes.length, out)) break;
-        if (this.#handshakes.received(message.socket, message.bytes)) this.#core.handshakeQueued(now, message.socket);
-        else this.#streams.get(message.socket)?.feed(message.bytes);
+        this.#read(now, message.socket, message.bytes);
         break;
       case 'socketClosed':
         if (this.#handshakes.closed(message.socket)) this.#core.closed(message.socket);
@@ -159,8 +158,10 @@ class HubActor implements Actor<HubCommand> {
   /** `endOfBatch` follows each timer. */
   timer(key: string): void {
     this.#proposer.timer(key);
-    if (key !== HANDSHAKES) return;
+    if (key !== ROUND) return;
     this.#isRoundArmed = false;
+    this.#core.beginRound();
+    if (!this.#mayShakeHands) return;
     for (const handshake of this.#handshakes.take()) this.#secure(handshake);
   }
 
@@ -192,17 +193,27 @@ class HubActor implements Actor<HubCommand> {
     return { monoMs: this.#context.monoNow(), wallMs: this.#context.wallNow() };
   }
 
+  #read(now: Times, socket: number, bytes: Uint8Array): void {
+    if (!this.#handshakes.received(socket, bytes)) this.#streams.get(socket)?.feed(bytes);
+    else if (this.#handshakes.hasSentTooMuch(socket)) this.#broken(socket);
+    else this.#core.handshakeQueued(now, socket);
+  }
+
   #probe(now: Times, { agent, session, isOrdered }: Probe, reply: ReplyToken): void {
     this.#core.probe(now, agent, session, (isAlive) =>
       this.#probed.set(reply, { isAlive, ...(isOrdered && { isOrdered }) }),
     );
   }
 
+  get #mayShakeHands(): boolean {
+    return this.#handshakes.hasNext(this.#core.unwelcomedCount);
+  }
+
   /** A timer that is armed at the end of a batch only fires after the next read of the sockets. */
   #armRound(): void {
-    if (this.#isRoundArmed || !this.#handshakes.hasNext(this.#core.unwelcomedCount)) return;
+    if (this.#isRoundArmed || !(this.#core.needsRound || this.#mayShakeHands)) return;
     this.#isRoundArmed = true;
-    this.#context.arm(HANDSHAKES, this.#context.monoNow());
+    this.#context.arm(ROUND, this.#context.monoNow());
   }
 
   /** Begins the TLS handshake, or closes the connection if that isn't possible. */

@@ -1,7 +1,7 @@
 import { assert, assertNever } from '../common/assert.ts';
+import { Fifo } from '../common/fifo.ts';
 import type { Batch, Envelope, Notice } from './envelope.ts';
 import { runtimeLimits } from './limits.ts';
-import { Fifo } from './mailbox.ts';
 
 export const limits = {
   /** Maximum number of messages that a sender queues for one busy actor. Further ones become dead letters. */

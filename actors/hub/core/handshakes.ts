@@ -6,6 +6,8 @@ export const limits = {
   handshakesPerRound: 4,
   /** No handshake begins while this many agents wait for their sessions, because they would give up before that. */
   unwelcomedAgents: 128,
+  /** Maximum number of bytes that a connection may send before its handshake begins. A ClientHello has up to 2 KiB. */
+  bytesBeforeHandshake: 8 << 10,
 } as const;
 
 export interface Handshake {
@@ -23,7 +25,7 @@ export interface Handshake {
  */
 export class Handshakes {
   readonly #waiting = new Map<number, Handshake>();
-  /** Those that have sent something, oldest first. */
+  /** Those that have sent something, oldest first. It can contain some that were closed, but not at its end. */
   #ready: Handshake[] = [];
 
   opened(socket: number, cluster: string): void {
@@ -40,8 +42,21 @@ export class Handshakes {
   /** Returns false if the handshake has begun. */
   closed(socket: number): boolean {
     if (!this.#waiting.delete(socket)) return false;
-    this.#ready = this.#ready.filter((one) => one.socket !== socket);
+    this.#dropClosed();
     return true;
+  }
+
+  /** Whether the connection has sent more than the beginning of a handshake, although it hasn't got a response. */
+  hasSentTooMuch(socket: number): boolean {
+    const messages = this.#waiting.get(socket)?.messages ?? [];
+    return messages.reduce((bytes, { length }) => bytes + length, 0) > limits.bytesBeforeHandshake;
+  }
+
+  /** Thousands may wait, so they aren't searched for each one that is closed. */
+  #dropClosed(): void {
+    const isWaiting = ({ socket }: Handshake): boolean => this.#waiting.has(socket);
+    if (this.#ready.length > 2 * this.#waiting.size) this.#ready = this.#ready.filter(isWaiting);
+    else this.#ready.length = this.#ready.findLastIndex(isWaiting) + 1;
   }
 
   sockets(): readonly number[] {
@@ -55,8 +70,13 @@ export class Handshakes {
 
   /** Returns the handshakes of the next round. */
   take(): readonly Handshake[] {
-    const next = this.#ready.splice(-limits.handshakesPerRound);
-    for (const { socket } of next) this.#waiting.delete(socket);
+    const next: Handshake[] = [];
+    while (next.length < limits.handshakesPerRound) {
+      const newest = this.#ready.at(-1);
+      if (newest === undefined) break;
+      next.unshift(newest);
+      this.closed(newest.socket);
+    }
     return next;
   }
 }

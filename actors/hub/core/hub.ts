@@ -1,4 +1,5 @@
 import { assert } from '../../../src/common/assert.ts';
+import { Fifo } from '../../../src/common/fifo.ts';
 import { isNodeName } from '../../../src/common/servers.ts';
 import { type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
 import { crc32c } from '../../../src/encoding/crc32c.ts';
@@ -20,7 +21,10 @@ export const limits = {
   helloMs: 10_000,
   /** Maximum number of bytes that a connection may send before its agent is accepted. */
   unacceptedBytes: 32 << 10,
-  /** Maximum number of connections that haven't sent their hello. A further one replaces the oldest. */
+  /**
+   * Maximum number of connections that haven't sent their hello, besides one for each agent that isn't connected here. A
+   * further one replaces the oldest. If returning agents replaced each other, they would only connect more often.
+   */
   pendingHellos: 2_048,
   /** Time limit for accepting an agent while there is no leader. */
   admissionMs: 12_000,
@@ -36,6 +40,13 @@ export const limits = {
   sessionsPerCommand: 256,
   /** Minimum interval between two such commands, so that agents that arrive together share a write to the log. */
   sessionCommandMs: 50,
+  /**
+   * Maximum number of messages that are passed on to agents between two reads of the sockets. The pings of all agents
+   * would otherwise wait behind the stop of a large run, and behind the responses to it.
+   */
+  relayedPerRound: 256,
+  /** Maximum number of messages that wait for their round, which is several for each agent. Further ones push them out early. */
+  waitingRelayed: 65_536,
 } as const;
 
 /** The same copy is only recorded again after this time, so that it can't fill the log by restarting. */
@@ -86,6 +97,8 @@ export class Hub {
   readonly #copies = new Map<NodeName, string>();
   /** Tunnels that may have output. */
   readonly #touched = new Map<number, Tunnel>();
+  readonly #waitingRelayed = new Fifo<readonly [server: NodeName, item: RelayedMessage]>();
+  #relayedInRound = 0;
   readonly #forwarded = new Map<NodeName, RelayedMessage[]>();
   /** The servers for which a session that has ended had messages. They drop those that arrive after the end. */
   readonly #awaitingLast = new Set<NodeName>();
@@ -118,7 +131,8 @@ export class Hub {
 
   opened(now: Times, socket: number, address: string, out: HubEffect[]): void {
     const [oldest] = this.#strangers.keys();
-    if (oldest !== undefined && this.#strangers.size >= limits.pendingHellos) this.#close(now, oldest, out);
+    const awaited = Math.max(0, this.#registered.size - this.#held.size);
+    if (oldest !== undefined && this.#strangers.size >= limits.pendingHellos + awaited) this.#close(now, oldest, out);
     const tunnel = new Tunnel('server', now.monoMs);
     this.#strangers.set(socket, { address, tunnel, untilMs: now.monoMs + limits.helloMs, key: null });
     this.#unacceptedBytes.set(socket, 0);
@@ -179,15 +193,37 @@ export class Hub {
     if (!this.#forwarded.has(held.lastServer)) this.#forwarded.set(held.lastServer, []);
   }
 
-  /** Passes on messages of a server to the agents. */
+  /** Passes on messages of a server to the agents. Some may have to wait for `beginRound`. */
   relay(server: NodeName, items: readonly RelayedMessage[]): void {
-    for (const { agent, session, message } of items) {
-      const held = this.#heldByName.get(agent);
-      if (held?.session === session) {
-        sendUnlessRepeated(held, server, message);
-        this.#touched.set(held.socket, held.tunnel);
-      } else [...this.#callers.values()].find((one) => one.session === session)?.early.push({ server, message });
+    for (const item of items) this.#waitingRelayed.push([server, item]);
+    this.#relayWaiting();
+  }
+
+  get needsRound(): boolean {
+    return this.#waitingRelayed.size > 0;
+  }
+
+  /** Must be called after the next read of the sockets if `needsRound` is true. */
+  beginRound(): void {
+    this.#relayedInRound = 0;
+    this.#relayWaiting();
+  }
+
+  #relayWaiting(): void {
+    while (this.#relayedInRound < limits.relayedPerRound || this.#waitingRelayed.size > limits.waitingRelayed) {
+      const next = this.#waitingRelayed.shift();
+      if (next === undefined) return;
+      this.#relayedInRound += 1;
+      this.#relayOne(...next);
     }
+  }
+
+  #relayOne(server: NodeName, { agent, session, message }: RelayedMessage): void {
+    const held = this.#heldByName.get(agent);
+    if (held?.session === session) {
+      sendUnlessRepeated(held, server, message);
+      this.#touched.set(held.socket, held.tunnel);
+    } else [...this.#callers.values()].find((one) => one.session === session)?.early.push({ server, message });
   }
 
   /** Calls `done` with true if the process that has this session responds to a new request. */

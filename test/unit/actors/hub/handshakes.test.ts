@@ -76,3 +76,13 @@ it('begins no handshake while many agents wait for their sessions', () => {
   hub.advance(0);
   expect(begun.size).toBe(limits.unwelcomedAgents + 1);
 });
+
+it('closes a connection that sends more than a ClientHello while it waits for its handshake', () => {
+  const { hub, connect } = start();
+  const closed = () => hub.messages<SocketCommand>('api').filter(({ type }) => type === 'closeSocket');
+  connect(1);
+  hub.deliver({ type: 'socketData', socket: 1, bytes: new Uint8Array(limits.bytesBeforeHandshake - 1) });
+  expect(closed()).toEqual([]);
+  hub.deliver({ type: 'socketData', socket: 1, bytes: new Uint8Array(1) });
+  expect(closed()).toEqual([{ type: 'closeSocket', socket: 1 }]);
+});

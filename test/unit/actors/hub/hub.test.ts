@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Hub, limits } from '../../../../actors/hub/core/hub.ts';
 import type { HubEffect } from '../../../../actors/hub/core/types.ts';
 import { epoch, monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
-import { TUNNEL_TICK_MS, Tunnel } from '../../../../src/outbound/tunnel.ts';
+import { TUNNEL_TICK_MS, Tunnel, type TunnelEvent } from '../../../../src/outbound/tunnel.ts';
 import { memberOf } from '../../../support/cluster/linked-node.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
 
@@ -13,6 +13,8 @@ class Scene {
   readonly closed = new Set<number>();
   /** What each connection was told: `welcome`, or the reason of its refusal. */
   readonly told = new Map<number, string>();
+  /** The events of all connections. */
+  readonly heard: TunnelEvent[] = [];
   proposals = 0;
   readonly #tunnels = new Map<number, Tunnel>();
   #sockets = 0;
@@ -84,16 +86,26 @@ class Scene {
     return this.told.get(socket);
   }
 
+  ping(socket: number): void {
+    const tunnel = this.#tunnels.get(socket);
+    tunnel?.requestReceipt();
+    this.send(socket, tunnel?.takeOutput(this.#now.monoMs) ?? new Uint8Array());
+  }
+
+  #written(socket: number, bytes: Uint8Array): void {
+    const events = this.#tunnels.get(socket)?.receive(bytes, this.#now.monoMs) ?? [];
+    this.heard.push(...events);
+    const [event] = events;
+    if (event !== undefined) this.told.set(socket, event.type === 'refusal' ? event.reason : event.type);
+  }
+
   #step(step: (out: HubEffect[]) => void): void {
     const out: HubEffect[] = [];
     step(out);
     for (const effect of out) {
       if (effect.type === 'close') this.closed.add(effect.socket);
       if (effect.type === 'catchUp') this.hub.caughtUp(true);
-      if (effect.type === 'write') {
-        const [event] = this.#tunnels.get(effect.socket)?.receive(effect.bytes, this.#now.monoMs) ?? [];
-        if (event !== undefined) this.told.set(effect.socket, event.type === 'refusal' ? event.reason : event.type);
-      }
+      if (effect.type === 'write') this.#written(effect.socket, effect.bytes);
       if (effect.type !== 'propose') continue;
       this.proposals += 1;
       this.state.apply({ type: 'changeAgentSessions', nowMs: this.#now.wallMs, changes: effect.changes });
@@ -262,4 +274,34 @@ it('a long message is not sent to an agent again while it is on its way', () => 
   agent.sendPing(1);
   hub.received(now, 1, agent.takeOutput(now.monoMs)!, []);
   expect([long, other].map(isSent)).toEqual([true, false]);
+});
+
+describe('a hub with many agents', () => {
+  it('passes on a limited number of messages in each round, in their order, and answers pings in between', () => {
+    const scene = new Scene();
+    expect(scene.verdictOf('web1', 'valid')).toBe('welcome');
+    const [agent, count] = [nodeName('web1'), 2 * limits.relayedPerRound + 1];
+    const items = Array.from({ length: count }, (_, at) => ({ agent, session: '1', message: Buffer.from(`${at}`) }));
+    scene.hub.relay(nodeName('s1'), items);
+    scene.ping(1);
+    scene.pass();
+    expect(scene.heard.filter(({ type }) => type === 'relayed')).toHaveLength(limits.relayedPerRound);
+    expect(scene.heard.at(-1)).toEqual({ type: 'answered', number: 1 });
+    while (scene.hub.needsRound) scene.hub.beginRound();
+    scene.pass();
+    const texts = scene.heard.flatMap((event) => (event.type === 'relayed' ? `${Buffer.from(event.message)}` : []));
+    expect(texts).toEqual(items.map(({ message }) => `${message}`));
+  });
+
+  it('lets one more connection wait for each agent that is away', () => {
+    const scene = new Scene();
+    const names = ['web1', 'web2', 'web3'].map(nodeName);
+    for (const name of names) scene.verdictOf(name, 'valid');
+    scene.hub.changed({ monoMs: monoMs(0), wallMs: wallMs(0) }, names, []);
+    for (const socket of [1, 2]) scene.hub.closed(socket);
+    const [oldest] = Array.from({ length: limits.pendingHellos + 2 }, () => scene.open());
+    expect([...scene.closed]).toEqual([]);
+    scene.open();
+    expect([...scene.closed]).toEqual([oldest]);
+  });
 });
