@@ -103,9 +103,12 @@ export class StateReader extends StoredTables {
   /** The jobs that can be due in a period, unless jobs are changed in it. */
   #soonDue: { readonly fromMs: number; readonly toMs: number; readonly names: readonly JobName[] } | null = null;
   #isConverted = false;
-  #lastJobName = '';
-  /** The latest job that was read twice in a row. */
-  #repeatedJob: { readonly name: string; readonly bytes: Uint8Array; readonly settings: unknown } | null = null;
+  readonly #lastNames = new Map<Table, string>();
+  /** For each table, the latest record that was read twice in a row. */
+  readonly #repeated = new Map<
+    Table,
+    { readonly name: string; readonly bytes: Uint8Array; readonly record: unknown }
+  >();
   readonly #deletedJobs = new DeletedNames(this);
 
   constructor(store: ReadOnlyStore) {
@@ -140,21 +143,24 @@ export class StateReader extends StoredTables {
     return this.meta().jobCount;
   }
 
-  /** Each planned run needs its job several times, and comparing the stored bytes is much faster than decoding them. */
+  /**
+   * Each planned run needs its job several times, and each attempt needs its run, which can name thousands of absent
+   * nodes. Comparing the stored bytes is much faster than decoding them.
+   */
   protected override decode<Name extends Table>(
     table: Name,
     name: string,
     key: Uint8Array,
     bytes: Uint8Array,
   ): RecordOf<Name> {
-    if (table !== 'jobs') return super.decode(table, name, key, bytes);
-    const isRepeated = name === this.#lastJobName;
-    this.#lastJobName = name;
-    const known = this.#repeatedJob;
-    if (known?.name === name && Buffer.compare(known.bytes, bytes) === 0) return known.settings as RecordOf<Name>;
-    const settings = super.decode(table, name, key, bytes);
-    if (isRepeated) this.#repeatedJob = { name, bytes: Buffer.from(bytes), settings };
-    return settings;
+    if (table !== 'jobs' && table !== 'runs') return super.decode(table, name, key, bytes);
+    const isRepeated = name === this.#lastNames.get(table);
+    this.#lastNames.set(table, name);
+    const known = this.#repeated.get(table);
+    if (known?.name === name && Buffer.compare(known.bytes, bytes) === 0) return known.record as RecordOf<Name>;
+    const record = super.decode(table, name, key, bytes);
+    if (isRepeated) this.#repeated.set(table, { name, bytes: Buffer.from(bytes), record });
+    return record;
   }
 
   /** Returns only the fields that lists need. This takes a third of the time that `job` takes. */

@@ -15,7 +15,7 @@ import type { AttemptReport, FinishItem } from '../command-fields.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { correctDeletedRun, finishDeleted, lostAttemptKey } from '../history/deleted-runs.ts';
 import { statsOfExecution } from '../history/minute-stats.ts';
-import { hasSurplusExecutions } from '../history/retention.ts';
+import { hasSurplusExecutions, isTurnToPrune } from '../history/retention.ts';
 import { isStartedLate } from '../launch/launch-rules.ts';
 import { noteNodeResult } from '../node-rows/node-results.ts';
 import { planAttemptsChanged } from '../planned/plan-events.ts';
@@ -167,7 +167,7 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
     job: item.job,
     runStamp: record.runStamp,
     outcome: item.outcome,
-    hasSurplus: hasSurplusExecutions(counted),
+    hasSurplus: hasSurplusExecutions(counted) && isTurnToPrune(ledger.runs.get(record)),
     node: item.node,
     attempt: record.attempt,
     startedAtNs: item.startedAtNs,

@@ -91,12 +91,20 @@ export function isTurnToSearch(ledger: Ledger, job: JobRecord, run: Run): boolea
   return job.executionsKept % rarity === 0;
 }
 
+/**
+ * Whether the end of an attempt of this run makes the scheduler search for surplus executions. Each search reads all
+ * attempts of the run, so for a run on many nodes it only takes place when the number of pending nodes has halved.
+ */
+export const isTurnToPrune = (run: Run | undefined): boolean =>
+  run === undefined || (run.more?.count ?? 0) < MANY_ATTEMPTS || isPowerOfTwo(run.pending);
+
 function countProtectedSleepers(reads: Pick<TableReader, 'get'>, job: JobRecord): number {
   const sleepers = job.retries === 0 ? 0 : countSleepers(reads, job.name);
   return sleepers <= maxProtectedSleepers(job) ? sleepers : 0;
 }
 
 const MANY_OPEN_RUNS = 64;
+const MANY_ATTEMPTS = 256;
 
 const isPowerOfTwo = (count: number): boolean => (count & (count - 1)) === 0;
 

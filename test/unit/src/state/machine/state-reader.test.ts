@@ -3,8 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { ApiStateReader } from '../../../../../actors/api/ports.ts';
+import { assert } from '../../../../../src/common/assert.ts';
 import { instantOfNs, jobName, wallMs } from '../../../../../src/common/units.ts';
 import { minuteOf } from '../../../../../src/state/runs/history/minute-stats.ts';
+import { keyOfRun } from '../../../../../src/state/runs/records.ts';
 import { lmdbStores } from '../../../../../src/store/lmdb-store.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -51,4 +53,17 @@ it('a job name that is too long for a key of the store is treated as unknown', a
   expect(reader.listedJob(jobName(name))).toBeUndefined();
   await new Promise<void>((resolve) => store.close(resolve));
   rmSync(directory, { recursive: true });
+});
+
+it('a run that is read for each of its attempts is only decoded again when it has changed', () => {
+  const state = new StateHarness();
+  state.setJob('all');
+  state.launch('all', 1_000, ['n0', 'n1']);
+  const [attempt] = state.running('all');
+  assert(attempt !== undefined, 'the run must have begun');
+  const read = () => state.reader.get('runs', keyOfRun(attempt.job, attempt.runStamp));
+  read();
+  expect(read()).toBe(read());
+  state.finish(attempt, 'success');
+  expect(read()).toMatchObject({ succeeded: 1, pending: 1 });
 });

@@ -35,3 +35,13 @@ it('the late success of one node does not read the attempts on the others', () =
   expect(tables).not.toContain('attempts');
   expect(unrepeatedRuns(state.reader, job)).toMatchObject([{ nodes: hostNames(2) }]);
 });
+
+it('only a few ends of a run on many nodes, and its last one, make the scheduler search for surplus attempts', () => {
+  const state = new StateHarness();
+  state.setJob(job);
+  state.launch(job, 1_000, hostNames(1_000));
+  endAttempts(state, state.running(job), () => null);
+  const ends = state.changesOf('executionEnded');
+  expect(ends.filter(({ hasSurplus }) => hasSurplus).length).toBeLessThanOrEqual(10);
+  expect(ends.at(-1)).toMatchObject({ hasSurplus: true });
+});
