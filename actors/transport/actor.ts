@@ -109,7 +109,7 @@ class TransportActor implements Actor<TransportCommand> {
   readonly #entrusted = new Entrusted();
   #members: ReadonlyMap<string, Member> = new Map();
   /** The outbound agents. */
-  #relayed: ReadonlySet<string> = new Set();
+  #relayed = new Set<string>();
   /**
    * Messages that are sent before the first member list arrives wait here, because the addresses of the other nodes are
    * still unknown. Null after that.
@@ -173,6 +173,9 @@ class TransportActor implements Actor<TransportCommand> {
         return;
       case 'useRelay':
         this.#relayed = new Set(message.agents);
+        return;
+      case 'addRelayed':
+        for (const agent of message.agents) this.#relayed.add(agent);
         return;
       case 'readSockets':
         if (reply === null) return;

@@ -15,6 +15,8 @@ export type TransportCommand =
   | { readonly type: 'useKeys'; readonly keys: readonly ClusterKey[] }
   /** From `relay`: the outbound agents. Messages for them are passed on to `relay`. */
   | { readonly type: 'useRelay'; readonly agents: readonly NodeName[] }
+  /** From `relay`: further outbound agents. */
+  | { readonly type: 'addRelayed'; readonly agents: readonly NodeName[] }
   /** Subscribes to links: `watcher` receives `linkUp` for each node that is connected now, and then all changes. */
   | { readonly type: 'watchLinks'; readonly watcher: Ref<LinkEvent> }
   /** Responds when the messages that are waiting in the sockets have been delivered. */

@@ -69,6 +69,10 @@ export class Roster {
     return this.#entries.has(name);
   }
 
+  isGossiping(name: NodeName): boolean {
+    return this.#gossiping.has(name);
+  }
+
   /** Returns undefined if the agent isn't connected. */
   sessionOf(name: NodeName): AgentSession | undefined {
     const session = this.#gossiping.has(name) ? undefined : this.#entries.get(name)?.session;

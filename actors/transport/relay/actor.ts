@@ -38,6 +38,7 @@ export interface RelayPorts {
 
 const TICK = 'tick';
 const membership = localRef<MembershipCommand>('membership');
+const transport = localRef<TransportCommand>('transport');
 
 /**
  * Makes outbound agents look like other nodes to the actors of this server. It reports them to `membership`, and exchanges
@@ -55,9 +56,12 @@ class RelayActor implements Actor<RelayCommand> {
   readonly #outgoing = new Map<NodeName, RelayedMessage[]>();
   readonly #warnings: RepeatedWarnings;
   #hasTransport = false;
-  /** The names that `transport` knows. */
-  #sentNames = '';
+  /** True if `transport` needs all names again. */
   #mayNamesDiffer = false;
+  /** The agents that have registered since `transport` was last told. */
+  #newNames: NodeName[] = [];
+  /** True if `transport` may know any names. */
+  #isRelayUsed = false;
   /** True if `membership` may list agents that the roster doesn't have. */
   #isListNew = true;
 
@@ -80,7 +84,7 @@ class RelayActor implements Actor<RelayCommand> {
     if (actor !== 'transport') return;
     this.#context.send(localRef<TransportCommand>(actor), { type: 'watchLinks', watcher });
     this.#hasTransport = true;
-    this.#sentNames = '';
+    this.#isRelayUsed = false;
     this.#mayNamesDiffer = true;
   }
 
@@ -152,11 +156,12 @@ class RelayActor implements Actor<RelayCommand> {
     this.#state.refresh();
     const now = { monoMs: this.#context.monoNow(), wallMs: this.#context.wallNow() };
     const set = (agent: OutboundAgent): void => {
-      this.#mayNamesDiffer ||= !this.#roster.has(agent.name);
+      if (!this.#roster.has(agent.name)) this.#newNames.push(agent.name);
       this.#roster.set(agent, this.#state.get('agentSessions', agent.name), now);
     };
     if (event.type === 'following') {
       const agents = this.#state.list('outboundAgents');
+      this.#mayNamesDiffer = true;
       this.#roster.keepOnly(new Set(agents.map(({ name }) => name)));
       for (const agent of agents) set(agent);
       return;
@@ -172,6 +177,7 @@ class RelayActor implements Actor<RelayCommand> {
   #publish(): void {
     const { members, removed, links } = this.#roster.takeChanges(this.#context.monoNow());
     if (removed.length > 0 || this.#mayNamesDiffer) this.#sendNames();
+    else this.#sendNewNames();
     if (members.length + removed.length > 0) {
       this.#context.send(membership, { type: 'outboundChanged', members, removed, isComplete: this.#isListNew });
       this.#isListNew = false;
@@ -189,9 +195,18 @@ class RelayActor implements Actor<RelayCommand> {
   #sendNames(): void {
     const agents = this.#roster.names();
     this.#mayNamesDiffer = false;
-    if (!this.#hasTransport || agents.join(' ') === this.#sentNames) return;
-    this.#sentNames = agents.join(' ');
-    this.#context.send(localRef<TransportCommand>('transport'), { type: 'useRelay', agents });
+    this.#newNames = [];
+    if (!this.#hasTransport || (agents.length === 0 && !this.#isRelayUsed)) return;
+    this.#isRelayUsed = true;
+    this.#context.send(transport, { type: 'useRelay', agents });
+  }
+
+  #sendNewNames(): void {
+    const agents = this.#newNames.filter((name) => !this.#roster.isGossiping(name));
+    this.#newNames = [];
+    if (!this.#hasTransport || agents.length === 0) return;
+    this.#isRelayUsed = true;
+    this.#context.send(transport, { type: 'addRelayed', agents });
   }
 
   #carry({ node, envelope }: Carry): void {
