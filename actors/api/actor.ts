@@ -30,7 +30,8 @@ import type { ExecutorCommand } from '../executor/protocol.ts';
 import type { FleetCommand } from '../fleet/protocol.ts';
 import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';
-import type { MembershipCommand } from '../membership/protocol.ts';
+import { MemberList } from '../membership/client.ts';
+import type { MembersEvent, MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand, StateTextEvent } from '../state/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import { TokenRateLimiter } from './access/authentication.ts';
@@ -320,6 +321,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #deadline: ReadDeadline;
   readonly #executionWaits = new ExecutionWaiters();
   readonly #cluster: KnownCluster;
+  readonly #memberList = new MemberList();
   readonly #access: TokenRequirement;
   readonly #defaultZone: StoredDefaultZone;
   readonly #ownToken: OwnToken;
@@ -464,8 +466,7 @@ class ApiActor implements Actor<ApiCommand> {
         this.#outputs.leadershipChanged(message, this.#events);
         return;
       case 'members':
-        this.#cluster.update(message);
-        this.#events.members(message.members);
+        this.#membersChanged(message);
         return;
       case 'following':
       case 'stateTold':
@@ -546,6 +547,13 @@ class ApiActor implements Actor<ApiCommand> {
     } else if (actor === 'transport') {
       this.#context.send(localRef<TransportCommand>('transport'), { type: 'watchLinks', watcher: self });
     }
+  }
+
+  #membersChanged(event: MembersEvent): void {
+    const members = this.#memberList.update(event);
+    if (members === null) return;
+    this.#cluster.update({ type: 'members', members });
+    this.#events.members(members);
   }
 
   #dispatcherStarted(): void {

@@ -51,7 +51,8 @@ import { type Store, type StorePort, withRecoverAdvice } from '../../src/store/p
 import type { ExecutorCommand } from '../executor/protocol.ts';
 import { Proposer } from '../log/client.ts';
 import type { LeadershipEvent, LogCommand, LogRefusal } from '../log/protocol.ts';
-import type { Member, MembershipCommand } from '../membership/protocol.ts';
+import { changedNames, MemberList } from '../membership/client.ts';
+import type { Member, MembersEvent, MembershipCommand } from '../membership/protocol.ts';
 import type { ProcessorCommand, ProcessorEvent } from '../processor/protocol.ts';
 import type { SchedulerCommand } from '../scheduler/protocol.ts';
 import type { StateCommand, StateEvent } from '../state/protocol.ts';
@@ -173,6 +174,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   readonly #reader: StateReader;
   readonly #proposer: Proposer;
   readonly #core: DispatcherCore;
+  readonly #memberList = new MemberList();
   readonly #watch: OutputSubscriptions;
   /** The origins of manual runs whose outcome isn't known yet. Their requesters may send them again. */
   readonly #requests = new Set<string>();
@@ -186,6 +188,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   /** The latest `dueWanted` message to the scheduler. Null if none was sent since the scheduler started. */
   #sentLaunchDemand: DueWanted | null = null;
   #leadership: LeadershipEvent | null = null;
+  #members: readonly Member[] = [];
   #takeOver: TakeOver | null = null;
   /** The term in which `#core` acts as the leader's dispatcher. Null while this node doesn't lead. */
   #begunTerm: Term | null = null;
@@ -298,7 +301,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         if (message.type === 'linkLost') this.#watch.linkLost(message.node);
         break;
       case 'members':
-        this.#setWorkers(message.members, out);
+        this.#setWorkers(message, out);
         break;
       case 'proposalApplied':
       case 'proposalRefused':
@@ -484,12 +487,16 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     return hasEarlierJobs || rollback !== null ? startedMs : null;
   }
 
-  #setWorkers(members: readonly Member[], out: Effect[]): void {
+  #setWorkers(event: MembersEvent, out: Effect[]): void {
+    const members = this.#memberList.update(event);
+    if (members === null) return;
+    const changed = changedNames(this.#members, members);
+    this.#members = members;
     this.#secrets.setMembers(members);
     this.#receipts.setMembers(members);
     const { workers, unannounced, listed, longAway } = findWorkers(members, this.#config);
     this.#core.setWorkers(workers, unannounced, out);
-    this.#core.setListed(this.#now(), listed, longAway);
+    this.#core.setListed(this.#now(), listed, longAway, changed);
   }
 
   #sendLaunchDemand(): void {

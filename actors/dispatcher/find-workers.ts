@@ -1,6 +1,6 @@
 import type { StringMap } from '../../src/common/string-map.ts';
 import type { NodeName } from '../../src/common/units.ts';
-import { tagsWithName, type Worker, workerOf } from '../../src/state/nodes/targets.ts';
+import { type Worker, workerOf } from '../../src/state/nodes/targets.ts';
 import type { Member } from '../membership/protocol.ts';
 
 interface FoundWorkers {
@@ -11,6 +11,15 @@ interface FoundWorkers {
   readonly listed: ReadonlyMap<NodeName, StringMap>;
   /** The listed outbound agents that have been away for so long that only jobs with `catchup` still count them. */
   readonly longAway: ReadonlySet<NodeName>;
+}
+
+/** Most members are the same objects in the next list. */
+const knownWorkers = new WeakMap<Member, Worker>();
+
+function workerOfMember(member: Member): Worker {
+  const worker = knownWorkers.get(member) ?? workerOf(member.name, member.epoch, member.tags);
+  knownWorkers.set(member, worker);
+  return worker;
 }
 
 /** Finds the nodes in the member list that may run jobs for a leader. */
@@ -26,12 +35,12 @@ export function findWorkers(
   return {
     workers: live
       .filter(({ epoch }) => epoch > 0)
-      .map(({ name, epoch, tags, status }) => {
-        const worker = workerOf(name, epoch, tags);
-        return status === 'leaving' && name !== nodeName ? { ...worker, isLeaving: true } : worker;
+      .map((member) => {
+        const worker = workerOfMember(member);
+        return member.status === 'leaving' && member.name !== nodeName ? { ...worker, isLeaving: true } : worker;
       }),
     unannounced: live.filter(({ epoch }) => epoch <= 0).map(({ name }) => name),
-    listed: new Map(listed.map(({ name, tags }) => [name, tagsWithName(name, tags)])),
+    listed: new Map(listed.map((member) => [member.name, workerOfMember(member).tags])),
     longAway: new Set(listed.filter(({ isLongAway }) => isLongAway).map(({ name }) => name)),
   };
 }

@@ -16,6 +16,7 @@ import { StoredCalendars, storedZones } from '../../src/state/schedules/schedule
 import type { StorePort } from '../../src/store/port.ts';
 import { Proposer } from '../log/client.ts';
 import type { LeadershipEvent, LogCommand } from '../log/protocol.ts';
+import { MemberList } from '../membership/client.ts';
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import { Fleet } from './fleet.ts';
 import type { FleetCommand, HostEvent } from './protocol.ts';
@@ -37,6 +38,7 @@ class FleetActor implements Actor<FleetCommand> {
   readonly #reader: StateReader;
   readonly #proposer: Proposer;
   readonly #fleet: Fleet;
+  readonly #memberList = new MemberList();
   #members: readonly Member[] = [];
   #leadership: LeadershipEvent | null = null;
   #watcher: Ref<HostEvent> | null = null;
@@ -87,7 +89,7 @@ class FleetActor implements Actor<FleetCommand> {
         this.#proposer.leadershipChanged(message);
         return;
       case 'members':
-        this.#members = message.members;
+        this.#members = this.#memberList.update(message) ?? this.#members;
         return;
       case 'proposalApplied':
       case 'proposalRefused':

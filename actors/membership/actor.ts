@@ -48,6 +48,7 @@ import type {
   MemberStatus,
   MembersEvent,
   MembershipCommand,
+  OutboundUpdate,
   StayReply,
 } from './protocol.ts';
 
@@ -62,7 +63,7 @@ const limits = {
    */
   smallClusterMembers: 32,
   membersChangedEveryMs: 250,
-  /** The interval is at least this long per member, because each notification contains all of them. */
+  /** The interval is at least this long per member, because subscribers go through all of them for each notification. */
   changedEveryMsPerMember: 0.4,
   /** The same if outbound agents have only moved to other servers, as hundreds do when one fails. Only users need that. */
   movedEveryMsPerMember: 10,
@@ -395,7 +396,7 @@ class MembershipActor implements Actor<MembershipCommand> {
         return;
       case 'watchMembers':
         this.#subscribers.set(`${message.watcher.node ?? ''}/${message.watcher.actor}`, message);
-        this.#notify(message.watcher, message.withOutbound ? this.#outbound.addTo(this.#members()) : this.#members());
+        this.#notify(message.watcher, this.#members(), message.withOutbound && this.#outbound.all());
         return;
       case 'outboundChanged':
         this.#hasOutboundChanged = this.#outbound.change(message) || this.#hasOutboundChanged;
@@ -629,7 +630,7 @@ class MembershipActor implements Actor<MembershipCommand> {
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Subscribers always get the whole member list. So in a large cluster, several changes are reported together. */
+  /** Subscribers go through the whole member list. So in a large cluster, several changes are reported together. */
   #changed(isOfGossip: boolean): void {
     this.#hasGossipChanged ||= isOfGossip;
     const count = this.#gossip.core.members().length + (isOfGossip ? 0 : this.#outbound.size);
@@ -646,10 +647,10 @@ class MembershipActor implements Actor<MembershipCommand> {
     this.#context.disarm(NOTIFY);
     this.#hasOutboundChanged = false;
     const members = this.#members();
-    const all = this.#outbound.addTo(members);
-    this.#statuses.heard(all);
+    const outbound = this.#outbound.takeUpdate();
+    this.#statuses.heard(this.#outbound.addTo(members));
     for (const { watcher, withOutbound } of this.#subscribers.values())
-      if (withOutbound || this.#hasGossipChanged) this.#notify(watcher, withOutbound ? all : members);
+      if (withOutbound || this.#hasGossipChanged) this.#notify(watcher, members, withOutbound && outbound);
     if (!this.#hasGossipChanged) return;
     this.#hasGossipChanged = false;
     if (this.#joiner !== null) this.#watchServers();
@@ -706,9 +707,14 @@ class MembershipActor implements Actor<MembershipCommand> {
     return { savedAtMs: this.#context.wallNow(), nodes };
   }
 
-  #notify(watcher: Ref<MembersEvent>, members: readonly Member[]): void {
+  #notify(watcher: Ref<MembersEvent>, members: readonly Member[], outbound: OutboundUpdate | undefined): void {
     const joinsItself = this.#joiner?.hasFoundItself === true;
-    this.#context.send(watcher, { type: 'members', members, ...(joinsItself ? { joinsItself } : {}) });
+    this.#context.send(watcher, {
+      type: 'members',
+      members,
+      ...(outbound && { outbound }),
+      ...(joinsItself && { joinsItself }),
+    });
   }
 }
 

@@ -85,9 +85,13 @@ export type MembershipCommand =
   /** Cancels `leave` on an agent that is still waiting for its executions to end. */
   | ({ readonly type: 'stay' } & Replies<StayReply>);
 
-/** From `relay`: the outbound agents that have changed. With `isComplete`, there are no others. */
-export interface OutboundChanged {
+/** From `relay`. */
+export interface OutboundChanged extends OutboundUpdate {
   readonly type: 'outboundChanged';
+}
+
+/** The outbound agents that have changed. With `isComplete`, there are no others. */
+export interface OutboundUpdate {
   readonly members: readonly Member[];
   readonly removed: readonly NodeName[];
   readonly isComplete: boolean;
@@ -124,7 +128,10 @@ export type KeyReport =
 
 export interface MembersEvent {
   readonly type: 'members';
+  /** The nodes that gossip. */
   readonly members: readonly Member[];
+  /** Only with `withOutbound`. Thousands of agents are too many to copy for each change, so `MemberList` collects them. */
+  readonly outbound?: OutboundUpdate;
   /** True if all addresses given with `--join` belong to this node itself. */
   readonly joinsItself?: true;
 }

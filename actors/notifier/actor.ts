@@ -31,6 +31,7 @@ import type { UntaggedRule } from '../../src/state/settings/records.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';
+import { MemberList } from '../membership/client.ts';
 import type { MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand } from '../state/protocol.ts';
 import { Alarms, type RaisedAlarm } from './core/alarms.ts';
@@ -104,6 +105,7 @@ class NotifierActor implements Actor<NotifierCommand> {
   readonly #timers: CallbackTimers;
   readonly #rules: JobRules;
   readonly #cluster: KnownCluster;
+  readonly #memberList = new MemberList();
   readonly #summaries: SummarySchedule;
   /** Missed runs that are only reported if they are still in the past when the clock can be trusted. */
   readonly #unconfirmed: RunEvent[] = [];
@@ -287,7 +289,7 @@ class NotifierActor implements Actor<NotifierCommand> {
         return;
       case 'members':
         this.#others.update(message.members);
-        this.#cluster.setMembers(message.members);
+        this.#cluster.setMembers(this.#memberList.update(message) ?? message.members);
         if (this.#wantedChanges !== this.#watched) this.#watchState();
         return;
       case 'reportRun':

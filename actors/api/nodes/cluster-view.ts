@@ -48,6 +48,7 @@ function memberEvents(before: readonly ClusterMember[], after: readonly ClusterM
   for (const member of after) {
     const last = known.get(member.name);
     known.delete(member.name);
+    if (last === member) continue;
     if (last === undefined || last.status !== member.status) {
       if (member.status === 'alive') events.push('join');
       else if (member.status === 'failed') events.push('failed');
@@ -68,6 +69,7 @@ export class KnownCluster implements ClusterView {
   readonly #readCordons: () => readonly Cordon[];
   /** The members with their cordons. Null if they have to be read again. */
   #shown: readonly ClusterMember[] | null = null;
+  #ofRegion: { readonly among: readonly ClusterMember[]; readonly found: readonly ClusterMember[] } | null = null;
   readonly #changes = new Map<NodeName, { readonly status: MemberStatus; readonly atMs: WallMs }>();
   #leader: NodeName | null = null;
   #isLeader = false;
@@ -159,7 +161,10 @@ export class KnownCluster implements ClusterView {
   }
 
   regionMembers(): readonly ClusterMember[] {
-    return this.members().filter(({ tags }) => tags.region === this.#region);
+    const members = this.members();
+    if (this.#ofRegion?.among !== members)
+      this.#ofRegion = { among: members, found: members.filter(({ tags }) => tags.region === this.#region) };
+    return this.#ofRegion.found;
   }
 
   serversWithoutKey(id: string): readonly NodeName[] {

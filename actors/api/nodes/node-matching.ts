@@ -15,6 +15,7 @@ import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { findPeriodReason } from '../../../src/state/runs/timing/period.ts';
 import { firstUnlaunchedTime } from '../../../src/state/runs/verdict/due-work.ts';
 import type { Services } from '../server/services.ts';
+import type { ClusterMember } from './cluster-view.ts';
 
 export const limits = {
   /** Maximum number of instances that one command creates or changes, which takes about a tenth of a second. */
@@ -54,6 +55,7 @@ export class NodeMatching {
   #checked = new Map<JobName, string>();
   readonly #missingSinceMs = new Map<NodeName, number>();
   readonly #checksums = new WeakMap<StringMap, number>();
+  #latest: { readonly list: readonly ClusterMember[]; readonly members: Members } | null = null;
   #secondsAsLeader = 0;
   #isBusy = false;
 
@@ -123,9 +125,15 @@ export class NodeMatching {
     writes.propose({ type: 'missWithoutNodes', nowMs, job: job.name, ...due, next }, () => undefined);
   }
 
+  /** The members rarely change between two checks. */
   #readMembers(): Members {
+    const list = this.#sources.cluster.regionMembers();
+    if (this.#latest?.list !== list) this.#latest = { list, members: this.#membersOf(list) };
+    return this.#latest.members;
+  }
+
+  #membersOf(members: readonly ClusterMember[]): Members {
     const listed = new Map<NodeName, StringMap>();
-    const members = this.#sources.cluster.regionMembers();
     let checksum = 0;
     for (const { name, tags, hasLeft, isLongAway } of members) {
       if (hasLeft === true && isLongAway !== true) continue;

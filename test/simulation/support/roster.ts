@@ -72,7 +72,8 @@ class Roster {
         return;
       case 'outboundChanged':
         this.#outbound.change(message);
-        for (const watch of this.#watchers.values()) if (watch.withOutbound) this.#send(watch, this.#members());
+        for (const watch of this.#watchers.values())
+          if (watch.withOutbound) this.#send(watch, this.#members(), message);
         return;
       case 'leave':
         // The other nodes are never notified that this one leaves, as if gossip were slow.
@@ -135,8 +136,9 @@ class Roster {
   #send(
     { watcher, withOutbound }: Extract<MembershipCommand, { type: 'watchMembers' }>,
     members: readonly Member[],
+    outbound = this.#outbound.all(),
   ): void {
-    this.#context.send(watcher, { type: 'members', members: withOutbound ? this.#outbound.addTo(members) : members });
+    this.#context.send(watcher, { type: 'members', members, ...(withOutbound && { outbound }) });
   }
 }
 

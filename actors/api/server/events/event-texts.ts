@@ -222,7 +222,7 @@ export function memberEvents(before: readonly ClusterMember[], after: readonly C
   for (const member of after) {
     const old = known.get(member.name);
     known.delete(member.name);
-    const type = memberChange(old, member);
+    const type = old === member ? null : memberChange(old, member);
     if (type !== null) events.push(memberEvent(type, member));
   }
   for (const gone of known.values()) {
