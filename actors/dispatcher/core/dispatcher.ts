@@ -59,6 +59,7 @@ import { changedProgress, withEarlierStart } from './outside-runs.ts';
 import { Placement } from './placement.ts';
 import { ReportRequests } from './report-requests.ts';
 import { RollbackCheck } from './rollback-check.ts';
+import { StartWindow } from './start-window.ts';
 import type {
   CheckedRefusal,
   DueWanted,
@@ -119,6 +120,7 @@ export class DispatcherCore {
   readonly #requests: ReportRequests;
   readonly #placement: Placement;
   readonly #executions: OpenExecutions;
+  readonly #window = new StartWindow();
   readonly #ends = new Batcher<FinishItem>(...GATHER_ENDS_MS);
   /** Whether the last results were refused because the disk was full. */
   #isLogFull = false;
@@ -201,6 +203,7 @@ export class DispatcherCore {
   #forget(): void {
     this.#requests.isTakingOver = false;
     this.#executions.clear();
+    this.#window.clear();
     this.#keptSlots.clear();
     this.#unheardNodes.clear();
     this.#ends.clear();
@@ -208,10 +211,15 @@ export class DispatcherCore {
     this.#proposals.forget();
   }
 
-  /** Sets the tags of all nodes that membership lists, including failed ones. */
-  setListed(now: Now, tags: ReadonlyMap<NodeName, StringMap>, longAway: ReadonlySet<NodeName> = new Set()): void {
+  /** Sets the tags of all nodes that membership lists, including failed ones. `changed`: the only nodes that may differ. */
+  setListed(
+    now: Now,
+    tags: ReadonlyMap<NodeName, StringMap>,
+    longAway: ReadonlySet<NodeName> = new Set(),
+    changed?: readonly NodeName[],
+  ): void {
     this.#nodes.setListed(now.monoMs, tags, longAway);
-    this.#placement.nodesChanged(now.monoMs);
+    this.#placement.nodesChanged(now.monoMs, changed);
   }
 
   /** Sets the newest command level (version of the commands in the log) that all servers support. */
@@ -320,7 +328,7 @@ export class DispatcherCore {
       return;
     }
     this.#nodes.markReported(node);
-    this.#placement.nodesChanged(now.monoMs);
+    this.#placement.nodesChanged(now.monoMs, [report.node]);
     this.#unheardNodes.delete(report.node);
     this.#handovers.reported(report, out);
     this.#takeWatched(report, out);
@@ -478,6 +486,7 @@ export class DispatcherCore {
   startAcknowledged(id: ExecutionId, startedAtNs: WallNs): void {
     const execution = this.#executions.get(id);
     if (execution === undefined || execution.phase !== 'starting') return;
+    this.#window.responded(execution.start.node);
     this.#executions.advance(execution, 'running');
     execution.startedAtNs = startedAtNs;
   }
@@ -650,6 +659,7 @@ export class DispatcherCore {
     // The results come first, so that a job isn't skipped because of a run that has already ended.
     out.splice(before, 0, ...this.#proposeEnds(now, out.length > before));
     this.#requests.askQueued(now.monoMs, this.#term, out);
+    for (const execution of this.#window.takeDue(now.monoMs)) this.#sendHeld(now, execution, out);
     for (const execution of this.#executions.takeUnacknowledged(now.monoMs)) this.#send(now, execution, out);
     for (const execution of this.#executions.findDueStops(now.monoMs)) this.#stop(now, execution, out);
   }
@@ -674,6 +684,7 @@ export class DispatcherCore {
       this.#placement.nextDeadline(),
       this.#ends.dueMs,
       this.#reassignments.dueMs,
+      this.#window.nextDeadline(),
       this.#executions.nextResendMs(),
       this.#executions.size === 0 ? null : this.#leases.nextDeadline(),
       this.#executions.nextRestopMs(),
@@ -708,7 +719,24 @@ export class DispatcherCore {
     const { worker } = this.#nodes.of(start.node);
     // If the node restarted before the assignment was committed, the execution must be assigned to its new process.
     if (worker !== null && worker.epoch > start.epoch) this.#reassign(now, execution, worker.epoch);
+    else if (this.#mustWaitForTurn(now, execution)) execution.isHeld = true;
     else this.#send(now, execution, out);
+  }
+
+  /** Other nodes have their own connections, and a node that hasn't reported gets its starts with its report. */
+  #mustWaitForTurn(now: Now, execution: OpenExecution): boolean {
+    const { node, epoch } = execution.start;
+    const isOutbound = this.#nodes.of(node).worker?.tags[outboundTag] !== undefined;
+    return isOutbound && this.#nodes.follows(node, epoch) && !this.#window.admit(now.monoMs, execution);
+  }
+
+  /** While the execution was held, it may have ended, or a report of its node may have settled it. */
+  #sendHeld(now: Now, execution: OpenExecution, out: Effect[]): void {
+    execution.isHeld = false;
+    execution.leasedAtMs = this.#leases.awakeMs(now.monoMs);
+    const isOpen = this.#executions.get(execution.start.id) === execution;
+    const isUnsent = execution.phase === 'starting' && !execution.isPossiblySent && execution.reassignedEpoch === null;
+    if (isOpen && isUnsent) this.#send(now, execution, out);
   }
 
   #add(now: Now, start: ExecutionStart, isPossiblySent: boolean): OpenExecution {

@@ -129,6 +129,8 @@ export class Nodes {
   readonly #nodes = new Map<NodeName, NodeRecord>();
   /** With thousands of nodes, each message would otherwise search all of them. Null if it must be computed again. */
   #unreported: readonly NodeRecord[] | null = null;
+  /** The nodes whose link has changed since the last `tick`. Null if any node may have changed. */
+  #relinked: Set<NodeRecord> | null = null;
   /** A node that is restarting may be listed with other tags than those of its process. */
   readonly #byTag = new TagIndex(
     () => this.all(),
@@ -158,7 +160,7 @@ export class Nodes {
     if (known !== undefined) return known;
     const created = newRecord(name);
     this.#nodes.set(name, created);
-    this.#unreported = null;
+    this.#invalidate();
     return created;
   }
 
@@ -185,7 +187,7 @@ export class Nodes {
   /** Sets the tags of all nodes that membership lists, including offline ones. */
   setListed(nowMs: MonoMs, listed: ReadonlyMap<NodeName, StringMap>, longAway: ReadonlySet<NodeName>): void {
     this.hasLongAway = longAway.size > 0;
-    this.#unreported = null;
+    this.#invalidate();
     this.#byTag.clear();
     for (const name of listed.keys()) this.of(name);
     for (const node of this.#nodes.values()) {
@@ -204,7 +206,7 @@ export class Nodes {
    * actor restarted. Returns the nodes with a new process, which must report.
    */
   setWorkers(announced: readonly Worker[], unannounced: readonly NodeName[]): NodeRecord[] {
-    this.#unreported = null;
+    this.#invalidate();
     this.#byTag.clear();
     const workers = new Map(announced.map((worker) => [worker.node, worker]));
     for (const name of unannounced) {
@@ -233,7 +235,7 @@ export class Nodes {
   /** Called when a new term has begun. All nodes must then report again. */
   begin({ cordoned, untagged }: InitialState): void {
     this.untagged = untagged;
-    this.#unreported = null;
+    this.#invalidate();
     for (const node of this.#nodes.values()) {
       if (node.status !== 'foreign') node.status = 'unreported';
       node.refusal = null;
@@ -251,6 +253,7 @@ export class Nodes {
     node.link = hasLink ? 'up' : 'lost';
     if (node.status === 'reported') node.status = 'unreported';
     this.#unreported = null;
+    this.#relinked?.add(node);
     return node;
   }
 
@@ -269,7 +272,7 @@ export class Nodes {
   refused(refusal: CheckedRefusal, isOurs: boolean): boolean {
     const node = this.of(refusal.node);
     const isNew = refusal.reason !== 'undecided' && refusal.reason !== node.decidedRefusal?.reason;
-    this.#unreported = null;
+    this.#invalidate();
     this.#refusing.add(node);
     node.refusal = refusal;
     if (refusal.reason !== 'undecided') node.decidedRefusal = refusal;
@@ -305,10 +308,17 @@ export class Nodes {
   /** Updates which nodes have no link to this server. Must be called before nodes are chosen. */
   tick(nowMs: MonoMs): void {
     this.#nowMs = nowMs;
-    for (const node of this.unreported()) {
+    for (const node of this.#relinked ?? this.unreported()) {
+      if (node.status === 'reported') continue;
       if (node.link === 'up' || node.worker === null) node.silentSinceMs = null;
       else node.silentSinceMs ??= nowMs;
     }
+    if (this.#relinked?.size !== 0) this.#relinked = new Set();
+  }
+
+  #invalidate(): void {
+    this.#unreported = null;
+    this.#relinked = null;
   }
 
   isUnreachable = ({ silentSinceMs }: NodeRecord): boolean => this.#isSilentFor(silentSinceMs, UNREACHABLE_MS);

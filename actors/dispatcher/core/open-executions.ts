@@ -116,6 +116,7 @@ export class OpenExecutions {
       sentAtMs: null,
       firstSentAtMs: null,
       leasedAtMs,
+      isHeld: false,
       stopSentAtMs: null,
       startedAtNs: start.assignedAtNs,
       begunAtNs: null,
@@ -390,6 +391,7 @@ export class Leases {
     const unread: NodeName[] = [];
     this.#nextEndMs = null;
     for (const execution of executions) {
+      if (execution.isHeld && !execution.isPossiblySent) continue;
       if (execution.phase === 'ending' || execution.reassignedEpoch !== null || execution.isUnheard) continue;
       if (runsOutsideNodes(execution.start) || this.#isHeld(execution.start.node)) continue;
       const endMs = this.#endMsOf(execution, unread);

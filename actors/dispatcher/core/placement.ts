@@ -48,6 +48,7 @@ import {
 } from './batching.ts';
 import { BurstPace } from './burst-pace.ts';
 import { type HostHolds, missedInHold } from './host-holds.ts';
+import { InstancePace } from './instance-pace.ts';
 import { type FreedTurn, LateTurns } from './late-turns.ts';
 import { dispatcherLimits } from './limits.ts';
 import { NodeCapacity, probeQueues, type Queues } from './node-capacity.ts';
@@ -106,6 +107,7 @@ export class Placement {
   isPaused = false;
   readonly #registration = new RegistrationWindow();
   readonly #work = new WaitingWork();
+  readonly #instancePace = new InstancePace(this.#work);
   readonly #launches = new LaunchBatches<DueLaunch>();
   /** Manual runs that are not proposed yet, for example because a new leader still waits for reports of the nodes. */
   readonly #runs = new LaunchBatches<RunRequest>();
@@ -198,9 +200,9 @@ export class Placement {
     this.#registration.expect(announced, unannounced);
   }
 
-  /** Called when the available nodes have changed. Work that waits for a node is then tried again. */
-  nodesChanged(nowMs: MonoMs): void {
-    this.#work.nodesChanged(nowMs);
+  /** Called when the available nodes have changed. Work that waits for a node is then tried again. See `WaitingWork.nodesChanged`. */
+  nodesChanged(nowMs: MonoMs, nodes?: readonly NodeName[]): void {
+    this.#work.nodesChanged(nowMs, nodes);
   }
 
   due(now: Now, launches: readonly DueLaunch[], missed: readonly MissedItem[], out: Effect[]): void {
@@ -402,7 +404,7 @@ export class Placement {
   }
 
   tick(now: Now, out: Effect[]): void {
-    this.#registration.tryEnd(now.monoMs, this.#nodes.unreportedCount);
+    if (!this.#registration.isOver) this.#registration.tryEnd(now.monoMs, this.#nodes.unreportedCount);
     if (!this.#registration.isOver) return;
     const due = this.#launches.take(now.monoMs, (launches) => this.#pace.isAhead(now, launches));
     const isPaused = this.isPaused || this.#nodes.areAllStopping;
@@ -422,6 +424,7 @@ export class Placement {
       ? []
       : [
           this.#work.nextDeadline(),
+          this.#instancePace.hasPostponed && this.#canAssignMore ? this.#nodes.nowMs : null,
           this.#poolPace.nextDeadline(),
           this.#holds.nextDeadline(),
           this.plans.nextDeadline(),
@@ -439,10 +442,15 @@ export class Placement {
     this.#capacity.check();
   }
 
+  get #canAssignMore(): boolean {
+    return this.#assigning.size < limits.pendingAssignments;
+  }
+
   #forget(): void {
     this.#assigning.clear();
     this.plans.clear();
     this.#work.clear();
+    this.#instancePace.clear();
     this.#heldUp.clear();
     this.#editedJobs.clear();
     this.#turns.clear();
@@ -641,7 +649,7 @@ export class Placement {
       this.#takeFromPool(now, pool, free);
     this.#heldUp.retryIdle(now.monoMs);
     for (const [job, untilMs] of this.#queuedUntilMs) if (untilMs <= now.monoMs) this.#wakeAllOf(now, job);
-    const waited = this.#work.takeDue(now.monoMs).sort(byDueTime);
+    const waited = this.#instancePace.select(this.#work.takeDue(now.monoMs).sort(byDueTime), this.#canAssignMore);
     const outdated = outdatedOf(waited, this.#unknownUntilMs);
     const limitOf = this.#heldUp.limitsAt(now);
     for (const waiting of waited)
@@ -663,7 +671,7 @@ export class Placement {
           : this.#choose(now, waiting, queues, limitOf),
       );
     };
-    if (this.#assigning.size < limits.pendingAssignments) {
+    if (this.#canAssignMore) {
       this.#nodeQueues.serve(assign);
       for (const [host, heldJobs] of this.#holds.partialHolds()) this.#nodeQueues.servePastHold(host, heldJobs, assign);
     }

@@ -19,9 +19,17 @@ export const limits = {
   maxIdleAttaches: 64,
   /** Like `attachRetryIntervalMs`, for outbound agents. If their connection breaks, they are contacted again anyway. */
   outboundAttachRetryMs: 2_000,
+  /**
+   * Each round goes through all nodes that haven't reported. Two rounds are this far apart for each full hundred of them,
+   * so that the return of a large fleet leaves time for its reports.
+   */
+  roundMsPerHundredNodes: 1,
 } as const;
 
 const isOutbound = ({ worker }: NodeRecord): boolean => worker?.tags[outboundTag] !== undefined;
+
+/** The leader can't connect to an outbound agent, and asks it as soon as it has connected. */
+const mayBeAsked = (node: NodeRecord): boolean => node.worker !== null && (node.link === 'up' || !isOutbound(node));
 
 const canWait = (node: NodeRecord): boolean => isOutbound(node) && node.openCount === 0 && !node.isNeeded;
 
@@ -33,6 +41,9 @@ export class ReportRequests {
   readonly #nodes: Nodes;
   #notBeforeMs = monoMs(0);
   #nextTurnMs = Number.POSITIVE_INFINITY;
+  #nextRoundMs = monoMs(0);
+  /** True if the latest `tick` came too early for a round. */
+  #isRoundSkipped = false;
   /** True while agents of another cluster are taken over. All nodes are then asked at short intervals. */
   isTakingOver = false;
 
@@ -52,10 +63,14 @@ export class ReportRequests {
 
   /** Repeats requests. If many nodes have not reported, those that were asked first are asked again first. */
   tick(nowMs: MonoMs, term: Term, out: Effect[]): void {
+    this.#isRoundSkipped = nowMs < this.#nextRoundMs;
+    if (this.#isRoundSkipped) return;
+    const hundreds = Math.floor(this.#nodes.unreported().length / 100);
+    this.#nextRoundMs = monoMs(nowMs + hundreds * limits.roundMsPerHundredNodes);
     const due: NodeRecord[] = [];
     for (const node of this.#nodes.unreported()) {
       this.#logSilent(node, nowMs, out);
-      if (node.worker === null || node.isQueued) continue;
+      if (node.isQueued || !mayBeAsked(node)) continue;
       node.askedAtMs ??= nowMs;
       if (this.#againMs(node) <= nowMs) due.push(node);
     }
@@ -69,7 +84,8 @@ export class ReportRequests {
 
   /** Asks the queued agents whose turn has come, and those for which work waits by now. */
   askQueued(nowMs: MonoMs, term: Term, out: Effect[]): void {
-    const connected = this.#nodes.unreported().filter((node) => node.link !== 'lost' && isOutbound(node));
+    if (this.#isRoundSkipped) return;
+    const connected = this.#nodes.unreported().filter((node) => node.link === 'up' && isOutbound(node));
     // An agent that doesn't respond must not keep the others waiting.
     const isAwaited = ({ isQueued, askedAtMs }: NodeRecord): boolean =>
       !isQueued && nowMs < (askedAtMs ?? nowMs) + limits.attachRetryIntervalMs;
@@ -88,9 +104,10 @@ export class ReportRequests {
   }
 
   nextDeadline(): MonoMs | null {
+    if (this.#isRoundSkipped) return this.#nextRoundMs;
     let nextMs = this.#nextTurnMs;
     for (const node of this.#nodes.unreported())
-      if (node.worker !== null && !node.isQueued) nextMs = Math.min(nextMs, this.#againMs(node));
+      if (!node.isQueued && mayBeAsked(node)) nextMs = Math.min(nextMs, this.#againMs(node));
     return nextMs === Number.POSITIVE_INFINITY ? null : monoMs(Math.max(nextMs, this.#notBeforeMs));
   }
 

@@ -112,7 +112,9 @@ export interface OpenExecution {
   /** When the start message was first sent. Null if no acknowledgement is expected. */
   firstSentAtMs: MonoMs | null;
   /** When the lease of the execution began, in ms of the time that the leader was awake (see `Leases`). */
-  readonly leasedAtMs: number;
+  leasedAtMs: number;
+  /** True while the start waits for its turn in `StartWindow`. Its lease only begins afterwards. */
+  isHeld: boolean;
   /** When the stop request was last sent. Null if it was never sent, or if the node is not connected. */
   stopSentAtMs: MonoMs | null;
   startedAtNs: WallNs;

@@ -3,12 +3,14 @@ import {
   type JobName,
   type MonoMs,
   monoMs,
+  type NodeName,
   type Now,
   type Stamp,
   wallMsOf,
   wallNs,
 } from '../../../src/common/units.ts';
 import { withFields } from '../../../src/common/with-fields.ts';
+import { isInstanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { Priority } from '../../../src/state/jobs/records.ts';
 import { advantageMsOf } from '../../../src/state/runs/launch/launch-rules.ts';
 import type { UnplacedWork } from '../../../src/state/runs/records.ts';
@@ -57,6 +59,8 @@ export class WaitingWork {
   readonly #times = new Heap<DueTime>((a, b) => a.dueMs - b.dueMs);
   /** When all work that waits for a node is tried again. */
   #retryAtMs = Number.POSITIVE_INFINITY;
+  /** The nodes that have changed since the last such round. Null if any may have. */
+  #changedNodes: Set<NodeName> | null = new Set();
   #retriedAtMs = Number.NEGATIVE_INFINITY;
 
   add(now: Now, input: WaitingWorkInput): void {
@@ -92,7 +96,9 @@ export class WaitingWork {
     if (this.#retryAtMs <= nowMs) {
       this.#retryAtMs = Number.POSITIVE_INFINITY;
       this.#retriedAtMs = nowMs;
-      this.#retry(nowMs, this.#waiting.values());
+      const concerned = [...this.#waiting.values()].filter((item) => this.#isConcerned(item));
+      this.#changedNodes = new Set();
+      this.#retry(nowMs, concerned);
     }
     const due: WaitingWorkItem[] = [];
     for (let first = this.#first(); first !== undefined && first.dueMs <= nowMs; first = this.#first()) {
@@ -118,13 +124,22 @@ export class WaitingWork {
     this.#setDue(waiting, now.monoMs + heldPauseMs(now, waiting.work));
   }
 
+  has(item: WaitingWorkItem): boolean {
+    return this.#waiting.get(item.work.stamp) === item;
+  }
+
   all(): Iterable<WaitingWorkItem> {
     return this.#waiting.values();
   }
 
-  /** Tries all work again that waits for a node. */
-  nodesChanged(nowMs: MonoMs): void {
+  /**
+   * Tries work again that waits for a node. If only the given nodes have changed, work that needs another one is left
+   * alone, because thousands of hosts may return one after another, each with its own work.
+   */
+  nodesChanged(nowMs: MonoMs, nodes?: readonly NodeName[]): void {
     if (this.#waiting.size === 0) return;
+    if (nodes === undefined) this.#changedNodes = null;
+    for (const node of nodes ?? []) this.#changedNodes?.add(node);
     const pauseMs = Math.floor(this.#waiting.size / 100) * RETRY_MS_PER_HUNDRED;
     this.#retryAtMs = Math.min(this.#retryAtMs, Math.max(nowMs, this.#retriedAtMs + pauseMs));
   }
@@ -213,6 +228,11 @@ export class WaitingWork {
     return nextMs === Number.POSITIVE_INFINITY ? null : monoMs(nextMs);
   }
 
+  #isConcerned(item: WaitingWorkItem): boolean {
+    const node = onlyNodeOf(item);
+    return node === null || this.#changedNodes === null || this.#changedNodes.has(node);
+  }
+
   #retry(nowMs: MonoMs, items: Iterable<WaitingWorkItem>): void {
     for (const item of items) if (item.nodeUntilMs !== null && isPaused(item, nowMs)) this.#setDue(item, nowMs);
   }
@@ -254,7 +274,7 @@ export class WaitingWork {
   }
 
   #isCurrent({ dueMs, item }: DueTime): boolean {
-    return item.dueMs === dueMs && this.#waiting.get(item.work.stamp) === item;
+    return item.dueMs === dueMs && this.has(item);
   }
 
   /** The item that is due next. */
@@ -262,6 +282,12 @@ export class WaitingWork {
     while (this.#times.first !== undefined && !this.#isCurrent(this.#times.first)) this.#times.removeFirst();
     return this.#times.first?.item;
   }
+}
+
+/** Returns null if several nodes could do the work. */
+function onlyNodeOf({ work, needsItsNode }: WaitingWorkInput): NodeName | null {
+  if (needsItsNode === true) return work.node;
+  return work.node === null && isInstanceName(work.job) ? nodeOfInstance(work.job) : null;
 }
 
 const isPaused = ({ dueMs }: WaitingWorkItem, nowMs: MonoMs): boolean =>

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { WaitingWorkInput } from '../../../../actors/dispatcher/core/types.ts';
 import { WaitingWork } from '../../../../actors/dispatcher/core/waiting-work.ts';
-import { jobName, monoMs, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
+import { jobName, monoMs, nodeName, stamp, wallMs, wallNs } from '../../../../src/common/units.ts';
 
 const start = { monoMs: monoMs(0), wallNs: wallNs(0n) };
 const later = monoMs(60_000);
@@ -45,4 +45,28 @@ it('counts the work that has left the queue of a pool, also after it was replace
   waiting.dropJob(jobName('other'));
   expect(waiting.countWokenOf('disks')).toBe(1);
   expect(waiting.takeDue(start.monoMs)).toMatchObject([{ work: { stamp: 2n } }]);
+});
+
+it('does not try work that needs another node than the one that has returned', () => {
+  const waiting = new WaitingWork();
+  const instance = (at: number): WaitingWorkInput => {
+    const input = inputOf(at);
+    return { ...input, work: { ...input.work, job: jobName(`each@n${at}`) } };
+  };
+  const part = (at: number): WaitingWorkInput => {
+    const input = inputOf(10 + at);
+    return { ...input, needsItsNode: true, work: { ...input.work, node: nodeName(`n${at}`) } };
+  };
+  for (const input of [inputOf(0), instance(1), instance(2), part(1), part(2)]) waiting.add(start, input);
+  const take = (): ReadonlySet<bigint> => {
+    const due = waiting.takeDue(start.monoMs);
+    for (const item of due) waiting.awaitNode(item, later, later);
+    return new Set(due.map(({ work }) => work.stamp));
+  };
+  const all = take();
+  waiting.nodesChanged(start.monoMs, [nodeName('n2')]);
+  expect(take()).toEqual(new Set([0n, 2n, 12n]));
+  waiting.nodesChanged(start.monoMs);
+  waiting.nodesChanged(start.monoMs, [nodeName('n2')]);
+  expect(take()).toEqual(all);
 });

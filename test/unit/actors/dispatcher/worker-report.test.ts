@@ -25,6 +25,7 @@ const execution = (life: number, fields: Partial<OpenExecution> = {}): OpenExecu
   isInterrupted: false,
   isRecordedLost: false,
   isUnheard: false,
+  isHeld: false,
   ...fields,
 });
 
