@@ -1,6 +1,9 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { matchNodes } from '../../../../support/state/fleet-jobs.ts';
+import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 /** The chain a, b, c is stored. */
 async function start(isPerNode: boolean) {
@@ -18,7 +21,15 @@ async function start(isPerNode: boolean) {
   };
   await apply('abc', isPerNode);
   matchNodes(state, 'a', { matched: ['n0'] });
-  const exported = async () => (await api.cli(['jobs', 'export'])).out;
+  /** Returns the files that `jobs export` writes, by their names. */
+  const exported = async (): Promise<Readonly<Record<string, string>>> => {
+    const folder = new TemporaryFolder();
+    onTestFinished(() => folder.remove());
+    expect(await api.cli(['jobs', 'export', folder.path])).toMatchObject({ exitCode: 0 });
+    const files = readdirSync(folder.path);
+    expect(files).toEqual(expect.arrayContaining(['a.yaml', 'b.yaml', 'c.yaml']));
+    return Object.fromEntries(files.map((file) => [file, readFileSync(join(folder.path, file), 'utf8')]));
+  };
   return { state, apply, exported };
 }
 
@@ -35,7 +46,7 @@ it.each(['a', 'c'])('the chain stays as it was if %s is running', async (name) =
   const before = await exported();
   state.run(name, ['n0']);
   expect((await apply('abc', true)).error).toContain(`while a run of ${name} is running`);
-  expect(await exported()).toBe(before);
+  expect(await exported()).toEqual(before);
   expect(state.job('c').parentJob).toBe('b');
 });
 
@@ -43,5 +54,5 @@ it.each([true, false])('a step is not inserted halfway into a chain with per_nod
   const { apply, exported } = await start(isPerNode);
   const before = await exported();
   expect(await apply('axbc', true)).toMatchObject({ exitCode: 3 });
-  expect(await exported()).toBe(before);
+  expect(await exported()).toEqual(before);
 });
