@@ -48,16 +48,17 @@ export class StepMeter {
   async measure(name: string, work: StepWork): Promise<StepCost> {
     const { agents, leader, hosts } = this.#fleet;
     const fromMs = Date.now();
-    const droppedBefore = agents.disconnectionCount;
+    const droppedBefore = agents.disconnections.length;
     const threadsSince = processorMsByThread(leader.pid);
     const failure = await this.#fleet.profile(name.replaceAll(' ', '-'), () => this.#failureOf(work));
     if (!leader.isRunning) throw new Error(`the server has ended in the step '${name}':\n${leader.output}`);
     const threads = [...threadsSince()].sort(([, a], [, b]) => b - a);
+    const dropped = agents.disconnections.slice(droppedBefore);
     const cost = {
       wallMs: Date.now() - fromMs,
       processorMs: threads.reduce((sum, [, usedMs]) => sum + usedMs, 0),
       bystanderLateMs: this.#bystander.lateMsSince(fromMs),
-      droppedAgents: agents.disconnectionCount - droppedBefore,
+      droppedAgents: dropped.length,
       failure,
     };
     const busiest = threads.slice(0, limits.namedThreads).map(([thread, usedMs]) => `${thread} ${Math.round(usedMs)}`);
@@ -66,6 +67,7 @@ export class StepMeter {
       `CPU ${Math.round(cost.processorMs)} ms (${busiest.join(', ')})`,
       `unrelated job ${cost.bystanderLateMs} ms late`,
       `${cost.droppedAgents} agents dropped`,
+      ...reasonsOf(dropped),
       `${Math.round(leader.privateMegabytes)} MB`,
       ...(failure === null ? [] : [`FAILED: ${failure}`]),
     ]);
@@ -90,6 +92,13 @@ export class StepMeter {
       return String(error);
     }
   }
+}
+
+/** The reasons show which side has given up. */
+function reasonsOf(dropped: readonly { readonly why: string }[]): readonly string[] {
+  const counts = new Map<string, number>();
+  for (const { why } of dropped) counts.set(why, (counts.get(why) ?? 0) + 1);
+  return [...counts].map(([why, count]) => `${count} with '${why}'`);
 }
 
 export function printStep(hosts: number, name: string, facts: readonly string[]): void {

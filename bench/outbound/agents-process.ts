@@ -82,7 +82,7 @@ function startAgent(name: string, written: string, { urls, seed }: AgentsOrder, 
     pump: () => host.pump(),
     log({ message, fields }) {
       if (message === 'the connection to the server was lost')
-        note({ type: 'disconnected', agent: name, atMs: Date.now() });
+        note({ type: 'disconnected', agent: name, atMs: Date.now(), why: String(fields?.why) });
       if (!message.startsWith('connected to the server')) return;
       note({ type: 'connected', agent: name, atMs: Date.now(), url: String(fields?.url) });
       connected();

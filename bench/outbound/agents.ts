@@ -17,8 +17,7 @@ export class Agents {
   readonly disconnected = new Set<string>();
   /** The number of connections so far. */
   connectionCount = 0;
-  /** The number of lost connections so far. */
-  disconnectionCount = 0;
+  readonly disconnections: EventOf<'disconnected'>[] = [];
   readonly beganAtMs = Date.now();
   readonly attachments: EventOf<'attached'>[] = [];
   /** Number of agents that are left after `killLastTenth`. */
@@ -74,7 +73,7 @@ export class Agents {
       this.connectionCount += 1;
     } else if (event.type === 'disconnected') {
       this.disconnected.add(event.agent);
-      this.disconnectionCount += 1;
+      this.disconnections.push(event);
     } else if (event.type === 'attached') this.attachments.push(event);
     else if (event.type === 'started') addToJob(this.#starts, event);
     else addToJob(this.#ends, event);

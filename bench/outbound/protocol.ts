@@ -23,7 +23,7 @@ export interface Work {
 /** What has happened to an agent. Times are Unix times. */
 export type AgentEvent = { readonly agent: string; readonly atMs: number } & (
   | { readonly type: 'connected'; readonly url: string }
-  | { readonly type: 'disconnected' }
+  | { readonly type: 'disconnected'; readonly why: string }
   /** A leader has asked for the agent's report. It sends work as soon as it has that. */
   | { readonly type: 'attached'; readonly term: number }
   | { readonly type: 'started'; readonly job: string; readonly scheduledAtMs: number }
