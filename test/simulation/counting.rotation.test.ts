@@ -1,4 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
+import { limits as matchingLimits } from '../../actors/api/nodes/node-matching.ts';
 import { oncePerKey } from '../../src/common/caches.ts';
 import { limits as undoneLimits } from '../../src/state/runs/unrepeated/undone-plans.ts';
 import { exceptionsOf } from './counting/exceptions.ts';
@@ -6,7 +7,7 @@ import { findGrowth, isAllowed } from './counting/judge.ts';
 import { knownFaults } from './counting/known-faults.ts';
 import { measure } from './counting/measure.ts';
 import { countedCommands } from './counting/places.ts';
-import { changes, reads } from './counting/probes.ts';
+import { changes, fleetChanges, reads } from './counting/probes.ts';
 import { type DimensionName, dimensionNames, dimensions, GROWTH } from './counting/sizes.ts';
 
 const TIMEOUT_MS = 900_000;
@@ -19,6 +20,13 @@ beforeAll(() => {
   const original = { ...undoneLimits };
   Object.assign(undoneLimits, { undonePlansAtOnce: 100 });
   return () => void Object.assign(undoneLimits, original);
+});
+
+beforeAll(() => {
+  // The larger fleet must need several commands.
+  const original = { ...matchingLimits };
+  Object.assign(matchingLimits, { instancesPerCommand: dimensions.instances.small });
+  return () => void Object.assign(matchingLimits, original);
 });
 
 it.each(dimensionNames)('no turn and no page grows with the %s', { timeout: TIMEOUT_MS }, async (name) => {
@@ -34,7 +42,7 @@ it.each(dimensionNames)('no turn and no page grows with the %s', { timeout: TIME
 it('each probe succeeds, and each counted command is applied, in a large cluster', {
   timeout: TIMEOUT_MS,
 }, async () => {
-  const neverServed = new Map([...reads, ...changes].map((probe) => [probe, '']));
+  const neverServed = new Map([...reads, ...changes, ...fleetChanges].map((probe) => [probe, '']));
   const neverApplied = new Set<string>(countedCommands);
   for (const name of dimensionNames) {
     const { refused, commands } = await measureLarge(name);

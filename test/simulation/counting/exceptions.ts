@@ -111,7 +111,8 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
     {
       costs: [
         ...both('GET /v1/jobs/work/why', 'GET /v1/jobs/work/nodes', 'GET /v1/jobs/work/executions:', 'carillon why'),
-        ...turns('GET /metrics', 'GET /v1/backup'),
+        ...both('GET /metrics'),
+        ...turns('GET /v1/backup'),
         ...totals('GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill', 'GET /v1/stats?job'),
         ...totals('GET /v1/executions?_end=5&job', 'GET /v1/executions?_end=5&state=failed&job'),
         ...totals('POST /v1/jobs/work:', 'POST /v1/jobs/work/run:'),
@@ -119,9 +120,29 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       bound: { perItem: 7 },
       because: 'they sum up all nodes of a job',
     },
+    {
+      costs: totals('POST /v1/jobs/work@h1/stop'),
+      bound: { perItem: 2 },
+      because: 'the response counts the waiting steps of the run on all instances, which are read in slices',
+    },
+    {
+      costs: totals('GET /v1/job-changes'),
+      bound: { records: 2_500 },
+      because: 'it searches the latest 2,000 records of the audit log, which has the registration of each host',
+    },
+    { costs: totals('POST /v1/restore'), bound: { perItem: 2 }, because: 'the backup contains each instance' },
+    {
+      costs: commands('import'),
+      bound: { records: 32 * 128 * 25 },
+      because: 'up to 32 commands with 128 records each are applied together, and fewer if that is slow',
+    },
+    { costs: totals('retag all hosts'), bound: { perItem: 20 }, because: 'each instance changes' },
     { costs: totals('POST /v1/jobs/work/stop'), bound: { perItem: 25 }, because: 'it stops each instance' },
     {
-      costs: [...turns('wait 70 s'), ...both('PUT /v1/problems/', 'PUT /v1/causes/', 'DELETE /v1/causes/')],
+      costs: [
+        ...turns('wait 70 s', 'retag all hosts'),
+        ...both('PUT /v1/problems/', 'PUT /v1/causes/', 'DELETE /v1/causes/'),
+      ],
       bound: { perItem: 12 },
       because: 'the leader examines all offline hosts, also while an acknowledgement waits for the list of problems',
     },

@@ -3,8 +3,8 @@ import { decodeEntry, rowOf, splitEntry } from '../../../src/state/machine/log-e
 import type { Cluster, Response } from '../actions/harness/cluster.ts';
 import { watchCommitted } from '../support/committed-log.ts';
 import { Callers } from './callers.ts';
-import { changes, lookups, type Probe, reads } from './probes.ts';
-import { clusterOf, type DimensionName, dimensions, workOf } from './sizes.ts';
+import { changes, fleetChanges, lookups, type Probe, reads } from './probes.ts';
+import { clusterOf, type DimensionName, dimensions, listHosts, workOf } from './sizes.ts';
 
 /** A number of records of the state that were read or written. */
 export interface Cost {
@@ -33,11 +33,27 @@ export interface Measurement {
 const CALM_MS = 500;
 const MAX_WATCH_MS = 3_000;
 
-async function perform(cluster: Cluster, probe: string): Promise<Response> {
+/** What probes need besides their text. */
+interface Supplies {
+  readonly size: number;
+  readonly backup: Uint8Array;
+}
+
+const noSupplies: Supplies = { size: 0, backup: new Uint8Array() };
+
+async function perform(cluster: Cluster, probe: string, supplies = noSupplies): Promise<Response> {
   const [first = '', second = '', ...rest] = probe.split(' ');
   if (first === 'wait') {
     await cluster.runFor(Number(second) * 1_000);
     return { status: 200, text: '' };
+  }
+  if (first === 'retag') {
+    await listHosts(cluster, supplies.size, rest.at(-1) ?? '');
+    return { status: 200, text: '' };
+  }
+  if (second === '/v1/restore') {
+    const { exitCode, text } = await cluster.cli('restore -', supplies.backup);
+    return { status: exitCode === 0 ? 200 : 400, text };
   }
   if (first === 'carillon') {
     const { out, text } = await cluster.cli([second, ...rest]);
@@ -79,17 +95,19 @@ class Accounts implements Measurement {
     meter.onTurn = (actor, records) => this.#turnEnded(actor, records);
   }
 
-  async play(probe: Probe, filledIn: string): Promise<void> {
+  async play(probe: Probe, filledIn: string, supplies = noSupplies): Promise<void> {
     const cluster = this.#cluster;
     // The periodic work of `api` begins with each second, and must not be counted for this probe.
     const ofSecondMs = cluster.nowMs % 1_000;
     if (ofSecondMs < 400 || ofSecondMs > 700) await cluster.runFor((1_400 - ofSecondMs) % 1_000);
     const open = { probe, records: 0, callers: new Callers() };
     this.#open = open;
-    const { status, text } = await perform(cluster, filledIn);
+    const { status, text } = await perform(cluster, filledIn, supplies);
     this.#open = null;
     const total = { records: open.records, resultLength: text.length, callers: open.callers.describe() };
-    this.costs.set(`total of ${probe}`, total);
+    const name = `total of ${probe}` as const;
+    // Some probes are played twice.
+    if (total.records >= (this.costs.get(name)?.records ?? 0)) this.costs.set(name, total);
     if (status >= 300) this.refused.set(probe, text);
     const endMs = cluster.nowMs + MAX_WATCH_MS;
     await cluster.runUntil(() => cluster.nowMs >= Math.min(this.#changedMs + CALM_MS, endMs));
@@ -129,8 +147,13 @@ export async function measure(dimension: DimensionName, size: number): Promise<M
   const [target, read] = dimensions[dimension].proof;
   const found = read(await cluster.ask<never>('GET', target));
   assert(found >= size, `the cluster must have ${size} ${dimension}, but has ${found}`);
+  const backup = dimension === 'instances' ? await cluster.backup() : noSupplies.backup;
   const accounts = new Accounts(cluster);
   for (const probe of [...reads, ...changes]) await accounts.play(probe, await fillIn(cluster, dimension, probe));
+  if (dimension === 'instances') {
+    const supplies = { size, backup };
+    for (const probe of fleetChanges) await accounts.play(probe, probe, supplies);
+  }
   const { costs, refused, commands } = accounts;
   return { costs, refused, commands };
 }

@@ -4,13 +4,13 @@ import { routes } from '../../../actors/api/routes.ts';
 import type { Route } from '../../../actors/api/server/route.ts';
 import { commands } from '../../../src/state/machine/commands.ts';
 import { countedCommands, uncountedCommands, uncountedRoutes } from './places.ts';
-import { changes, reads } from './probes.ts';
+import { changes, fleetChanges, reads } from './probes.ts';
 
 const nameOf = ({ method, pattern }: Route): string => `${method} ${pattern}`;
 
 it('each route has either a probe in the counting test, or a reason', () => {
   const router = new Router(true);
-  const probed = [...reads, ...changes].flatMap((probe) => {
+  const probed = [...reads, ...changes, ...fleetChanges].flatMap((probe) => {
     const [method = '', path = ''] = probe.split(/[ ?]/);
     const match = router.match(method, path);
     return match.type === 'route' ? nameOf(match.route) : [];

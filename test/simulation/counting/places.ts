@@ -30,8 +30,6 @@ export const uncountedRoutes: Readonly<Record<string, readonly string[]>> = {
   ],
   'they need gossip, other servers or outbound agents, which this cluster lacks': [
     'GET /v1/members/refusing',
-    'DELETE /v1/members/:node',
-    'PUT /v1/members/:node/tags',
     'POST /v1/members/:node/drain',
     'DELETE /v1/members/:node/drain',
     'POST /v1/leave',
@@ -58,7 +56,6 @@ export const uncountedRoutes: Readonly<Record<string, readonly string[]>> = {
     'GET /v1/jobs/:job/executions/:execution/stored-output',
   ],
   'they concern one message or one due time': ['POST /v1/notifications/test', 'DELETE /v1/jobs/:job/run-after-pause'],
-  'its work follows from its body': ['POST /v1/restore'],
 };
 
 /** The commands that the probes cause. The test checks that they do. */
@@ -122,6 +119,10 @@ export const countedCommands: readonly Command['type'][] = [
   'setWeeklySummary',
   'setJobUrl',
   'expireAwaited',
+  'matchNodes',
+  'setAgentTags',
+  'removeAgent',
+  'import',
 ];
 
 /** The other commands, by the reason. */
@@ -143,7 +144,6 @@ export const uncountedCommands: Readonly<Record<string, readonly Command['type']
     'stopRun',
     'reportResult',
     'draftRerun',
-    'matchNodes',
     'missWithoutNodes',
     'recordUnaccounted',
     'raiseAlarms',
@@ -156,8 +156,6 @@ export const uncountedCommands: Readonly<Record<string, readonly Command['type']
     'setClusterIdentity',
     'addRegistrationToken',
     'revokeRegistrationToken',
-    'setAgentTags',
-    'removeAgent',
     'lapseAgent',
     'changeAgentSessions',
     'setSecret',
@@ -167,7 +165,6 @@ export const uncountedCommands: Readonly<Record<string, readonly Command['type']
     'changeSession',
     'setWebhook',
     'deleteWebhook',
-    'import',
     'beginCrontabSwitch',
     'endCrontabSwitch',
   ],

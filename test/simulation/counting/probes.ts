@@ -3,13 +3,14 @@ import { timeText } from '../actions/harness/starts.ts';
 import { HOOK, PING } from './sizes.ts';
 
 /**
- * A request, a command line, or a time in which nobody asks for anything. A request can end with its body. Words such as
+ * A request, a command line, a time in which nobody asks for anything, or new tags on all hosts. A request can end with its body. Words such as
  * `<run>` are looked up just before, as `lookups` says.
  */
 export type Probe =
   | `${'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'} /${string}`
   | `carillon ${string}`
-  | `wait ${number} s`;
+  | `wait ${number} s`
+  | `retag all hosts as ${string}`;
 
 /** For each word: a request, and where its response has the value. */
 export const lookups: Readonly<Record<string, readonly [request: Probe, pattern: RegExp]>> = {
@@ -236,4 +237,20 @@ export const changes: readonly Probe[] = [
   'POST /v1/jobs/work/toggle',
   'POST /v1/not-repeated-runs/dismiss {"selector":{}}',
   'DELETE /v1/jobs/work/executions',
+];
+
+/** They follow the changes, in the cluster with many instances. `work` is disabled by then. */
+export const fleetChanges: readonly Probe[] = [
+  'POST /v1/jobs/work/toggle',
+  'POST /v1/jobs/work/run',
+  // The runs of all instances are now waiting for their hosts.
+  'POST /v1/jobs/work@h1/stop {"all":true,"waiting":true}',
+  'PUT /v1/members/h2/tags {"tags":{"kind":"other"}}',
+  'DELETE /v1/members/h3',
+  'POST /v1/jobs/work/stop {"all":true,"waiting":true}',
+  'retag all hosts as other',
+  'retag all hosts as agent',
+  'DELETE /v1/jobs/work',
+  // This restores a backup from before the first probe.
+  'POST /v1/restore',
 ];

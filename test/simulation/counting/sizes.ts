@@ -1,7 +1,8 @@
 import type { Member, MembershipCommand } from '../../../actors/membership/protocol.ts';
-import { epoch, jobName, nodeName, wallMs } from '../../../src/common/units.ts';
+import { epoch, jobName, type NodeName, nodeName, wallMs } from '../../../src/common/units.ts';
 import { localRef } from '../../../src/runtime/types.ts';
 import { commandLevel } from '../../../src/state/machine/command-levels.ts';
+import type { SessionChange } from '../../../src/state/nodes/apply-outbound.ts';
 import { Cluster } from '../actions/harness/cluster.ts';
 import { MIDNIGHT_MS } from '../actions/harness/starts.ts';
 
@@ -47,11 +48,30 @@ async function addJobs(cluster: Cluster, size: number): Promise<void> {
   }
 }
 
+const hostName = (at: number): NodeName => nodeName(`h${at}`);
+
 /** Simulating so many hosts would take minutes, so they are offline. */
 async function addHosts(cluster: Cluster, size: number): Promise<void> {
+  const nowMs = wallMs(MIDNIGHT_MS + Math.ceil(cluster.nowMs));
+  const times = { createdAtMs: nowMs, expiresAtMs: wallMs(nowMs + HOUR_MS) };
+  const token = { hash: 'h', name: 'h', isPrefix: true, tags: { kind: 'agent' }, maxUses: size, uses: 0, ...times };
+  const report = { epoch: epoch(1), address: '', isLeaving: false, tags: {} };
+  const process = { server: nodeName('s1'), address: '', instance: 'i', attempt: 1, serial: 1, report, copy: null };
+  const changes = numbers(size).map((at): SessionChange => {
+    const name = hostName(at);
+    const session = { id: name, ...process, end: { how: 'lost', atMs: nowMs } } as const;
+    return { type: 'open', name, after: null, key: name, token: token.hash, session };
+  });
+  cluster.server.submit(0, { type: 'addRegistrationToken', token });
+  cluster.server.submit(0, { type: 'changeAgentSessions', nowMs, changes });
+  await listHosts(cluster, size, 'agent');
+}
+
+/** Does what `relay` would do, which this cluster lacks. */
+export async function listHosts(cluster: Cluster, size: number, kind: string): Promise<void> {
   const host = { address: '127.0.0.1', port: 0, epoch: epoch(1), storeId: null, clusterId: null, commandLevel };
-  const tags = { kind: 'agent', region: 'global', role: 'dkron' };
-  const members = numbers(size).map((at): Member => ({ ...host, name: nodeName(`h${at}`), tags, status: 'failed' }));
+  const tags = { kind, region: 'global', role: 'dkron' };
+  const members = numbers(size).map((at): Member => ({ ...host, name: hostName(at), tags, status: 'failed' }));
   const membership = localRef<MembershipCommand>('membership');
   cluster.server.node.send(membership, { type: 'outboundChanged', members, removed: [], isComplete: true });
   await cluster.runFor(5_000);
