@@ -30,7 +30,8 @@ import type { ExecutorCommand } from '../executor/protocol.ts';
 import type { FleetCommand } from '../fleet/protocol.ts';
 import { Proposer } from '../log/client.ts';
 import type { LogCommand } from '../log/protocol.ts';
-import type { MembershipCommand } from '../membership/protocol.ts';
+import { MemberList } from '../membership/client.ts';
+import type { MembersEvent, MembershipCommand } from '../membership/protocol.ts';
 import type { StateCommand, StateTextEvent } from '../state/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import { TokenRateLimiter } from './access/authentication.ts';
@@ -264,6 +265,8 @@ export interface ApiPorts {
   readonly loginProvider: LoginProvider | null;
   readonly calendarReader: Pick<CalendarReader, 'read'>;
   readonly findStoredOutput: (query: StoredOutputQuery) => Promise<StoredOutput>;
+  /** For how long this thread has waited for a CPU since its start. Undefined if the system doesn't report that. */
+  readonly waitedMs?: () => number;
 }
 
 /** How long a node that shuts down waits for open requests. */
@@ -318,6 +321,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #deadline: ReadDeadline;
   readonly #executionWaits = new ExecutionWaiters();
   readonly #cluster: KnownCluster;
+  readonly #memberList = new MemberList();
   readonly #access: TokenRequirement;
   readonly #defaultZone: StoredDefaultZone;
   readonly #ownToken: OwnToken;
@@ -345,6 +349,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#standstill = new Standstill(context.monoNow());
     this.#deadline = new ReadDeadline({
       monoNow: () => context.monoNow(),
+      waitedMs: ports.waitedMs ?? (() => 0),
       warn: (message, fields) => context.log.warn(message, fields),
     });
     this.#state = ports.state(() => this.#deadline.check());
@@ -461,8 +466,7 @@ class ApiActor implements Actor<ApiCommand> {
         this.#outputs.leadershipChanged(message, this.#events);
         return;
       case 'members':
-        this.#cluster.update(message);
-        this.#events.members(message.members);
+        this.#membersChanged(message);
         return;
       case 'following':
       case 'stateTold':
@@ -545,6 +549,13 @@ class ApiActor implements Actor<ApiCommand> {
     }
   }
 
+  #membersChanged(event: MembersEvent): void {
+    const members = this.#memberList.update(event);
+    if (members === null) return;
+    this.#cluster.update({ type: 'members', members });
+    this.#events.members(members);
+  }
+
   #dispatcherStarted(): void {
     const { nodeName: node } = this.#config;
     this.#outputs.dispatcherConnected(node, this.#events);
@@ -586,6 +597,10 @@ class ApiActor implements Actor<ApiCommand> {
     this.#context.gauge('api_writes_waiting', this.#lanes.waiting);
     this.#context.gauge('leader_lost_timestamp_seconds', Math.floor((this.#cluster.leaderlessSince() ?? 0) / 1_000));
     this.#context.arm(GAUGES_TIMER, monoMs(this.#context.monoNow() + GAUGES_MS));
+  }
+
+  endOfTurn(): void {
+    this.#deadline.turnEnded();
   }
 
   /**

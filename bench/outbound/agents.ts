@@ -17,6 +17,7 @@ export class Agents {
   readonly disconnected = new Set<string>();
   /** The number of connections so far. */
   connectionCount = 0;
+  readonly disconnections: EventOf<'disconnected'>[] = [];
   readonly beganAtMs = Date.now();
   readonly attachments: EventOf<'attached'>[] = [];
   /** Number of agents that are left after `killLastTenth`. */
@@ -70,8 +71,10 @@ export class Agents {
       this.connections.set(event.agent, event);
       this.disconnected.delete(event.agent);
       this.connectionCount += 1;
-    } else if (event.type === 'disconnected') this.disconnected.add(event.agent);
-    else if (event.type === 'attached') this.attachments.push(event);
+    } else if (event.type === 'disconnected') {
+      this.disconnected.add(event.agent);
+      this.disconnections.push(event);
+    } else if (event.type === 'attached') this.attachments.push(event);
     else if (event.type === 'started') addToJob(this.#starts, event);
     else addToJob(this.#ends, event);
   }
