@@ -1,6 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { Instant } from '../../common/units.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import { notifiedEvents, recoveryForPeople } from '../notifications/notify-policy.ts';
 import { runLimits } from '../runs/limits.ts';
 import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';
@@ -157,6 +158,8 @@ interface Field<Type extends FieldType = FieldType> {
   readonly default?: string;
   /** Whether the server computes the field. If clients send a value, it is merged with the stored one, as in Dkron. */
   readonly isComputed?: true;
+  /** The command level of the release that has added the field. Older servers would drop it, and their state would differ. */
+  readonly level?: number;
   /** Describes the field in the documentation, as a phrase. */
   readonly about: string;
 }
@@ -651,6 +654,7 @@ export const jobFields: Fields = {
   },
   hours: {
     type: { ...text, separator: hoursSeparator },
+    level: release013Level,
     unset: 'any time',
     about:
       'when attempts may start, in the time zone of the job, such as `22:00-05:00`, `MON-FRI 08:00-18:00; SAT 09:00-12:00` or `except SUN 02:00-04:00`',

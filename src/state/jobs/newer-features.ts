@@ -1,8 +1,9 @@
 import { requiresBothDays } from '../../schedule/both-days.ts';
 import { countsWorkingDays } from '../../schedule/working-days.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { selectorOf } from '../nodes/node-selector.ts';
 import { hasPartitioner } from './definition/kafka-config.ts';
-import { endOfHours } from './job-fields.ts';
+import { definitionFields, endOfHours, hoursSeparator } from './job-fields.ts';
 import type { JobDefinition } from './records.ts';
 
 /** A key or a spelling that the previous release doesn't understand. */
@@ -13,14 +14,28 @@ interface NewerFeature {
   replacement(job: JobDefinition): Partial<JobDefinition>;
 }
 
+/** The rows of `jobFields` whose level the previous release doesn't have. */
+export const newerFields = definitionFields.filter(({ level = oldestLevel }) => level > oldestLevel);
+
+const newerKeys = newerFields.map(
+  ({ key, property }): NewerFeature => ({
+    settingOf: (job) => (job[property] === null ? null : `${key}: ${asOneLine(job[property])}`),
+    replacement: () => ({ [property]: null }),
+  }),
+);
+
+const asOneLine = (value: unknown): string =>
+  typeof value === 'string' ? value.replaceAll('\n', hoursSeparator) : JSON.stringify(value);
+
 /**
  * Jobs with these features are refused until all servers have this release, and are disabled in a backup for the previous
  * one. Each stored job is checked, so `settingOf` must be fast.
  */
 const newerFeatures: readonly NewerFeature[] = [
+  ...newerKeys,
   {
-    settingOf: ({ hours }) => (hours === null ? null : `hours: ${hours.replaceAll('\n', '; ')}`),
-    replacement: ({ runTimeout }) => ({ hours: null, runTimeout: runTimeout === endOfHours ? null : runTimeout }),
+    settingOf: ({ runTimeout }) => (runTimeout === endOfHours ? `run_timeout: ${endOfHours}` : null),
+    replacement: () => ({ runTimeout: null }),
   },
   {
     settingOf: ({ schedule }) =>
