@@ -89,7 +89,7 @@ async function exploreDays(page: Page): Promise<void> {
 async function checkProblemPages(page: Page, url: string): Promise<void> {
   const row = page.getByRole('listitem').filter({ hasText: 'too many connections' });
   // In the early morning, the export has failed in two nights.
-  const runs = `${Number.parseInt(await row.locator('.badge').innerText(), 10)} runs`;
+  const runs = `${Number.parseInt((await row.locator('.badge').textContent()) ?? '', 10)} runs`;
   expect(['3 runs', '6 runs']).toContain(runs);
   await row.getByRole('link', { name: /too many connections/ }).click();
   await page.getByRole('region', { name: 'Not done' }).getByText(runs, { exact: true }).waitFor();

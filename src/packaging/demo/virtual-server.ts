@@ -302,7 +302,7 @@ export class VirtualServer {
     if (result.outcome === 'success') return;
     // A child that the failure blocks has a problem of its own.
     const children = this.#state.job(job)?.dependentJobs ?? [];
-    for (const name of [jobOfInstance(job), ...children]) this.#recordAlerts(name);
+    for (const name of [jobOfInstance(job), ...children.map(jobName)]) this.#recordAlerts(name);
   }
 
   #apply(proposed: Command): void {

@@ -194,6 +194,7 @@ export class ActorHarness<Message> {
     try {
       for (let next = this.#turns.shift(); next !== undefined; next = this.#turns.shift()) {
         next();
+        this.#actor?.endOfTurn?.();
         this.#actor?.endOfBatch?.();
         this.#actor?.check?.();
       }

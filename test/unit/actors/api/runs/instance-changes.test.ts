@@ -27,11 +27,14 @@ beforeEach(() => {
   runInstances(api.state, 'backup', hosts, MINUTE_MS, () => 'not found');
 });
 
-it('the plan of a rerun says once that the job of its instances was changed', () => {
+it('the plan of a rerun says once that the job of its instances was changed, and that their hosts are down', () => {
   save('tar');
   const { steps, notes } = post('/v1/reruns/plan', { not_repeated: true });
   expect(steps).toHaveLength(3);
-  expect(notes).toEqual([{ job: 'backup', message: expect.stringContaining('the job was changed') }]);
+  expect(notes).toEqual([
+    { job: 'backup', message: expect.stringContaining('the job was changed') },
+    { job: 'backup@h-0000', message: expect.stringContaining('is not running (3 instances lack their nodes)') },
+  ]);
 });
 
 it('the comparison with the last success of an instance shows the change of its job', () => {
