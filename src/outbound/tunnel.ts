@@ -9,6 +9,8 @@ import {
   joinMessages,
   splitMessages,
 } from '../encoding/frames.ts';
+import { nodeLimits } from '../state/nodes/limits.ts';
+import { LONGEST_RETURN_SPREAD_MS } from '../state/nodes/registration.ts';
 import {
   type Hello,
   hello,
@@ -34,6 +36,11 @@ export const limits = {
  */
 const timing = {
   busy: { quietMs: { server: 2_000, agent: 2_500 }, answerMs: 4_000 },
+  /**
+   * Thousands of busy agents would spend more time on pings than on anything else. So in a large fleet, the renewals of
+   * the lease take their place. A failure just after a renewal is noticed no later than one just before the next.
+   */
+  busyAmongMany: { quietMs: { server: nodeLimits.leaseRenewMs + 500, agent: nodeLimits.leaseRenewMs + 1_000 } },
   idle: { quietMs: { server: 18_000, agent: 21_000 }, answerMs: 8_000 },
 } as const;
 
@@ -77,7 +84,7 @@ type Piece = Extract<TunnelMessage, { type: 'piece' }>;
 export class Tunnel {
   /** Set by the agent, and sent to the server with each ping. */
   hasWork = false;
-  /** Set by the server, and sent to the agent with each ping. */
+  /** Set by the server, and sent to the agent with each ping. It also shows how large the fleet is. */
   spreadMs = 0;
   readonly #side: 'server' | 'agent';
   readonly #reader = new FrameReader(limits.helloBytes);
@@ -221,8 +228,12 @@ export class Tunnel {
     return Math.min(patience.maxAnswerMs, Math.max(timing.busy.answerMs, patience.factor * this.#slowestMs));
   }
 
+  get #busyQuietMs(): Readonly<Record<'server' | 'agent', number>> {
+    return timing[this.spreadMs >= LONGEST_RETURN_SPREAD_MS ? 'busyAmongMany' : 'busy'].quietMs;
+  }
+
   get #askAtMs(): number {
-    const atMs = this.#heardAtMs + timing[this.isBusy ? 'busy' : 'idle'].quietMs[this.#side];
+    const atMs = this.#heardAtMs + (this.isBusy ? this.#busyQuietMs : timing.idle.quietMs)[this.#side];
     return this.isBusy || this.#side === 'agent' ? atMs : Math.ceil(atMs / IDLE_PING_STEP_MS) * IDLE_PING_STEP_MS;
   }
 
@@ -231,7 +242,7 @@ export class Tunnel {
    * that it is alive without being asked.
    */
   get #reactAtMs(): number {
-    return this.#owesReaction ? this.#sentAtMs + timing.busy.quietMs.server : Number.POSITIVE_INFINITY;
+    return this.#owesReaction ? this.#sentAtMs + this.#busyQuietMs.server : Number.POSITIVE_INFINITY;
   }
 
   #open(): void {

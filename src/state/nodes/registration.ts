@@ -39,5 +39,8 @@ export const lacksEncryption = (members: readonly ListedNode[], isEncrypted: boo
 export const encryptionAdvice =
   'several servers only accept outbound agents if their own connections are encrypted: start all servers with the same --encrypt KEY, from `carillon keys generate`, or each with its own --join-token-file';
 
+/** A fleet reaches this with about 2,000 agents. */
+export const LONGEST_RETURN_SPREAD_MS = 10_000;
+
 /** If a server fails, its idle agents return at random times within this period, so that the others aren't overloaded. */
-export const returnSpreadMs = (agents: number): number => Math.min(10_000, 250 + 5 * agents);
+export const returnSpreadMs = (agents: number): number => Math.min(LONGEST_RETURN_SPREAD_MS, 250 + 5 * agents);

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import { monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
 import { TUNNEL_TICK_MS, Tunnel } from '../../../../src/outbound/tunnel.ts';
+import { nodeLimits } from '../../../../src/state/nodes/limits.ts';
+import { returnSpreadMs } from '../../../../src/state/nodes/registration.ts';
 
 /**
  * Returns for how long a server waits for the response of a busy agent, if the handshake and the earlier responses have
@@ -33,4 +35,41 @@ it.each([
   ['a slow response and many fast ones', 0, [3_000, ...Array.from({ length: 10 }, () => 0)], 4_000],
 ])('how long a busy connection waits for a response after %s', (_, handshakeMs, responsesMs, expectedMs) => {
   expect(patienceAfter(handshakeMs, responsesMs)).toBe(expectedMs);
+});
+
+/** Plays a minute of a busy agent whose server fails at `failureMs`. Returns the pings, and when the agent gave up. */
+function playRenewals(agents: number, failureMs: number): { pings: number; gaveUpMs: number | null } {
+  const [server, agent] = [new Tunnel('server', monoMs(0)), new Tunnel('agent', monoMs(0))];
+  const renewal = { type: 'relayed', server: nodeName('s1'), message: new Uint8Array(1) } as const;
+  server.spreadMs = returnSpreadMs(agents);
+  agent.hasWork = true;
+  server.sendWelcome({ server: nodeName('s1'), serial: 1, nowMs: wallMs(0) }, monoMs(0));
+  agent.receive(server.takeOutput(monoMs(0))!, monoMs(0));
+  agent.sendPing();
+  let pings = 0;
+  for (let nowMs = monoMs(0); nowMs < 60_000; nowMs = monoMs(nowMs + TUNNEL_TICK_MS)) {
+    const isRenewal = nowMs % nodeLimits.leaseRenewMs === 0;
+    if (isRenewal) agent.send(renewal);
+    else if (!agent.tick(nowMs)) return { pings, gaveUpMs: nowMs };
+    const sent = agent.takeOutput(nowMs);
+    if (nowMs >= failureMs) continue;
+    if (sent !== null) server.receive(sent, nowMs);
+    if (isRenewal) server.send(renewal);
+    else server.tick(nowMs);
+    const response = server.takeOutput(nowMs);
+    if (response !== null) agent.receive(response, nowMs);
+    if (!isRenewal && (sent !== null || response !== null)) pings += 1;
+  }
+  return { pings, gaveUpMs: null };
+}
+
+it('only in a large fleet do the renewals of the lease replace the pings', () => {
+  expect(playRenewals(100, Infinity).pings).toBeGreaterThan(20);
+  expect(playRenewals(10_000, Infinity)).toEqual({ pings: 0, gaveUpMs: null });
+});
+
+it('in a large fleet, an agent has as much of its lease left when it gives up on its server', () => {
+  const latestOf = (agents: number): number =>
+    Math.max(...[10_500, 12_500, 15_000].map((failureMs) => playRenewals(agents, failureMs).gaveUpMs ?? Infinity));
+  expect(latestOf(10_000)).toBeLessThanOrEqual(latestOf(100));
 });
