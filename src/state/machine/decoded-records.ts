@@ -3,6 +3,11 @@ const limits = {
   records: 4_096,
   /** Larger records, such as jobs with long scripts, are decoded each time. */
   recordBytes: 2_048,
+  /**
+   * When it is full, it is only emptied after this many other records were read. A page that reads more than fits would
+   * otherwise replace all of them each time, which costs more than decoding them.
+   */
+  refusedRecords: 100_000,
 } as const;
 
 interface Decoded {
@@ -16,6 +21,7 @@ interface Decoded {
  */
 export class DecodedRecords {
   readonly #records = new Map<string, Decoded>();
+  #refused = 0;
 
   /** `bytes` may be reused after the call. */
   decode<Value>(key: string, bytes: Uint8Array, decode: () => Value): Value {
@@ -23,8 +29,15 @@ export class DecodedRecords {
     if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) return known.record as Value;
     const record = decode();
     if (bytes.length > limits.recordBytes) return record;
-    if (known === undefined && this.#records.size === limits.records) this.#records.clear();
-    this.#records.set(key, { bytes: new Uint8Array(bytes), record });
+    if (known === undefined && this.#records.size === limits.records) this.#refuse();
+    else this.#records.set(key, { bytes: new Uint8Array(bytes), record });
     return record;
+  }
+
+  #refuse(): void {
+    this.#refused += 1;
+    if (this.#refused < limits.refusedRecords) return;
+    this.#refused = 0;
+    this.#records.clear();
   }
 }
