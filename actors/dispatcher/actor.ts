@@ -328,7 +328,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         this.#core.renewed(now, message, out);
         break;
       case 'startAcknowledged':
-        this.#core.startAcknowledged(message.id, message.startedAtNs);
+        this.#core.startAcknowledged(this.#now(), message.id, message.startedAtNs);
         break;
       case 'startRefused':
         // The dispatcher doesn't react: the node's next report will show that the execution hasn't started.

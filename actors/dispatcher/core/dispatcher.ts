@@ -60,6 +60,7 @@ import { Placement } from './placement.ts';
 import { ReportRequests } from './report-requests.ts';
 import { RollbackCheck } from './rollback-check.ts';
 import { StartWindow } from './start-window.ts';
+import { StopPace } from './stop-pace.ts';
 import type {
   CheckedRefusal,
   DueWanted,
@@ -121,6 +122,7 @@ export class DispatcherCore {
   readonly #placement: Placement;
   readonly #executions: OpenExecutions;
   readonly #window = new StartWindow();
+  readonly #stopPace = new StopPace();
   readonly #ends = new Batcher<FinishItem>(...GATHER_ENDS_MS);
   /** Whether the last results were refused because the disk was full. */
   #isLogFull = false;
@@ -204,6 +206,7 @@ export class DispatcherCore {
     this.#requests.isTakingOver = false;
     this.#executions.clear();
     this.#window.clear();
+    this.#stopPace.clear();
     this.#keptSlots.clear();
     this.#unheardNodes.clear();
     this.#ends.clear();
@@ -295,6 +298,7 @@ export class DispatcherCore {
       else if (change.type === 'workOpened') this.#placement.workOpened(now, change);
       else if (change.type === 'workSetAside') this.#placement.workPlaced(now, change.stamp);
       else if (change.type === 'executionEnded') {
+        this.#stopPace.ended(change.id);
         const node = this.#executions.ended(change.id, change.outcome);
         if (node !== null) addTo(ended, node, change.id);
         this.#placement.executionEnded(now, change.job);
@@ -488,10 +492,10 @@ export class DispatcherCore {
     if (items.length > 0) this.#proposals.propose({ type: 'noteProgress', items }, out);
   }
 
-  startAcknowledged(id: ExecutionId, startedAtNs: WallNs): void {
+  startAcknowledged(now: Now, id: ExecutionId, startedAtNs: WallNs): void {
     const execution = this.#executions.get(id);
     if (execution === undefined || execution.phase !== 'starting') return;
-    this.#window.responded(execution.start.node);
+    this.#window.responded(now.monoMs, execution.start.node);
     this.#executions.advance(execution, 'running');
     execution.startedAtNs = startedAtNs;
   }
@@ -664,9 +668,12 @@ export class DispatcherCore {
     // The results come first, so that a job isn't skipped because of a run that has already ended.
     out.splice(before, 0, ...this.#proposeEnds(now, out.length > before));
     this.#requests.askQueued(now.monoMs, this.#term, out);
-    for (const execution of this.#window.takeDue(now.monoMs)) this.#sendHeld(now, execution, out);
+    for (const execution of this.#window.takeDue(now.monoMs, this.#executions.size))
+      this.#sendHeld(now, execution, out);
     for (const execution of this.#executions.takeUnacknowledged(now.monoMs)) this.#send(now, execution, out);
-    for (const execution of this.#executions.findDueStops(now.monoMs)) this.#stop(now, execution, out);
+    const heldStops = this.#stopPace.takeDue(now.monoMs).flatMap((id) => this.#executions.get(id) ?? []);
+    for (const execution of [...heldStops, ...this.#executions.findDueStops(now.monoMs)])
+      this.#stop(now, execution, out);
   }
 
   #proposeEnds(now: Now, canShareWrite: boolean): readonly Effect[] {
@@ -690,6 +697,7 @@ export class DispatcherCore {
       this.#ends.dueMs,
       this.#reassignments.dueMs,
       this.#window.nextDeadline(),
+      this.#stopPace.nextDeadline(),
       this.#executions.nextResendMs(),
       this.#executions.size === 0 ? null : this.#leases.nextDeadline(),
       this.#executions.nextRestopMs(),
@@ -731,8 +739,11 @@ export class DispatcherCore {
   /** Other nodes have their own connections, and a node that hasn't reported gets its starts with its report. */
   #mustWaitForTurn(now: Now, execution: OpenExecution): boolean {
     const { node, epoch } = execution.start;
-    const isOutbound = this.#nodes.of(node).worker?.tags[outboundTag] !== undefined;
-    return isOutbound && this.#nodes.follows(node, epoch) && !this.#window.admit(now.monoMs, execution);
+    return this.#isOutbound(node) && this.#nodes.follows(node, epoch) && !this.#window.admit(now.monoMs, execution);
+  }
+
+  #isOutbound(node: NodeName): boolean {
+    return this.#nodes.of(node).worker?.tags[outboundTag] !== undefined;
   }
 
   /** While the execution was held, it may have ended, or a report of its node may have settled it. */
@@ -803,8 +814,9 @@ export class DispatcherCore {
     const current = execution.phase === 'running' ? this.#nodes.of(node).worker?.epoch : undefined;
     const isThere = this.#nodes.follows(node, current ?? epoch);
     const mayHaveArrived = execution.phase === 'running' || execution.sentAtMs !== null;
-    this.#executions.stopSent(execution, isThere && mayHaveArrived ? now.monoMs : null);
-    if (isThere && mayHaveArrived) out.push({ type: 'stopExecution', node, id, reason });
+    const isSent = isThere && mayHaveArrived && (!this.#isOutbound(node) || this.#stopPace.admit(now.monoMs, id));
+    this.#executions.stopSent(execution, isSent ? now.monoMs : null);
+    if (isSent) out.push({ type: 'stopExecution', node, id, reason });
   }
 
   #reassign(now: Now, execution: OpenExecution, epoch: Worker['epoch']): void {

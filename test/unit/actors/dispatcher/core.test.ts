@@ -103,7 +103,7 @@ describe('the dispatcher', () => {
     expect(core.nextDeadline()).toBe(at(1_000).monoMs);
     core.tick(at(1_000), out);
     expect(effects('start')).toHaveLength(1);
-    core.startAcknowledged(one.id, wallNs(7n));
+    core.startAcknowledged(at(1_000), one.id, wallNs(7n));
     core.tick(at(60_000), out);
     expect(out).toEqual([]);
     expect([...core.running()]).toMatchObject([{ start: { id: one.id }, startedAtNs: 7n }]);
@@ -163,7 +163,7 @@ describe('the dispatcher', () => {
     core.reported(at(0), report(), out);
     core.tick(at(0), out);
     core.changed(at(0), [{ type: 'executionOpened', start: one }], out);
-    core.startAcknowledged(one.id, wallNs(7n));
+    core.startAcknowledged(at(1_000), one.id, wallNs(7n));
     out.length = 0;
     core.changed(at(10), stopping(one), out);
     expect(out).toEqual([{ type: 'stopExecution', node: N0, id: one.id, reason: 'request' }]);

@@ -4,6 +4,7 @@ import { Nodes } from '../../../../actors/dispatcher/core/nodes.ts';
 import { giveUpTimeoutMs } from '../../../../actors/dispatcher/core/open-executions.ts';
 import { ReportRequests } from '../../../../actors/dispatcher/core/report-requests.ts';
 import { limits } from '../../../../actors/dispatcher/core/start-window.ts';
+import { limits as stopLimits } from '../../../../actors/dispatcher/core/stop-pace.ts';
 import type { Effect } from '../../../../actors/dispatcher/core/types.ts';
 import type { StringMap } from '../../../../src/common/string-map.ts';
 import {
@@ -33,6 +34,7 @@ class Scene {
   readonly core = createDispatcherCore();
   /** The starts that were sent, each only once. */
   readonly sent = new Set<ExecutionStart>();
+  readonly stopped: string[] = [];
   /** The nodes whose leases have ended. */
   readonly expired = new Set<string>();
   readonly assignments: { readonly proposal: number; readonly items: number }[] = [];
@@ -63,7 +65,7 @@ class Scene {
   }
 
   acknowledge(start: ExecutionStart | undefined): void {
-    if (start !== undefined) this.step(() => this.core.startAcknowledged(start.id, wallNs(1n)));
+    if (start !== undefined) this.step((now) => this.core.startAcknowledged(now, start.id, wallNs(1n)));
   }
 
   pass(durationMs: number): void {
@@ -77,6 +79,7 @@ class Scene {
     this.core.tick(this.#now, out);
     for (const effect of out) {
       if (effect.type === 'start') this.sent.add(effect.start);
+      if (effect.type === 'stopExecution') this.stopped.push(effect.id);
       if (effect.type === 'propose' && effect.command.type === 'assign')
         this.assignments.push({ proposal: effect.proposal, items: effect.command.items.length });
       if (effect.type === 'readInput') for (const node of effect.nodes) this.expired.add(node);
@@ -114,6 +117,71 @@ describe('a run on many outbound agents', () => {
     expect(scene.sent.size).toBe(2 * WINDOW);
   });
 
+  /** Lets each round of starts take `roundMs`, and returns how many were sent in the last one. */
+  function playRounds(scene: Scene, rounds: number, roundMs: number, acknowledged: Set<ExecutionStart>): number {
+    for (let round = 0; round < rounds; round += 1) {
+      const underWay = [...scene.sent].filter((start) => !acknowledged.has(start));
+      scene.pass(roundMs);
+      for (const start of underWay) {
+        acknowledged.add(start);
+        scene.acknowledge(start);
+      }
+    }
+    return scene.sent.size - acknowledged.size;
+  }
+
+  it.each([
+    ['slow', 10 + limits.queuedResponseMs + 1, limits.fewestStartingAgents],
+    ['so slow that the agents seem to be down', limits.silentAgentsMs, 2 * limits.fewestStartingAgents],
+  ])('almost stands still while responses are %s, and speeds up again', (_, slowMs, fewest) => {
+    const scene = new Scene(11 * WINDOW);
+    const acknowledged = new Set<ExecutionStart>();
+    scene.open(all, 0, 11 * WINDOW);
+    expect(playRounds(scene, 1, 10, acknowledged)).toBe(WINDOW);
+    expect(playRounds(scene, 5, slowMs, acknowledged)).toBeLessThanOrEqual(fewest);
+    expect(playRounds(scene, 8, 10, acknowledged)).toBe(WINDOW);
+  });
+
+  it('pauses between rounds while many attempts run, but lets a small job pass', () => {
+    const count = limits.attemptsForPauses + 3 * WINDOW;
+    const scene = new Scene(count + 1);
+    const starts = scene.open(all, 0, count);
+    for (const start of starts) if (scene.sent.size <= limits.attemptsForPauses + WINDOW) scene.acknowledge(start);
+    const before = scene.sent.size;
+    scene.pass(100);
+    scene.acknowledge(starts[before - 1]);
+    scene.pass(100);
+    expect(scene.sent.size).toBe(before);
+    const [small] = scene.open(() => 'small', count, 1);
+    expect([...scene.sent].at(-1)).toBe(small);
+    expect(scene.core.nextDeadline()).toBeLessThan(250);
+    scene.pass(50);
+    expect(scene.sent.size).toBe(before + WINDOW);
+  });
+
+  it('is not slowed down further because all agents are far away', () => {
+    const scene = new Scene(10 * WINDOW);
+    scene.open(all, 0, 10 * WINDOW);
+    expect(playRounds(scene, 5, 900, new Set())).toBe(WINDOW);
+  });
+
+  it('is stopped as fast as its ends are recorded, and also if no process ends', () => {
+    const { stoppingAttempts, stoppingMs } = stopLimits;
+    const scene = new Scene(3 * stoppingAttempts);
+    const starts = scene.open(all, 0, 3 * stoppingAttempts);
+    for (const start of starts) scene.acknowledge(start);
+    const change = (changes: readonly object[]): void =>
+      scene.step((now, out) => scene.core.changed(now, changes as readonly Change[], out));
+    change(starts.map(({ id, job }) => ({ type: 'executionStopping', id, job, reason: 'stopped by ann' })));
+    expect(scene.stopped).toHaveLength(stoppingAttempts);
+    change(starts.slice(0, 5).map(({ id, job }) => ({ type: 'executionEnded', id, job, outcome: 'stopped' })));
+    expect(scene.stopped).toHaveLength(stoppingAttempts + 5);
+    expect(scene.core.nextDeadline()).toBeLessThanOrEqual(stoppingMs);
+    scene.pass(stoppingMs);
+    scene.pass(stoppingMs);
+    expect(scene.stopped).toEqual(starts.map(({ id }) => id));
+  });
+
   it('takes turns with another job, even if each host has its own instance', () => {
     const scene = new Scene(3 * WINDOW + 1);
     const starts = scene.open((node) => `each@${node}`, 0, 3 * WINDOW);
@@ -138,10 +206,8 @@ describe('a run on many outbound agents', () => {
       scene.pass(1_000);
     }
     expect(scene.expired.size).toBe(WINDOW + 1);
-    scene.acknowledge(starts[WINDOW]);
-    scene.pass(1_000);
-    expect(scene.sent.size).toBe(WINDOW + 100);
-    expect(scene.expired.size).toBe(WINDOW + 2);
+    for (let second = 0; second < (2 * giveUpTimeoutMs) / 1_000; second += 1) scene.pass(1_000);
+    expect(scene.expired.size).toBe(WINDOW + 100);
   });
 
   it('is not paced for nodes with their own connections', () => {
