@@ -2,6 +2,8 @@ import { beforeAll, expect, it } from 'vitest';
 import { limits as matchingLimits } from '../../actors/api/nodes/node-matching.ts';
 import { oncePerKey } from '../../src/common/caches.ts';
 import { limits as undoneLimits } from '../../src/state/runs/unrepeated/undone-plans.ts';
+import { isSample, onlyInFull } from '../support/sample.ts';
+import { runSeed } from '../support/seed.ts';
 import { exceptionsOf } from './counting/exceptions.ts';
 import { findGrowth, isAllowed } from './counting/judge.ts';
 import { knownFaults } from './counting/known-faults.ts';
@@ -29,7 +31,10 @@ beforeAll(() => {
   return () => void Object.assign(matchingLimits, original);
 });
 
-it.each(dimensionNames)('no turn and no page grows with the %s', { timeout: TIMEOUT_MS }, async (name) => {
+/** A sample has one dimension, which the seed chooses. */
+const chosen = dimensionNames.filter((_, at) => !isSample || at === runSeed % dimensionNames.length);
+
+it.each(chosen)('no turn and no page grows with the %s', { timeout: TIMEOUT_MS }, async (name) => {
   const small = await measure(name, dimensions[name].small);
   const large = await measureLarge(name);
   const faults = findGrowth(small.costs, large.costs).filter(
@@ -40,6 +45,7 @@ it.each(dimensionNames)('no turn and no page grows with the %s', { timeout: TIME
 });
 
 it('each probe succeeds, and each counted command is applied, in a large cluster', {
+  ...onlyInFull,
   timeout: TIMEOUT_MS,
 }, async () => {
   const neverServed = new Map([...reads, ...changes, ...fleetChanges].map((probe) => [probe, '']));
