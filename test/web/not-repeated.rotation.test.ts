@@ -187,8 +187,17 @@ describe('work that was not done', needsBrowser, () => {
       await run('refund', '6');
       rmSync(broken);
       await dialog.getByRole('button', { name: 'Rerun 1 run' }).click();
+      // Only the run that was shown is repeated, and the new failure stays listed.
+      await expect.poll(() => linesOf(done).toSorted()).toEqual(['1', '2', '3', '4', '5', '9', '9']);
+      await page.reload();
+      await rowOf(page, 'refund')
+        .getByRole('button', { name: /^1 not done/ })
+        .click();
+      await dialog.getByRole('button', { name: 'Rerun 1 run', disabled: false }).waitFor();
+      await post('/v1/jobs', { ...(await get('/v1/jobs/refund')), owner: 'ann' });
+      await dialog.getByRole('button', { name: 'Rerun 1 run' }).click();
       await dialog.getByText(/^The runs have changed in the meantime/).waitFor();
-      await dialog.getByRole('button', { name: 'Rerun 2 runs' }).click();
+      await dialog.getByRole('button', { name: 'Rerun 1 run' }).click();
       await expect.poll(() => linesOf(done).toSorted()).toEqual(['1', '2', '3', '4', '5', '6', '9', '9']);
     });
   });

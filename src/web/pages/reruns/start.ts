@@ -1,6 +1,6 @@
 import type { Operations } from '../../../../dist/api-types.d.ts';
 import { changeJobs } from '../../api/bulk-changes.ts';
-import { request } from '../../api/client.ts';
+import { codeOf, request } from '../../api/client.ts';
 import type { Selector } from '../../api/job-selection.ts';
 import { createQuestion } from '../../components/question.ts';
 
@@ -81,17 +81,30 @@ async function runNow(names: readonly string[]): Promise<void> {
   if (refusal !== null) throw new Error(refusal);
 }
 
+/**
+ * A job that fails every few seconds changes the plan before anybody can confirm it. The shown runs are then named one by
+ * one. The server still refuses them unless they make exactly the shown plan.
+ */
+async function startShown(asked: Asked, plan: Plan, anyway: boolean) {
+  const send = (wish: ReturnType<typeof wishOf>) =>
+    request('POST /v1/reruns', {
+      query: { steps: 'none', fold: true },
+      body: { ...wish, plan: plan.id, ...(anyway && { anyway }) },
+    });
+  try {
+    return await send(wishOf(asked));
+  } catch (refusal) {
+    if (codeOf(refusal) !== 'plan_changed' || 'runs' in asked) throw refusal;
+    return await send(wishOf({ runs: plan.steps })).catch(() => Promise.reject(refusal));
+  }
+}
+
 /** Starts the runs of a plan. Returns the ID of the rerun, or null if there are only new runs. */
 export async function start(asked: Asked, plan: Plan, anyway = false): Promise<number | null> {
   const jobs = newRunsOf(asked);
   // If nothing can start, the server's error says why.
   const isRerun = plan.steps.length > 0 || jobs.length === 0;
-  const rerun = isRerun
-    ? await request('POST /v1/reruns', {
-        query: { steps: 'none', fold: true },
-        body: { ...wishOf(asked), plan: plan.id, ...(anyway && { anyway }) },
-      })
-    : null;
+  const rerun = isRerun ? await startShown(asked, plan, anyway) : null;
   if ('runs' in asked && jobs.length > 0) await (asked.startNew ?? runNow)(jobs);
   return rerun?.body.id ?? null;
 }

@@ -51,7 +51,7 @@ export function OutputPane({ execution }: Props) {
       <div className={isRunning ? 'log-frame runs-now' : 'log-frame'}>
         {page !== null && <LogLines output={output} page={page} isRunning={isRunning} timeOf={timeOf} />}
       </div>
-      <NoOutput output={output} isRunning={isRunning} startedMs={Date.parse(execution.started_at)} />
+      <NoOutput job={job} output={output} isRunning={isRunning} startedMs={Date.parse(execution.started_at)} />
     </section>
   );
 }

@@ -81,7 +81,7 @@ export function LogView({ run }: { readonly run: RecentExecution }) {
           <Overview page={page} visible={log.visible} errors={errors} matches={matches} />
         </div>
       )}
-      <NoOutput output={output} isRunning={isRunning} startedMs={startedMs} />
+      <NoOutput job={job} output={output} isRunning={isRunning} startedMs={startedMs} />
     </section>
   );
 }
