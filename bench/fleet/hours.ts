@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
+import { limits as checkLimits } from '../../actors/state/consistency-check.ts';
 import { call } from '../support/http.ts';
 import { untilQuiet } from '../support/processes.ts';
 import { type Fleet, within } from './fleet.ts';
@@ -65,6 +66,8 @@ export async function measureHours(fleet: Fleet, { reminders, periodMs }: HoursL
   const opensMs = Math.ceil((Date.now() + 1.5 * periodMs + 10 * hosts) / MINUTE_MS) * MINUTE_MS;
   await openAt(opensMs);
   await untilQuiet([leader.pid]);
+  // The servers compare their states twice after the last change.
+  await pause(Math.min(periodMs, 2.5 * checkLimits.stateCheckMs));
   const before = await fleet.appliedIndex();
   await pause(Math.max(0, opensMs - Date.now() - 5_000));
   const waitingEntries = (await fleet.appliedIndex()) - before;
