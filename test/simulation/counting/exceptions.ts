@@ -136,7 +136,11 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       bound: { records: 32 * 128 * 25 },
       because: 'up to 32 commands with 128 records each are applied together, and fewer if that is slow',
     },
-    { costs: totals('retag all hosts'), bound: { perItem: 20 }, because: 'each instance changes' },
+    {
+      costs: totals('retag all hosts'),
+      bound: { perItem: 25 },
+      because: 'each instance changes, beside five seconds of periodic work',
+    },
     { costs: totals('POST /v1/jobs/work/stop'), bound: { perItem: 25 }, because: 'it stops each instance' },
     {
       costs: [

@@ -63,7 +63,7 @@ async function search(page: Page): Promise<void> {
 
 async function filterRuns(page: Page): Promise<void> {
   await page.getByText('Last 24 h').click();
-  await page.getByRole('button', { name: /^Show all/ }).click();
+  await page.getByLabel('Listed runs').getByText(/^All/).click();
   await page.getByRole('button', { name: 'Due' }).click();
 }
 
