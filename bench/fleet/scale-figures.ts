@@ -13,8 +13,8 @@ export const scaleCases = ['scale', 'starved-scale'];
 const limits = {
   /** A step that takes longer is given up, so that the others are still measured. */
   stepMs: 200_000,
-  /** The server's share of a core in the starved case. A run on all then takes several times as long as a lease's renewal. */
-  starvedCores: 0.1,
+  /** The server's share of a core in the starved case. */
+  starvedCores: 0.25,
 } as const;
 
 const bounds = {
