@@ -334,7 +334,6 @@ class MembershipActor implements Actor<MembershipCommand> {
   #remembered = '';
   #notifiedAt = Number.NEGATIVE_INFINITY;
   #hasTried = false;
-  #isRejoining = false;
   #isReady = false;
   #whenSpread: (() => void) | null = null;
   #whenLater: () => void = () => undefined;
@@ -384,7 +383,6 @@ class MembershipActor implements Actor<MembershipCommand> {
     const gaveUp = (reason: string): void => context.stopNode(1, reason);
     const events = { tried: () => this.#tried(), foundItself: () => this.#changed(true), gaveUp };
     const remembered = this.#known?.read() ?? [];
-    this.#isRejoining = remembered.length > 0;
     this.#joiner = new Joiner(context, gossip.join, remembered, this.#gossip, events);
     this.#open(gossip, ports.networks);
     // If this node doesn't expect other nodes, it starts without waiting until its port is open.
@@ -509,11 +507,11 @@ class MembershipActor implements Actor<MembershipCommand> {
   }
 
   #tried(): void {
-    if (!this.#hasTried) this.#addFormerAgents();
-    this.#hasTried = true;
-    if (this.#isRejoining) {
-      this.#isRejoining = false;
-      this.#changed(true);
+    if (!this.#hasTried) {
+      this.#addFormerAgents();
+      this.#hasTried = true;
+      // The watchers wait for this, even if no member was found.
+      if (this.#subscribers.size > 0) this.#changed(true);
     }
     this.#becomeReady();
   }
@@ -720,7 +718,7 @@ class MembershipActor implements Actor<MembershipCommand> {
       members,
       ...(outbound && { outbound }),
       ...(joinsItself && { joinsItself }),
-      ...(this.#isRejoining && { isRejoining: true }),
+      ...(!this.#hasTried && { isRejoining: true }),
     });
   }
 }

@@ -26,7 +26,7 @@ export interface JoinConfig {
  * After a restart, a node waits this long for responses of the members that it knew before. Then it starts anyway,
  * because these members also look for it.
  */
-const REMEMBERED_MS = 1_000;
+export const REMEMBERED_MS = 1_000;
 
 export interface JoinRetry {
   readonly everyMs: number;

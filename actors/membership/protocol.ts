@@ -134,6 +134,6 @@ export interface MembersEvent {
   readonly outbound?: OutboundUpdate;
   /** True if all addresses given with `--join` belong to this node itself. */
   readonly joinsItself?: true;
-  /** True while a restarted node still asks the members that it knew before. Until then, the list may lack any of them. */
+  /** True until this node's first attempt to join has ended. Until then, the list may lack any member. */
   readonly isRejoining?: true;
 }

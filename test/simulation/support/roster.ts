@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { relinquishVote } from '../../../actors/membership/actor.ts';
+import { REMEMBERED_MS } from '../../../actors/membership/joiner.ts';
 import { OutboundMembers } from '../../../actors/membership/outbound-members.ts';
 import type { Member, MembershipCommand } from '../../../actors/membership/protocol.ts';
 import { epoch, type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
@@ -32,6 +33,7 @@ class Roster {
   readonly #outbound = new OutboundMembers();
   readonly #heard = new Map<NodeName, { readonly member: Member; readonly atMs: MonoMs }>();
   #self: Member;
+  #isRejoining = true;
   #told: readonly Member[] = [];
   #whenLater: () => void = () => undefined;
 
@@ -42,6 +44,7 @@ class Roster {
     const { nodeName: name, tags } = config;
     const store = { storeId: null, clusterId: null, commandLevel: tags.server === 'true' ? 0 : commandLevel };
     this.#self = { name, address: '127.0.0.1', port: 8946, tags, status: 'alive', epoch: epoch(0), ...store };
+    context.arm('rejoined', monoMs(context.monoNow() + REMEMBERED_MS));
     this.#greet();
     context.ready();
   }
@@ -96,7 +99,15 @@ class Roster {
 
   timer(key: string): void {
     if (key === 'later') this.#whenLater();
+    else if (key === 'rejoined') this.#endRejoining();
     else this.#greet();
+  }
+
+  #endRejoining(): void {
+    this.#isRejoining = false;
+    this.#context.disarm('rejoined');
+    this.#told = [];
+    this.#tell();
   }
 
   #later(turn: () => void): void {
@@ -124,6 +135,10 @@ class Roster {
 
   #tell(): void {
     const members = this.#members();
+    if (this.#isRejoining && members.length === this.#config.nodes.length) {
+      this.#endRejoining();
+      return;
+    }
     // Most greetings change nothing, and comparing them as text would take a tenth of the simulation's time.
     const isSame = (one: Member, at: number): boolean =>
       one === this.#told[at] || isDeepStrictEqual(one, this.#told[at]);
@@ -138,7 +153,8 @@ class Roster {
     members: readonly Member[],
     outbound = this.#outbound.all(),
   ): void {
-    this.#context.send(watcher, { type: 'members', members, ...(withOutbound && { outbound }) });
+    const rejoining = this.#isRejoining ? ({ isRejoining: true } as const) : {};
+    this.#context.send(watcher, { type: 'members', members, ...(withOutbound && { outbound }), ...rejoining });
   }
 }
 

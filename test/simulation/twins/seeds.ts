@@ -20,8 +20,7 @@ export function drawHistory(seed: number): History {
 
 /** All of these are known to agree: 100 histories of minutes, 100 of days, and some of each with `hours`. */
 export const agreeingSeeds = {
-  // 247 differs: after a shutdown during a pause, the restored twin lists two runs as missed that the other one starts.
-  minutes: [...range(1, 38), 45, 77, ...range(200, 246), ...range(248, 259), 300],
+  minutes: [...range(1, 38), 45, 77, ...range(200, 259)],
   days: range(FIRST_SEED_OF_DAYS, 1_100),
   hours: [...range(10_001, 10_012), ...range(11_001, 11_012)],
 } as const;
