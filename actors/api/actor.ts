@@ -42,6 +42,7 @@ import { Api } from './api.ts';
 import { HostCrontabs } from './crontabs/host-crontabs.ts';
 import { RefusedDeliveries } from './inbound/refused-deliveries.ts';
 import { InboundTraffic } from './inbound/traffic.ts';
+import { UnfinishedSteps } from './jobs/instance-steps.ts';
 import { JobListing } from './jobs/job-index/listing.ts';
 import { JobJsonCache } from './jobs/job-json-cache.ts';
 import { NodeCounts } from './jobs/nodes/node-counts.ts';
@@ -302,6 +303,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #listing: JobListing;
   readonly #problemWatch: ProblemWatch;
   readonly #nodeMatching: NodeMatching;
+  readonly #unfinishedSteps: UnfinishedSteps;
   readonly #inboundWatch: InboundWatch;
   readonly #jobLoads: JobLoads;
   readonly #jobTexts = new JobJsonCache();
@@ -423,6 +425,7 @@ class ApiActor implements Actor<ApiCommand> {
     const services = this.#services(ports);
     this.#problemWatch = new ProblemWatch(services);
     this.#nodeMatching = new NodeMatching(services);
+    this.#unfinishedSteps = new UnfinishedSteps(services);
     this.#inboundWatch = new InboundWatch(services, context.log);
     this.#crontabs = services.crontabs;
     this.#refusedDeliveries = services.refusedDeliveries;
@@ -592,6 +595,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#context.gauge('event_bytes_buffered', this.#events.bufferedBytes);
     if (this.#whenStopped === null) {
       this.#nodeMatching.check();
+      this.#unfinishedSteps.check();
       this.#problemWatch.check();
     }
     this.#context.gauge('api_writes_waiting', this.#lanes.waiting);

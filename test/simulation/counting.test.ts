@@ -1,6 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import { limits as matchingLimits } from '../../actors/api/nodes/node-matching.ts';
 import { oncePerKey } from '../../src/common/caches.ts';
+import { jobLimits } from '../../src/state/jobs/limits.ts';
 import { limits as undoneLimits } from '../../src/state/runs/unrepeated/undone-plans.ts';
 import { isSample, onlyInFull } from '../support/sample.ts';
 import { runSeed } from '../support/seed.ts';
@@ -29,6 +30,13 @@ beforeAll(() => {
   const original = { ...matchingLimits };
   Object.assign(matchingLimits, { instancesPerCommand: dimensions.instances.small });
   return () => void Object.assign(matchingLimits, original);
+});
+
+beforeAll(() => {
+  // Both fleets must need several steps.
+  const original = { ...jobLimits };
+  Object.assign(jobLimits, { instancesPerStep: dimensions.instances.small / 4 });
+  return () => void Object.assign(jobLimits, original);
 });
 
 /** A sample has one dimension, which the seed chooses. */

@@ -59,6 +59,7 @@ import type { JobSource } from '../server/writes.ts';
 import { type AttentionPage, groupSizesHeader, readAttentionPage } from './attention-page.ts';
 import { chainNoteTexts } from './chain-notes.ts';
 import { healthJson } from './health-json.ts';
+import { deleteCompletely } from './instance-steps.ts';
 import { type DecodedBody, decodeEitherSpelling } from './job-body.ts';
 import { changeHeader } from './job-changes.ts';
 import { refuseDraft } from './job-checks.ts';
@@ -643,7 +644,8 @@ const deleteJob = route('DELETE /v1/jobs/:job', {
     const stops = query.stop === true;
     const planned = headersOf(warnOfOrphanedPlans(services.state, name));
     return ({ whenDone }) =>
-      services.writes.deleteJob(
+      deleteCompletely(
+        services,
         { name, running: stops ? 'stopped' : 'kept', ...(query.pruned === true && { isPruned: true }) },
         whenDone((job) => {
           const running = stops ? [] : stillRunning(services.state, name);

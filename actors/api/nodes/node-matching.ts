@@ -96,6 +96,7 @@ export class NodeMatching {
       if (job === undefined || (job.perNode === true && job.parentJob !== '')) continue;
       if (job.perNode === true && this.#isSettled) this.#missWithoutNodes(job);
       const chain = job.perNode === true ? chainFrom(this.#sources.state, job) : [job];
+      if (chain.some((step) => this.#sources.state.get('jobDeletions', step.name) !== undefined)) continue;
       const circumstances = this.#circumstancesOf(chain, members);
       if (this.#checked.get(name) === circumstances) continue;
       const commands = inCommands(name, this.#compare(job, chain, members), chain.length);

@@ -18,7 +18,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
-import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { instanceNames, withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { isInstanceOn, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { RecentPage } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -32,6 +32,7 @@ import { endStates, lastAttempts } from '../../../src/state/runs/results/run-res
 import { stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
 import type { Caller } from '../access/authentication.ts';
+import { inSteps, proposeSteps } from '../jobs/instance-steps.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -297,10 +298,16 @@ const deleteExecutions = route('DELETE /v1/jobs/:job/executions', {
   emptyErrors: ['job_not_found', ...writeCodes],
   handle({ path, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {
     const { name } = findJobOrInstance(services, path.job);
+    const steps = inSteps(services, withInstances(services.state, name).slice(1));
     return ({ whenDone }) =>
-      services.writes.deleteExecutions(
-        name,
-        whenDone((job) => () => call.json(200, shownJob(services, job))),
+      proposeSteps(
+        services,
+        steps,
+        (instances, mark) => ({ type: 'deleteExecutions', name, ...(steps.length > 1 && { instances }), ...mark }),
+        whenDone(() => {
+          const job = findJobOrInstance(services, name);
+          return () => call.json(200, shownJob(services, job));
+        }),
       );
   },
 });

@@ -1,3 +1,4 @@
+import { assert } from '../../../src/common/assert.ts';
 import { findNearest } from '../../../src/common/nearest-word.ts';
 import { type NodeName, nodeName, type Stamp, wallNsOf } from '../../../src/common/units.ts';
 import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
@@ -22,6 +23,7 @@ import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import type { Caller } from '../access/authentication.ts';
+import { startRemaining } from '../jobs/instance-steps.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
 import { refusedSecret } from '../secrets/secrets.ts';
 import type { Call } from '../server/call.ts';
@@ -173,17 +175,20 @@ function runEachNode(request: RunningInput, services: Running, job: JobRecord, w
     ...(permission && { permission }),
   };
   const command = { type: 'runInstances', name: job.name, nowNs: wallNsOf(services.nowMs()), ...given } as const;
+  const respond = (rerun: number): void =>
+    call.json(200, shownJob(services, job), [
+      ['Location', call.request.target],
+      ['Carillon-Rerun', String(rerun)],
+      ...warnings.map((warning): Header => ['Carillon-Warning', headerText(warning)]),
+    ]);
   return ({ whenDone }: Responder<never>): void =>
     services.writes.submit(
       command,
-      whenDone(
-        (result) => () =>
-          call.json(200, shownJob(services, job), [
-            ['Location', call.request.target],
-            ['Carillon-Rerun', result.type === 'launched' ? String(result.runStamp) : ''],
-            ...warnings.map((warning): Header => ['Carillon-Warning', headerText(warning)]),
-          ]),
-      ),
+      whenDone((result) => () => {
+        assert(result.type === 'launched', 'a run of instances must return the number of its rerun');
+        const rerun = Number(result.runStamp);
+        startRemaining(services, rerun, () => respond(rerun));
+      }),
     );
 }
 

@@ -13,6 +13,7 @@ import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/reco
 import { isStoppable } from '../../../src/state/runs/results/run-results.ts';
 import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { JOBS_PER_SLICE, latestFirst, withSleepingRetries } from '../../../src/state/runs/storage/active-runs.ts';
+import { inSteps, proposeSteps } from '../jobs/instance-steps.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -100,6 +101,16 @@ function* selectEach(services: Stopping, jobs: readonly JobName[], given: Wish):
   return selections;
 }
 
+/** Running attempts are stopped last, because their ends would make room for instances that still wait. */
+function stepsOf(services: Stopping, selections: readonly Selection[]): readonly (readonly StopItem[])[] {
+  const rankOf = ({ attempts, waiting }: Selection): number => {
+    if (attempts.length === 0) return waiting.length === 0 ? 0 : 1;
+    return waiting.length === 0 ? 3 : 2;
+  };
+  const items = selections.toSorted((a, b) => rankOf(a) - rankOf(b)).map(({ item }) => item);
+  return inSteps(services, items);
+}
+
 function refuseSeveral(name: JobName, selections: readonly Selection[]): void {
   const running = selections.flatMap(({ attempts }) => attempts.map(({ stamp, node }) => executionId(stamp, node)));
   const ids =
@@ -167,7 +178,7 @@ const stopJob = route('POST /v1/jobs/:job/stop', {
   answers: { 200: ['What was stopped, and what the job still does.', stopResult] },
   errors: ['query_invalid', 'job_not_found', severalRuns, 'servers_too_old', ...writeCodes],
   handle({ path, query, body, call }, services: Stopping) {
-    const { state, writes, after } = services;
+    const { state, after } = services;
     if (body.waiting && !body.all) reject('waiting', '`waiting` requires `all`');
     if (body.run !== undefined && (body.all || stampOfRunId(body.run) === null))
       reject('run', '`run` must be the id of a run, and cannot be combined with `all`');
@@ -196,10 +207,11 @@ const stopJob = route('POST /v1/jobs/:job/stop', {
     const stop = (selections: readonly Selection[]): Reply<ValueOf<typeof stopResult>> => {
       if (selections.length === 0) return report(selections);
       if (!body.all && body.run === undefined) refuseSeveral(name, selections);
-      const items = selections.map(({ item }) => item);
       return ({ whenDone }) =>
-        writes.propose(
-          { type: 'stopJob', nowNs: wallNsOf(services.nowMs()), name, items },
+        proposeSteps(
+          services,
+          stepsOf(services, selections),
+          (items, mark) => ({ type: 'stopJob', nowNs: wallNsOf(services.nowMs()), name, items, ...mark }),
           whenDone(() => report(selections)),
         );
     };

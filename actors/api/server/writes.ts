@@ -77,8 +77,6 @@ export interface Writes {
   deleteJob(deletion: DeleteJob, done: Done<JobRecord>): void;
   /** Like `setJob`, this fails if somebody else has changed the job since it was read. */
   setDisabled(job: JobRecord, disabled: boolean, next: Instant | null, done: Done<JobRecord>): void;
-  /** Deletes the history and the counters of a job. Returns the job without them. */
-  deleteExecutions(name: JobName, done: Done<JobRecord>): void;
   /**
    * Runs a job. `done` is called when the launch is committed or, with `awaitEnd`, when the launch has ended, including
    * retries. The returned function cancels waiting, but not the run.
@@ -230,10 +228,6 @@ export class ActorWrites<Message> implements Writes {
   setDisabled(job: JobRecord, disabled: boolean, next: Instant | null, done: Done<JobRecord>): void {
     const change = { nowMs: this.#context.wallNow(), name: job.name, disabled, next };
     this.#propose({ type: 'setDisabled', ...change, replaces: definitionChecksum(job) }, jobOf, done);
-  }
-
-  deleteExecutions(name: JobName, done: Done<JobRecord>): void {
-    this.#propose({ type: 'deleteExecutions', name }, jobOf, done);
   }
 
   run(wish: ManualRunRequest, awaitEnd: boolean, done: Done<Stamp>): () => void {

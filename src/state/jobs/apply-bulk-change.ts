@@ -9,6 +9,7 @@ import { keepRuns } from '../schedules/keep-moved-runs.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
 import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
 import type { BulkChangeItem, ContinueBulkChange } from './command-fields.ts';
+import { deleteNextInstances, needsDeletionSteps } from './instances/delete-in-steps.ts';
 import { applyRunInstances } from './instances/run-instances.ts';
 import { definitionChecksum, readVersion, restoredFields } from './job-changes.ts';
 import { jobLimits } from './limits.ts';
@@ -61,6 +62,10 @@ export function applyContinueBulkChange(
     }
     const position = changed + refusedJobs;
     const result = apply?.(item) ?? changeJob(ledger, change, { ...item, position }, command.nowMs, out, index);
+    if (result === 'unfinished') {
+      isInterrupted = true;
+      break;
+    }
     if (result === 'changed') changed += 1;
     else if (result !== 'unneeded') {
       refusedJobs += 1;
@@ -85,7 +90,8 @@ function isOutdated(ledger: Ledger, { job: name, replaces }: BulkChangeItem): bo
   return job !== undefined && definitionChecksum(job) !== replaces;
 }
 
-type ItemResult = 'changed' | 'unneeded' | { readonly problem: string };
+/** `unfinished`: the job has so many instances that the leader deletes most of them first. */
+type ItemResult = 'changed' | 'unneeded' | 'unfinished' | { readonly problem: string };
 
 /** `position`: the number of jobs that the bulk change has handled before this one. */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
@@ -125,6 +131,10 @@ function changeJob(
     const obstacle = ledger.changes.findRestoreObstacle(job, change.id);
     if (obstacle !== null)
       return { problem: `${obstacle}, so this could not be undone. To delete the job anyway: carillon jobs delete` };
+    if (needsDeletionSteps(ledger.reads, ledger, name)) {
+      const begun = deleteNextInstances(ledger, { name, running: 'kept', by: change.by, bulkChange: change.id }, out);
+      return begun.type === 'refused' ? { problem: begun.message } : 'unfinished';
+    }
     const result = applyDeleteJob(ledger, name, 'kept', out);
     if (result.type === 'refused') return { problem: result.message };
     ledger.changes.deletedInBulk(index, position, change, { job, ...identity });
@@ -143,7 +153,8 @@ function changeJob(
     ledger.changes.changed(index, change.by, { job, id: '' }, ledger.job(name), change.id);
     return 'changed';
   }
-  applySetDisabled(ledger, { nowMs, name, disabled: change.action === 'disable', next }, out, index);
+  const result = applySetDisabled(ledger, { nowMs, name, disabled: change.action === 'disable', next }, out, index);
+  if (result.type === 'refused') return { problem: result.message };
   ledger.changes.changed(index, change.by, { job, id: '' }, ledger.job(name), change.id);
   return 'changed';
 }

@@ -49,11 +49,11 @@ import { beforeTime } from '../runs/unrepeated/undone-plans.ts';
 import { adoptUndonePlans, forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { decisionAfterEdit, recordDecision } from '../runs/verdict/decisions.ts';
 import { withFormerZone } from '../settings/former-zones.ts';
-import type { SetDisabled, SetJob } from './command-fields.ts';
+import type { DeleteExecutions, SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { instanceNames } from './instances/instance-reads.ts';
 import { isInstanceName } from './instances/names.ts';
-import { refusePerNode } from './instances/refuse-change.ts';
+import { refuseDuringDeletion, refusePerNode } from './instances/refuse-change.ts';
 import { definitionChecksum } from './job-changes.ts';
 import { jobRecordOf } from './job-fields.ts';
 import { isActive, jobSchedule } from './job-schedule.ts';
@@ -368,10 +368,8 @@ type RunningRule = 'kept' | 'stopped' | 'forgotten';
 export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRule, out: Change[]): CommandResult {
   const job = ledger.job(name);
   if (job === undefined) return refused('job_not_found', `there is no job ${name}`);
-  // Checks that the children exist, because clients can send any names in `dependent_jobs`.
-  if (job.dependentJobs?.some((child) => isChildOf(ledger.job(child), name)) === true) {
-    return refused('has_dependents', 'store: could not delete job with dependent jobs, delete children first');
-  }
+  const refusal = refuseDeletion(ledger, job);
+  if (refusal !== null) return refusal;
   deleteInstances(ledger, job, running, out);
   parkPlans(ledger, job, out);
   keepPlanFailures(ledger, job);
@@ -421,6 +419,12 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   return { type: 'job', job };
 }
 
+/** Checks that the children exist, because clients can send any names in `dependent_jobs`. */
+export function refuseDeletion(ledger: Ledger, { name, dependentJobs }: JobRecord): Refused | null {
+  if (dependentJobs?.some((child) => isChildOf(ledger.job(child), name)) !== true) return null;
+  return refused('has_dependents', 'store: could not delete job with dependent jobs, delete children first');
+}
+
 function deleteInstances(ledger: Ledger, job: JobRecord, running: RunningRule, out: Change[]): void {
   if (job.perNode !== true) return;
   for (const name of instanceNames(ledger.reads, job.name)) applyDeleteJob(ledger, name, running, out);
@@ -433,7 +437,7 @@ const isChildOf = (job: JobRecord | undefined, name: JobName): boolean =>
 export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Change[], index: LogIndex): CommandResult {
   const stored = ledger.job(command.name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${command.name}`);
-  const conflict = refuseChanged(command, stored);
+  const conflict = refuseChanged(command, stored) ?? refuseDuringDeletion(ledger, stored);
   if (conflict !== null) return conflict;
   const enabled = stored.disabled && !command.disabled;
   const job: JobRecord = {
@@ -457,9 +461,17 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
  * Deletes a job's history and counters. Running executions are hidden but still tracked, because `forbid` depends on
  * them.
  */
-export function applyDeleteExecutions(ledger: Ledger, name: JobName): CommandResult {
-  if (ledger.job(name)?.perNode === true)
-    for (const instance of instanceNames(ledger.reads, name)) applyDeleteExecutions(ledger, instance);
+export function applyDeleteExecutions(
+  ledger: Ledger,
+  { name, instances, isContinued }: DeleteExecutions,
+): CommandResult {
+  const isPerNode = ledger.job(name)?.perNode === true;
+  for (const instance of instances ?? (isPerNode ? instanceNames(ledger.reads, name) : []))
+    deleteHistory(ledger, instance);
+  return isContinued === true ? DONE : deleteHistory(ledger, name);
+}
+
+function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
   const undone = ledger.job(name)?.unrepeated;
   if (undone != null) recordDecision(ledger, name, 'dismissed', { forMs: undone.latestMs });
   const lists = unlistPlansInSteps(ledger, name, beforeTime(NEVER_MS), null);

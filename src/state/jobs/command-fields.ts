@@ -39,8 +39,19 @@ export const deleteJobFields = record({
   running: later(oneOf('kept', 'stopped')),
   /** Set by `apply --prune`. */
   isPruned: later(flag),
+  /** Set if an earlier command has begun to delete the job's instances. */
+  isContinued: later(flag),
 });
 export type DeleteJob = Static<typeof deleteJobFields>;
+
+export const deleteExecutionsFields = record({
+  name: job,
+  /** The instances of this step. Undefined for all. */
+  instances: later(listOf(job)),
+  /** Set after the first step, which has also deleted the history of the job itself. */
+  isContinued: later(flag),
+});
+export type DeleteExecutions = Static<typeof deleteExecutionsFields>;
 
 export const setDisabledFields = record({ nowMs: wallMs, name: job, disabled: flag, next, replaces });
 export type SetDisabled = Static<typeof setDisabledFields>;

@@ -5,7 +5,7 @@ import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { childrenOf } from '../runs/chains/after.ts';
 import { applyBeginBulkChange, applyContinueBulkChange } from './apply-bulk-change.ts';
-import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
+import { applySetDisabled, applySetJob } from './apply-job.ts';
 import { applyRenameJob, renameJobFields } from './apply-rename.ts';
 import { bulkActions, bulkChange, describeBulkChange } from './bulk-changes.ts';
 import {
@@ -17,6 +17,7 @@ import {
   setJobFields,
 } from './command-fields.ts';
 import { releaseFormerName } from './former-names.ts';
+import { applyDeletion, needsDeletionSteps } from './instances/delete-in-steps.ts';
 import { applyRunInstances, runInstancesFields } from './instances/run-instances.ts';
 
 export const jobCommands = {
@@ -34,11 +35,14 @@ export const jobCommands = {
   deleteJob: command({
     code: 2,
     fields: deleteJobFields,
+    level: ({ isContinued }) => (isContinued === undefined ? oldestLevel : release013Level),
     purpose: 'deletion',
-    jobs: ({ name }) => [name],
-    audit: ({ name }) => ({ action: 'job_deleted', about: name }),
+    // Only the last step deletes the job itself.
+    jobs: ({ name }, ledger) => (needsDeletionSteps(ledger.reads, ledger, name) ? [] : [name]),
+    audit: ({ name }, ledger) =>
+      needsDeletionSteps(ledger.reads, ledger, name) ? null : { action: 'job_deleted', about: name },
     isRoutine: ({ name }, ledger) => ledger.job(name)?.ephemeral === true,
-    apply: (ledger, { name, running }, out) => applyDeleteJob(ledger, name, running ?? 'forgotten', out),
+    apply: applyDeletion,
   }),
   /**
    * Dkron's API toggles this setting. The command contains the new value instead, so that applying it twice is

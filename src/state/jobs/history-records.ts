@@ -1,5 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
-import { amount, count, flag, later, record, type Static, text } from '../../encoding/shapes.ts';
+import { amount, count, flag, later, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { requester } from '../access/records.ts';
 
 /** One change of a job: who made it, and the job's previous version. */
@@ -48,3 +48,14 @@ export const formerName = record({
   jobId: later(text()),
 });
 export type FormerName = Static<typeof formerName>;
+
+/** The request to delete a job whose instances are being deleted in steps. */
+export const jobDeletion = record({
+  name: text<JobName>(),
+  running: later(oneOf('kept', 'stopped')),
+  isPruned: later(flag),
+  by: later(requester),
+  /** The ID of the bulk change that deletes the job. */
+  bulkChange: later(text()),
+});
+export type JobDeletion = Static<typeof jobDeletion>;

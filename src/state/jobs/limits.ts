@@ -21,6 +21,8 @@ export const jobLimits = {
    * Number of jobs that the job index reads, or a list returns, without interruption. This takes a few milliseconds.
    */
   jobsPerListingTurn: 500,
+  /** Number of instances that one command starts, stops or deletes. This takes up to a tenth of a second. */
+  instancesPerStep: 100,
   /** Maximum number of parents per job. */
   parentsPerJob: 100,
   /** Largest `after.within` of a job: 30 days, so that jobs can follow a monthly job. */

@@ -14,7 +14,7 @@ import {
   withChecksum,
 } from '../machine/table-row.ts';
 import { bulkChange } from './bulk-changes.ts';
-import { deletedJobRecord, deletedJobsSize, formerName, jobChangeRecord } from './history-records.ts';
+import { deletedJobRecord, deletedJobsSize, formerName, jobChangeRecord, jobDeletion } from './history-records.ts';
 import { jobSettings } from './job-codec.ts';
 import { progressFields } from './records.ts';
 
@@ -38,6 +38,7 @@ export const jobTables = {
   /** Keys: the jobs whose definition `apply` has last saved. */
   appliedJobs: table(219, keyOnly, pastActivity),
   deletedJobs: table(26, fields(deletedJobRecord), pastActivity),
+  jobDeletions: table(220, fields(jobDeletion), unfinishedWork),
   bulkChanges: table(48, fields(bulkChange), unfinishedWork),
 } as const;
 

@@ -375,7 +375,13 @@ export class Ledger {
     else if (table.get(name) !== undefined) table.delete(name);
   }
 
+  /** Whether the instances of a job are being deleted in steps. */
+  isBeingDeleted(name: string): boolean {
+    return this.job(name)?.perNode === true && this.overlay.table('jobDeletions').get(name) !== undefined;
+  }
+
   deleteJob(name: JobName): void {
+    if (this.isBeingDeleted(name)) this.overlay.table('jobDeletions').delete(name);
     this.overlay.table('jobIds').delete(name);
     this.overlay.table('firstNames').delete(name);
     this.setApplied(name, false);

@@ -1,5 +1,7 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
+import { jobLimits } from '../jobs/limits.ts';
 import type { Change } from '../machine/changes.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { runnableOf } from '../pauses/pause-rules.ts';
@@ -17,6 +19,7 @@ import { jobOfList, startFurtherRuns, withFurtherRuns, withoutLists } from './fu
 import { onlyClaimsItsSteps } from './held-reruns.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { isRerunActive, type NewRerun, plannedStepsOf } from './reruns.ts';
+import { rerunKey } from './step-keys.ts';
 import { requestOfStep } from './step-requests.ts';
 
 export const limits = {
@@ -157,6 +160,20 @@ export function beginRerun(
   return rerun;
 }
 
+/** Continues a run on all instances that has reached the limit of one command. */
+export function applyStartNextSteps(ledger: Ledger, { id, nowNs }: StopRerun, out: Change[]): CommandResult {
+  ledger.overlay.table('startingReruns').delete(rerunKey(id));
+  const rerun = ledger.reruns.get(id);
+  if (rerun !== undefined && rerun.endedAtMs === null) continueRerun(ledger, rerun, nowNs, out);
+  return DONE;
+}
+
+/** Starting 10,000 instances with one command would hold up all other jobs for seconds. */
+function allowedStarts(ledger: Ledger, { kind, id }: Rerun): number {
+  if (kind !== 'nodes' || !ledger.hasRules(release013Level)) return Number.POSITIVE_INFINITY;
+  return ledger.overlay.table('startingReruns').get(rerunKey(id)) === undefined ? jobLimits.instancesPerStep : 0;
+}
+
 /** Cancels the steps of a rerun that haven't started on any node. Running ones continue. */
 export function applyStopRerun(ledger: Ledger, { id, nowNs }: StopRerun, out: Change[]): CommandResult {
   const rerun = ledger.reruns.get(id);
@@ -234,7 +251,9 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
   /** The other runs of a backfill would fail in the same way, unless a user has only stopped some of them. */
   const isHopeless = (): boolean =>
     before.kind === 'backfill' && cancelled > 0 && cancelled > countStoppedSteps(ledger, before);
-  const mayBegin = (): boolean => isActive && running - retrying < atOnce && !isHopeless();
+  const allowed = allowedStarts(ledger, before);
+  const isExhausted = (): boolean => running + cancelled - before.running - before.cancelled >= allowed;
+  const mayBegin = (): boolean => isActive && running - retrying < atOnce && !isHopeless() && !isExhausted();
   let passed = 0;
   for (const [at, step] of mayBegin() ? reruns.waitingSteps(before) : []) {
     const isAwaiting = step.planned.after.some((other) => !hasEnded(ledger, before, other));
@@ -255,6 +274,8 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
     const [firstWaiting] = reruns.waitingSteps(before);
     next = firstWaiting?.[0] ?? total;
   }
+  if (allowed > 0 && isExhausted() && next < total)
+    ledger.overlay.table('startingReruns').put(rerunKey(before.id), before.id);
   const stoppedAtMs = isActive && isHopeless() ? nowMs : before.stoppedAtMs;
   if (stoppedAtMs !== before.stoppedAtMs && next < total)
     recordSkippedRun(

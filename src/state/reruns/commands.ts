@@ -4,7 +4,14 @@ import { job } from '../machine/command-fields.ts';
 import { oldestLevel, release013Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { applyBackfill, applyDraftRerun, applyStartRerun, applyStopBackfill, applyStopRerun } from './apply-rerun.ts';
+import {
+  applyBackfill,
+  applyDraftRerun,
+  applyStartNextSteps,
+  applyStartRerun,
+  applyStopBackfill,
+  applyStopRerun,
+} from './apply-rerun.ts';
 import { backfillFields, draftRerunFields, startRerunFields, stopRerunFields } from './command-fields.ts';
 import type { PlannedStep } from './records.ts';
 
@@ -40,6 +47,14 @@ export const rerunCommands = {
     purpose: 'change',
     audit: ({ steps, draft }) => ({ action: 'rerun_started', about: draft?.jobs ?? jobsOfSteps(steps) }),
     apply: applyStartRerun,
+  }),
+  startNextSteps: command({
+    code: 241,
+    fields: stopRerunFields,
+    level: release013Level,
+    purpose: 'launch',
+    isRequested: false,
+    apply: applyStartNextSteps,
   }),
   /** Stores some steps of a large rerun. Nothing runs until `startRerun` adds the last ones. */
   draftRerun: command({

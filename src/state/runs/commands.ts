@@ -1,6 +1,7 @@
 import type { JobName, WallMs, WallNs } from '../../common/units.ts';
 import { amount, constant, later, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
+import { deleteExecutionsFields } from '../jobs/command-fields.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
 import { oldestLevel, release013Level } from '../machine/command-levels.ts';
@@ -46,11 +47,12 @@ import { applyAssign, applyReassign } from './waiting/apply-assign.ts';
 export const runCommands = {
   deleteExecutions: command({
     code: 4,
-    fields: record({ name: job }),
+    fields: deleteExecutionsFields,
+    level: ({ instances }) => (instances === undefined ? oldestLevel : release013Level),
     purpose: 'deletion',
     jobs: ({ name }) => [name],
-    audit: ({ name }) => ({ action: 'executions_deleted', about: name }),
-    apply: (ledger, { name }) => applyDeleteExecutions(ledger, name),
+    audit: ({ name, isContinued }) => (isContinued === true ? null : { action: 'executions_deleted', about: name }),
+    apply: applyDeleteExecutions,
   }),
   /** Launches scheduled jobs. All jobs that are due at the same time are in one command. */
   launch: command({
@@ -148,8 +150,9 @@ export const runCommands = {
   stopJob: command({
     code: 215,
     fields: stopJobFields,
+    level: ({ isContinued }) => (isContinued === undefined ? oldestLevel : release013Level),
     purpose: 'end',
-    audit: ({ name }) => ({ action: 'execution_stopped', about: name }),
+    audit: ({ name, isContinued }) => (isContinued === true ? null : { action: 'execution_stopped', about: name }),
     apply: applyStopJob,
   }),
   /** Removes work from the list of what is not done. */

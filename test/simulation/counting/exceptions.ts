@@ -89,19 +89,19 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
   instances: [
     ...ofJobsAndInstances,
     {
-      costs: commands(
-        'setJob',
-        'setDisabled',
-        'skipNextRun',
-        'resumeJob',
-        'continueBulkChange',
-        'runInstances',
-        'deleteJob',
-        'deleteExecutions',
-        'stopJob',
-      ),
+      costs: commands('setJob', 'setDisabled', 'skipNextRun', 'resumeJob', 'continueBulkChange'),
       bound: { perItem: 65 },
-      because: 'a change of a job reaches all its instances at once',
+      because: 'an edit of a job reaches all its instances at once',
+    },
+    {
+      costs: commands('runInstances'),
+      bound: { perItem: 4 },
+      because: 'it lists the nodes of the run, so that these are fixed. Later commands start them',
+    },
+    {
+      costs: commands('deleteExecutions'),
+      bound: { perItem: 12 },
+      because: "it removes the job's outputs from all problems, and each offline host has its own problem",
     },
     {
       costs: totals('GET /v1/runs?', 'carillon runs'),
@@ -115,7 +115,7 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
         ...turns('GET /v1/backup'),
         ...totals('GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill', 'GET /v1/stats?job'),
         ...totals('GET /v1/executions?_end=5&job', 'GET /v1/executions?_end=5&state=failed&job'),
-        ...totals('POST /v1/jobs/work:', 'POST /v1/jobs/work/run:'),
+        ...totals('POST /v1/jobs/work:', 'POST /v1/jobs/work/run:', 'DELETE /v1/jobs/work/executions'),
       ],
       bound: { perItem: 7 },
       because: 'they sum up all nodes of a job',

@@ -69,6 +69,7 @@ export const countedCommands: readonly Command['type'][] = [
   'recordTold',
   'recordDeliveries',
   'stop',
+  'startNextSteps',
   'planRun',
   'startPlannedRuns',
   'setPlannedRun',

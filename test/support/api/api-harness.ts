@@ -508,7 +508,6 @@ export class ApiHarness {
         const change = { nowMs: this.state.nowMs, name: job.name, disabled, next, replaces: definitionChecksum(job) };
         this.#job({ type: 'setDisabled', ...change }, done);
       },
-      deleteExecutions: (name, done) => this.#job({ type: 'deleteExecutions', name }, done),
       run: (wish, awaitEnd, done) => this.#run(wish, awaitEnd, done),
       awaitRun: (job, runStamp, _, done) => {
         if (this.state.running(job).length === 0) done({ ok: true, value: runStamp });

@@ -12,10 +12,14 @@ interface Jobs {
 }
 
 /** Returns the names of a job's instances, sorted. */
-export function instanceNames(reads: Pick<TableReader, 'scan'>, job: JobName): readonly JobName[] {
+export function instanceNames(
+  reads: Pick<TableReader, 'scan'>,
+  job: JobName,
+  limit = Number.POSITIVE_INFINITY,
+): readonly JobName[] {
   const names: JobName[] = [];
   // The permanent IDs are much shorter than the definitions.
-  reads.scan('jobIds', instanceName(job, ''), (name) => names.push(jobName(name)) > 0);
+  reads.scan('jobIds', instanceName(job, ''), (name) => names.push(jobName(name)) < limit);
   return names;
 }
 

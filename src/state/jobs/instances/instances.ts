@@ -58,6 +58,7 @@ const inStoredOrder = (map: StringMap): StringMap =>
 
 /** Creates an instance, or updates it if it differs from its job. */
 function saveInstance(ledger: Ledger, job: JobRecord, first: JobRecord, node: NodeName, edit: Edit): void {
+  if (ledger.isBeingDeleted(job.name)) return;
   const isMatched = ledger.nodeRows.row(job.name, node) !== undefined;
   const wanted = instanceOf(job, first, node, isMatched);
   const stored = ledger.job(wanted.name);
@@ -183,7 +184,7 @@ export function matchRows(
 export function matchInstances(ledger: Ledger, job: JobRecord, nodes: NodeChanges, edit: Edit): void {
   const root = firstOfChain(ledger, job);
   const chain = chainFrom(ledger, root);
-  for (const step of chain) {
+  for (const step of chain.filter(({ name }) => !ledger.isBeingDeleted(name))) {
     const { name } = step;
     matchRows(ledger, name, nodes, edit.nowMs);
     for (const node of nodes.matched) saveInstance(ledger, step, root, node, edit);

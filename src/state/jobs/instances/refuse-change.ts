@@ -14,6 +14,8 @@ const conflict = (message: string): Refused => refused('per_node_conflict', mess
 export function refusePerNode(ledger: Ledger, job: JobDefinition, stored: JobRecord | undefined): Refused | null {
   if (isInstanceName(job.name)) return null;
   const isPerNode = job.perNode === true;
+  const duringDeletion = refuseDuringDeletion(ledger, job);
+  if (duringDeletion !== null) return duringDeletion;
   for (const name of parentsOf(job)) {
     const parent = ledger.job(name);
     if (isInstanceName(name)) return conflict(`${name} is an instance, so no job can run after it`);
@@ -30,6 +32,12 @@ export function refusePerNode(ledger: Ledger, job: JobDefinition, stored: JobRec
   } else if (isPerNode && stored !== undefined && stored.parentJob !== job.parentJob)
     return conflict(`the parent of a job with per_node can't change: create the job under another name`);
   return isPerNode ? refuseUntaggedChain(ledger, job, stored) : null;
+}
+
+/** A job that has lost some of its instances can neither be changed, nor get a child. */
+export function refuseDuringDeletion(ledger: Ledger, job: JobDefinition): Refused | null {
+  const name = [job.name, ...parentsOf(job)].find((one) => ledger.isBeingDeleted(one));
+  return name === undefined ? null : conflict(`${name} is being deleted: try again in a moment`);
 }
 
 /** Without tags, it would depend on a setting of the cluster where the first job of a chain runs, and so the others. */

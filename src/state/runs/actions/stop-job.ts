@@ -1,5 +1,5 @@
 import { type JobName, type Stamp, type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
-import { listOf, long, oneOf, record, type Static, text } from '../../../encoding/shapes.ts';
+import { flag, later, listOf, long, oneOf, record, type Static, text } from '../../../encoding/shapes.ts';
 import { giveUpDeliveries } from '../../inbound/release-deliveries.ts';
 import type { Change } from '../../machine/changes.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
@@ -28,8 +28,14 @@ const stopItem = record({
 });
 export type StopItem = Static<typeof stopItem>;
 
-/** `items`: the job, or each of its instances. */
-export const stopJobFields = record({ nowNs: long<WallNs>(), name: text<JobName>(), items: listOf(stopItem) });
+export const stopJobFields = record({
+  nowNs: long<WallNs>(),
+  name: text<JobName>(),
+  /** The job, or some of its instances. */
+  items: listOf(stopItem),
+  /** Set if an earlier command of the same request has stopped other instances. */
+  isContinued: later(flag),
+});
 
 /** Stops runs with one command, so that the end of one of them can't make room for another. */
 export function applyStopJob(

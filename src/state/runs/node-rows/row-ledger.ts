@@ -108,7 +108,23 @@ export class RowLedger {
 
   deleteAll(job: JobName): void {
     if (!isInstanceName(job)) this.forgetIdle(rowKey(job));
-    if (this.totals(job) !== undefined) for (const { node } of this.rows(job)) this.delete(job, node);
+    if (this.totals(job) === undefined) return;
+    for (const { node } of this.rows(job)) this.delete(job, node);
+    // The totals still count the rows that `takeForDeletion` has removed.
+    if (this.totals(job) !== undefined) this.#totals.delete(job);
+  }
+
+  /**
+   * Removes the rows of some nodes from a job that is being deleted. Its totals stay, because its problems would otherwise
+   * end as if these nodes had recovered.
+   */
+  takeForDeletion(job: JobName, nodes: readonly NodeName[]): Readonly<Record<'nodes' | 'idleNodes', NodeRow[]>> {
+    const take = (table: OverlayTable<NodeRow>): NodeRow[] => {
+      const rows = nodes.flatMap((node) => table.get(rowKey(job, node)) ?? []);
+      for (const row of rows) table.delete(rowKey(job, row.node), row);
+      return rows;
+    };
+    return { nodes: take(this.#rows), idleNodes: take(this.#overlay.table('idleRows')) };
   }
 
   #count(job: JobName, before: NodeRow | undefined, after: NodeRow | undefined, run: ChangingRun | undefined): void {

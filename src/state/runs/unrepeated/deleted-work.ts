@@ -2,6 +2,7 @@ import { oncePerKey } from '../../../common/caches.ts';
 import { type JobName, jobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
 import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
+import { jobOfInstance } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release013Level } from '../../machine/command-levels.ts';
@@ -59,6 +60,13 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   ledger.changes.mayBeFinal(job.name, jobId);
 }
 
+/** Called when the instances on these nodes have been deleted ahead of their job. */
+export function keepRowsOfDeleted(ledger: Ledger, job: JobName, nodes: readonly NodeName[]): void {
+  const piece = { job, isFirst: false, runs: [], cycles: [], ...ledger.nodeRows.takeForDeletion(job, nodes) };
+  // This key follows the numbered ones.
+  ledger.overlay.table('deletedWork').put(`${prefixOf(job, ledger.idOf(job))}rows ${nodes[0]}`, piece);
+}
+
 function pieceForUndo({ runs, nowMs }: Ledger, job: JobRecord): BackedUpWork {
   const { name, anchorMs, status, failure, lastDone, formerZones } = job;
   const recordedMs = wallMs(Math.max(job.highWaterMs, job.effectiveFromMs, job.movedUntilMs));
@@ -108,23 +116,28 @@ export function forgetFinalDeletions(ledger: Ledger): void {
   if (deletions.length === 0) return;
   const canUndo = oncePerKey((ownerId: string) => ledger.changes.canUndoDeletion(ownerId));
   for (const [jobId, name] of deletions) {
-    const canUndoThis = (): boolean => canUndo(jobId.split('@', 1)[0] ?? '');
+    const canUndoThis = (): boolean =>
+      ledger.isBeingDeleted(jobOfInstance(name)) || canUndo(jobId.split('@', 1)[0] ?? '');
     erasePlans(ledger, name, jobId, canUndoThis);
-    // A job can own further jobs, whose names and IDs continue its own after `@`. They are deleted and restored with it.
-    const kept = new Map<string, JobName>();
-    for (const prefix of [`${name}\0`, `${name}@`])
-      ledger.overlay.table('deletedWork').visit(prefix, (key, { job }) => {
-        const id = jobIdIn(key);
-        if (id === jobId || id.startsWith(`${jobId}@`)) kept.set(id, job);
-        return true;
-      });
     // The job may have been restored since, or even deleted again.
-    if (kept.size === 0 || canUndoThis()) continue;
-    for (const [id, job] of kept) {
+    if (findKeptJobs(ledger, name, jobId, 1).size === 0 || canUndoThis()) continue;
+    for (const [id, job] of findKeptJobs(ledger, name, jobId, Number.POSITIVE_INFINITY)) {
       takePieces(ledger, job, id);
       forgetDeliveries(ledger, id);
     }
   }
+}
+
+/** A job can own further jobs, whose names and IDs continue its own after `@`. They are deleted and restored with it. */
+function findKeptJobs({ overlay }: Ledger, name: JobName, jobId: string, limit: number): ReadonlyMap<string, JobName> {
+  const kept = new Map<string, JobName>();
+  for (const prefix of [`${name}\0`, `${name}@`])
+    overlay.table('deletedWork').visit(prefix, (key, { job }) => {
+      const id = jobIdIn(key);
+      if (id === jobId || id.startsWith(`${jobId}@`)) kept.set(id, job);
+      return kept.size < limit;
+    });
+  return kept;
 }
 
 function takePieces({ overlay }: Ledger, name: JobName, jobId: string): readonly BackedUpWork[] {
