@@ -307,8 +307,9 @@ class JobTexts {
     }
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
     if (!this.#wantsHealth) return text;
-    const runs = this.#runs > 0 ? latestRunsJson(state, name, this.#runs) : {};
-    const health = state.forPage(() => healthJson(this.#services, this.#caller, name, job));
+    const stored = job ?? state.forPage(() => state.job(name));
+    const runs = stored !== undefined && this.#runs > 0 ? latestRunsJson(state, stored, this.#runs) : {};
+    const health = state.forPage(() => healthJson(this.#services, this.#caller, name, stored));
     const pause = { runs_after_pause: runsAfterPause(state, this.#pauses, name) || undefined };
     return { ...text, json: withProperties(text.json, { ...health, ...pause, ...runs }) };
   }

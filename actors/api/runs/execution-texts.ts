@@ -3,6 +3,7 @@ import { executionId, type JobName, type WallMs, wallMsOf } from '../../../src/c
 import type { ValueOf } from '../../../src/encoding/json-schema.ts';
 import { objectOf, oneOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { describeEnding } from '../../../src/notifications/ending-texts.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { latenessNs } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { shorten } from '../../../src/state/problems/causes.ts';
@@ -78,7 +79,7 @@ export const usualDurations = (state: Pick<StateReads, 'latestExecutions'>): ((j
 /** The latest `count` executions of a job with the most recent one first, its missed runs, and its usual duration. */
 export function latestRunsJson(
   state: Pick<StateReads, 'latestExecutions' | 'get' | 'scan' | 'recentNotes'>,
-  job: JobName,
+  { name: job, notesKept, perNode }: JobRecord,
   count: number,
 ): Pick<ValueOf<typeof listedJobSchema>, 'runs' | 'missed_runs' | 'usual_ms'> {
   const latest = state.latestExecutions(job, Math.max(count, USUAL_SAMPLES)).filter(({ wiped }) => !wiped);
@@ -94,7 +95,10 @@ export function latestRunsJson(
         waitingAttemptsOfRun(state, record).some((work) => isNextAttempt(work, record))) ||
       undefined,
   }));
-  const missed = state.recentNotes('missed', { job, start: 0, end: count }).records.map((note) => ({
+  // Most jobs have never missed or skipped a run. With `per_node`, only the instances count these.
+  const mayHaveNotes = notesKept > 0 || perNode === true;
+  const notes = mayHaveNotes ? state.recentNotes('missed', { job, start: 0, end: count }).records : [];
+  const missed = notes.map((note) => ({
     state: isBlocked(note.reason) ? ('blocked' as const) : ('missed' as const),
     to: timeOf(note.toMs),
     count: note.count,
