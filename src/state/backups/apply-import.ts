@@ -9,6 +9,7 @@ import type { FormerName } from '../jobs/history-records.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import { jobSchedule } from '../jobs/job-schedule.ts';
 import type { Change } from '../machine/changes.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
@@ -147,6 +148,7 @@ function importJob(
   const identity = id === undefined ? {} : { jobId: id };
   const result = applySetJob(ledger, { nowMs, job, next: job.next, ...identity }, changes, index);
   if (result.type === 'refused') return { job: job.name, code: result.code, message: result.message };
+  if (ledger.hasRules(release013Level)) ledger.setApplied(job.name, item.isApplied === true);
   // A job that already has a URL keeps it.
   if (item.urlSecret !== undefined) applySetJobUrl(ledger, { job: job.name, secret: item.urlSecret, replaces: false });
   excuseWork(ledger, job.name, wallMs(Math.max(nowMs, highWaterMs)));

@@ -425,6 +425,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
         ...attachmentsOf(stored.name),
         days,
         health: healthOf(snapshot, stored, origin.createdAtMs),
+        ...(snapshot.get('appliedJobs', stored.name) && { isApplied: true }),
       }),
     );
     yield* historyFrames(snapshot, writer, stored, isPrevious);

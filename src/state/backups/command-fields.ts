@@ -31,7 +31,7 @@ const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => 
   read: (plain, here) => decode(bytes.read(plain, here)),
 });
 
-const { urlSecret, days, health, ...earlierAttachments } = jobAttachments;
+const { urlSecret, days, health, isApplied, ...earlierAttachments } = jobAttachments;
 
 /** A record from a backup. Executions in a backup are always finished. Codes must never be changed or reused. */
 export const importItem = tagged({
@@ -50,6 +50,7 @@ export const importItem = tagged({
       urlSecret,
       days,
       health,
+      isApplied,
     }),
   ],
   execution: [2, record({ record: stored<PreviousExecution>(tables.attempts), output: bytes })],

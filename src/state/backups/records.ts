@@ -3,6 +3,7 @@ import {
   amount,
   bytes,
   count,
+  flag,
   later,
   listOf,
   nullable,
@@ -82,6 +83,8 @@ export const jobAttachments = {
       formerZones: progressFields.formerZones,
     }),
   ),
+  /** See the table `appliedJobs`. */
+  isApplied: later(flag),
 };
 
 export const backedUpPool = record({ name: text(), size: count(), rate: later(text()) });

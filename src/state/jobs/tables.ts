@@ -36,7 +36,7 @@ export const jobTables = {
   quarantinedJobs: unhashed(62, keyOnly, derivedData),
   jobChanges: table(25, fields(jobChangeRecord), pastActivity),
   /** Keys: the jobs whose definition `apply` has last saved. */
-  appliedJobs: table(219, keyOnly, pastActivity),
+  appliedJobs: table(219, keyOnly, inBackups),
   deletedJobs: table(26, fields(deletedJobRecord), pastActivity),
   jobDeletions: table(220, fields(jobDeletion), unfinishedWork),
   bulkChanges: table(48, fields(bulkChange), unfinishedWork),

@@ -83,6 +83,18 @@ it('a renamed job keeps its ID, and the due times that are derived from its firs
   expect(identityOf(other)).toEqual([expect.any(String), 'a']);
 });
 
+it('a restore keeps the warning that the next apply overwrites an edit', () => {
+  const [api, other] = [new ApiHarness(), new ApiHarness()];
+  for (const { state } of [api, other]) state.adoptRules();
+  const bodyOf = (name: string) => JSON.stringify({ name, schedule: '@manually', command: 'true' });
+  api.send('POST', '/v1/jobs?applied=true', { body: bodyOf('from-file') });
+  api.send('POST', '/v1/jobs', { body: bodyOf('from-form') });
+  restore(other, backupOf(api));
+  const isApplied = (name: string): unknown =>
+    JSON.parse(textOf(other.send('GET', `/v1/jobs/${name}/changes`)))[0].applied;
+  expect(['from-file', 'from-form'].map(isApplied)).toEqual([true, undefined]);
+});
+
 describe('a backup', () => {
   let source: ApiHarness;
   let target: ApiHarness;
