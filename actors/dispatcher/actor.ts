@@ -301,7 +301,6 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         if (message.type === 'linkLost') this.#watch.linkLost(message.node);
         break;
       case 'members':
-        this.#core.setRejoining(message.isRejoining === true);
         this.#setWorkers(message, out);
         break;
       case 'proposalApplied':

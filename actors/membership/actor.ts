@@ -507,12 +507,8 @@ class MembershipActor implements Actor<MembershipCommand> {
   }
 
   #tried(): void {
-    if (!this.#hasTried) {
-      this.#addFormerAgents();
-      this.#hasTried = true;
-      // The watchers wait for this, even if no member was found.
-      if (this.#subscribers.size > 0) this.#changed(true);
-    }
+    if (!this.#hasTried) this.#addFormerAgents();
+    this.#hasTried = true;
     this.#becomeReady();
   }
 
@@ -718,7 +714,6 @@ class MembershipActor implements Actor<MembershipCommand> {
       members,
       ...(outbound && { outbound }),
       ...(joinsItself && { joinsItself }),
-      ...(!this.#hasTried && { isRejoining: true }),
     });
   }
 }

@@ -134,6 +134,4 @@ export interface MembersEvent {
   readonly outbound?: OutboundUpdate;
   /** True if all addresses given with `--join` belong to this node itself. */
   readonly joinsItself?: true;
-  /** True until this node's first attempt to join has ended. Until then, the list may lack any member. */
-  readonly isRejoining?: true;
 }

@@ -255,11 +255,6 @@ export class DispatcherCore {
     this.#placement.expect(length, announced.length + unannounced.length - length);
   }
 
-  /** See `RegistrationWindow.isRejoining`. */
-  setRejoining(isRejoining: boolean): void {
-    this.#placement.setRejoining(isRejoining);
-  }
-
   /**
    * Called when the link to a node was lost or restored. Until the node has reported again, other nodes are preferred.
    */

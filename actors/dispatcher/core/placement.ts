@@ -200,10 +200,6 @@ export class Placement {
     this.#registration.expect(announced, unannounced);
   }
 
-  setRejoining(isRejoining: boolean): void {
-    this.#registration.isRejoining = isRejoining;
-  }
-
   /** Called when the available nodes have changed. Work that waits for a node is then tried again. */
   nodesChanged(nowMs: MonoMs, nodes?: readonly NodeName[]): void {
     this.#work.nodesChanged(nowMs, nodes);

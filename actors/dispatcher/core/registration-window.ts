@@ -24,11 +24,6 @@ export const limits = {
  * Before that, hardly any nodes are known, so the launches would be recorded as skipped.
  */
 export class RegistrationWindow {
-  /**
-   * True while this server has restarted, and hasn't found the other members yet. A job for all nodes would only run on
-   * those that have responded first, and count as successful.
-   */
-  isRejoining = false;
   #beganAtMs: MonoMs | null = null;
   /** Number of alive members that have not published the epoch of their process yet. */
   #unannounced = 0;
@@ -61,12 +56,12 @@ export class RegistrationWindow {
   }
 
   /**
-   * When the leader stops waiting for reports, even if some are missing. Null if it no longer waits. While it doesn't
-   * know the workers, the leader waits longer.
+   * When the leader stops waiting for reports, even if some are missing. Null if it no longer waits. While no worker is
+   * known, the leader waits longer.
    */
   get endsAtMs(): MonoMs | null {
     if (this.#beganAtMs === null) return null;
-    if (this.#announced === 0 || this.isRejoining) return monoMs(this.#beganAtMs + limits.firstWorkerMs);
+    if (this.#announced === 0) return monoMs(this.#beganAtMs + limits.firstWorkerMs);
     if (this.#isAfterOutage) return monoMs(this.#beganAtMs + limits.registrationAfterOutageMs);
     // If only one node is missing, it is probably the previous leader, which has just failed.
     const isOneMissing = this.#missing === 1 && this.#announced > 2 && this.#unannounced === 0;
@@ -78,8 +73,7 @@ export class RegistrationWindow {
     this.#missing = missing;
     const endsAtMs = this.endsAtMs;
     if (endsAtMs === null) return;
-    const knowsAll = !this.isRejoining && this.#announced > 0 && this.#unannounced === 0;
-    const isComplete = knowsAll && missing === 0;
+    const isComplete = missing === 0 && this.#announced > 0 && this.#unannounced === 0;
     if (isComplete || nowMs >= endsAtMs) this.#beganAtMs = null;
   }
 }

@@ -33,7 +33,7 @@ class Roster {
   readonly #outbound = new OutboundMembers();
   readonly #heard = new Map<NodeName, { readonly member: Member; readonly atMs: MonoMs }>();
   #self: Member;
-  #isRejoining = true;
+  #isReady = false;
   #told: readonly Member[] = [];
   #whenLater: () => void = () => undefined;
 
@@ -44,9 +44,8 @@ class Roster {
     const { nodeName: name, tags } = config;
     const store = { storeId: null, clusterId: null, commandLevel: tags.server === 'true' ? 0 : commandLevel };
     this.#self = { name, address: '127.0.0.1', port: 8946, tags, status: 'alive', epoch: epoch(0), ...store };
-    context.arm('rejoined', monoMs(context.monoNow() + REMEMBERED_MS));
+    context.arm('patience', monoMs(context.monoNow() + REMEMBERED_MS));
     this.#greet();
-    context.ready();
   }
 
   receive(message: RosterCommand, reply: ReplyToken | null): void {
@@ -99,15 +98,16 @@ class Roster {
 
   timer(key: string): void {
     if (key === 'later') this.#whenLater();
-    else if (key === 'rejoined') this.#endRejoining();
+    else if (key === 'patience') this.#becomeReady();
     else this.#greet();
   }
 
-  #endRejoining(): void {
-    this.#isRejoining = false;
-    this.#context.disarm('rejoined');
-    this.#told = [];
-    this.#tell();
+  /** As with gossip, the other actors only start when the members have responded, or have had their time. */
+  #becomeReady(): void {
+    if (this.#isReady) return;
+    this.#isReady = true;
+    this.#context.disarm('patience');
+    this.#context.ready();
   }
 
   #later(turn: () => void): void {
@@ -135,10 +135,7 @@ class Roster {
 
   #tell(): void {
     const members = this.#members();
-    if (this.#isRejoining && members.length === this.#config.nodes.length) {
-      this.#endRejoining();
-      return;
-    }
+    if (members.length === this.#config.nodes.length) this.#becomeReady();
     // Most greetings change nothing, and comparing them as text would take a tenth of the simulation's time.
     const isSame = (one: Member, at: number): boolean =>
       one === this.#told[at] || isDeepStrictEqual(one, this.#told[at]);
@@ -153,8 +150,7 @@ class Roster {
     members: readonly Member[],
     outbound = this.#outbound.all(),
   ): void {
-    const rejoining = this.#isRejoining ? ({ isRejoining: true } as const) : {};
-    this.#context.send(watcher, { type: 'members', members, ...(withOutbound && { outbound }), ...rejoining });
+    this.#context.send(watcher, { type: 'members', members, ...(withOutbound && { outbound }) });
   }
 }
 
