@@ -2,7 +2,7 @@ import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
-import { open, select } from './support/job-form.ts';
+import { open, select, textIn, yamlIn } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
 
 describe('a job means the same in the form as in a file', needsBrowser, () => {
@@ -54,6 +54,19 @@ describe('a job means the same in the form as in a file', needsBrowser, () => {
       await takePicture(page, 'form-join');
       await page.getByLabel('Offsets').fill('prices=14h');
       await page.getByText(/combines orders of (\S+) 06:00 with prices of \1 20:00/).waitFor();
+    });
+  });
+
+  it('the YAML view refuses another name for a stored job', async () => {
+    await create({ name: 'first' }, { name: 'second', executor_config: { command: 'echo second' } });
+    await visit('/ui/jobs/first/edit', async (page) => {
+      await select(page, 'YAML');
+      const text = `${await textIn(yamlIn(page))}owner: Data\n`;
+      await yamlIn(page).fill(text.replace('name: first', 'name: second'));
+      await page.getByRole('alert').getByText('The name must stay first. To change it, choose "Rename…"').waitFor();
+      expect(await page.getByRole('button', { name: 'Save changes' }).isDisabled()).toBe(true);
+      await yamlIn(page).fill(text);
+      expect(await save(page, 'first')).toMatchObject({ owner: 'Data' });
     });
   });
 });

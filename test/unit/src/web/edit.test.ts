@@ -10,6 +10,7 @@ import {
   kindOf,
   merged,
   readPairs,
+  restored,
   settings,
   startKeys,
   withEvents,
@@ -439,4 +440,10 @@ it.each([
   [{ jobs: ['a', 'b'], when: 'any' }, undefined],
 ])('a change of the parents to %j leaves the offsets %j', (after, offsets) => {
   expect(withValidOffsets({ ...after, offsets: { b: '14h' } })).toEqual({ ...after, offsets });
+});
+
+it('unsaved input with another name is restored with the name of the job', () => {
+  const base = { name: 'first' };
+  const draft = { name: 'second', owner: 'Data' };
+  expect(restored({ base, draft }, base)).toEqual({ name: 'first', owner: 'Data' });
 });

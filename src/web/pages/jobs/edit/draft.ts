@@ -87,6 +87,15 @@ export function merged(base: Draft, mine: Draft, theirs: Draft): Draft {
   return definedPart(result);
 }
 
+/**
+ * Applies the changes of a stored draft to the current version of the job, which someone else may have changed. Earlier
+ * releases stored drafts with a changed name, which would overwrite another job.
+ */
+export const restored = (
+  { base, draft }: { readonly base: Draft | null; readonly draft: Draft },
+  current: Draft | null,
+): Draft => (base === null || current === null ? draft : { ...merged(base, draft, current), name: current.name });
+
 function mergedMaps(base: Draft, mine: Draft, theirs: Draft): Draft {
   const keys = [...new Set([...Object.keys(theirs), ...Object.keys(mine)])];
   const entries = keys.map((key): readonly [string, unknown] => {

@@ -7,7 +7,7 @@ import { type ReadJob, readJob } from '../../../../state/jobs/spelling/read-job.
 import { writeJob } from '../../../../state/jobs/spelling/write-job.ts';
 import { jobInYaml } from '../../../../state/jobs/spelling/yaml-types.ts';
 import { hasCrontabLine } from '../../../format/crontab.ts';
-import type { Draft } from './draft.ts';
+import { type Draft, textAt } from './draft.ts';
 
 export const writeYaml = (draft: Draft): string => yamlOf(writeJob(draft));
 
@@ -17,6 +17,14 @@ export function readYaml(text: string): ReadJob {
   // A script in a valid job can contain such lines too.
   const isCrontab = Object.keys(read.job).length === 0 && !/^\s*(?:- )?name:/m.test(text) && hasCrontabLine(text);
   return isCrontab ? invalid('This is a crontab. To convert it to jobs, run: carillon jobs import FILE') : read;
+}
+
+/** Jobs are saved by their name, so an edited job with another name would overwrite the job that has this name. */
+export function readEditedYaml(text: string, base: Draft | null): ReadJob {
+  const read = readYaml(text);
+  if (base === null || read.problems.length > 0 || read.job.name === base.name) return read;
+  const problem = `The name must stay ${textAt(base, 'name')}. To change it, choose "Rename…" in the menu of the job`;
+  return { ...read, problems: [problem] };
 }
 
 function readOneJob(text: string): ReadJob {

@@ -1,4 +1,4 @@
-import { type Draft, merged } from './draft.ts';
+import type { Draft } from './draft.ts';
 import { textWithoutSecrets, withoutSecrets } from './typed-secrets.ts';
 
 /**
@@ -82,7 +82,3 @@ function readDraft(text: string | null): StoredDraft | null {
     return null;
   }
 }
-
-/** Applies the changes of a stored draft to the current version of the job, which someone else may have changed. */
-export const restored = ({ base, draft }: StoredDraft, current: Draft | null): Draft =>
-  base === null || current === null ? draft : merged(base, draft, current);

@@ -6,7 +6,7 @@ import { CodeEditor } from './code/code-editor.tsx';
 import type { LineMark } from './code/marks.ts';
 import type { Draft } from './draft.ts';
 import type { Warning } from './form-state.ts';
-import { readYaml, writeYaml } from './job-yaml.ts';
+import { readEditedYaml, writeYaml } from './job-yaml.ts';
 import { yamlLineOfNote } from './note-lines.ts';
 import { Line } from './parts.tsx';
 import { NoteList, WarningList } from './warnings.tsx';
@@ -32,14 +32,14 @@ export default function YamlView({ base, draft, warnings, replace, broken, setBr
   const [typed, setTyped] = useState<Typed | null>(null);
   // If the draft was typed here and hasn't changed since, its text is displayed as typed, without reformatting.
   const text = broken ?? (typed?.draft === draft ? typed.text : writeYaml(draft));
-  const read = readYaml(text);
+  const read = readEditedYaml(text, base);
   const error = read.problems.length === 0 ? null : read.problems.map(capital).join('\n');
   const allWarnings = [
     ...read.warnings.map((warning) => ({ message: capital(warning) })),
     ...warnings.map(({ keyMessage, secret }) => ({ message: keyMessage, secret })),
   ];
   const change = (next: string): void => {
-    const { job, problems } = readYaml(next);
+    const { job, problems } = readEditedYaml(next, base);
     setBroken(problems.length > 0 ? next : null);
     if (problems.length > 0) return;
     setTyped({ text: next, draft: job });
