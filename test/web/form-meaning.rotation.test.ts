@@ -69,4 +69,15 @@ describe('a job means the same in the form as in a file', needsBrowser, () => {
       expect(await save(page, 'first')).toMatchObject({ owner: 'Data' });
     });
   });
+
+  it('the choices of a parameter have no spaces around them', async () => {
+    await create({ name: 'load' });
+    await visit('/ui/jobs/load/edit', async (page) => {
+      await open(page, 'Parameters');
+      await page.getByLabel('Name 1', { exact: true }).fill('table');
+      await page.getByLabel('Choices 1').pressSequentially('all, new users , orders,');
+      expect(await page.getByLabel('Choices 1').inputValue()).toBe('all, new users , orders,');
+      expect((await save(page, 'load')).params).toEqual([{ name: 'table', choices: ['all', 'new users', 'orders'] }]);
+    });
+  });
 });

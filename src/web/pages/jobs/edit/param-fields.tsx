@@ -1,3 +1,4 @@
+import { useState } from 'react';
 import { executorsWithEnvironment } from '../../../../state/jobs/executors.ts';
 import { getParamVariableName } from '../../../../state/jobs/params.ts';
 import { textAt, valueAt } from './draft.ts';
@@ -42,14 +43,10 @@ export function ParamFields({ path, form }: { readonly path: string; readonly fo
           onBlur={() => form.leave(path)}
         />
       ))}
-      <input
-        className="input code"
-        aria-label={`Choices ${place + 1}`}
-        placeholder="Choices, with commas"
-        spellCheck={false}
-        autoComplete="off"
-        value={Array.isArray(param.choices) ? param.choices.join(',') : ''}
-        onChange={({ target }) => change(place, { choices: target.value === '' ? undefined : target.value.split(',') })}
+      <ChoicesInput
+        label={`Choices ${place + 1}`}
+        choices={Array.isArray(param.choices) ? param.choices : []}
+        onChange={(choices) => change(place, { choices: choices.length === 0 ? undefined : choices })}
         onBlur={() => form.leave(path)}
       />
       <label className="flag">
@@ -68,6 +65,40 @@ export function ParamFields({ path, form }: { readonly path: string; readonly fo
       {rows}
       <p className="quiet">{usageOf(params, textAt(form.draft, 'executor'))}</p>
     </>
+  );
+}
+
+interface ChoicesProps {
+  readonly label: string;
+  readonly choices: readonly unknown[];
+  readonly onChange: (choices: readonly string[]) => void;
+  readonly onBlur: () => void;
+}
+
+const readChoices = (text: string): readonly string[] =>
+  text
+    .split(',')
+    .map((choice) => choice.trim())
+    .filter((choice) => choice !== '');
+
+/** The typed text is shown while it means the same choices. Otherwise, a comma or a space would vanish as it is typed. */
+function ChoicesInput({ label, choices, onChange, onBlur }: ChoicesProps) {
+  const written = choices.join(',');
+  const [typed, setTyped] = useState(written);
+  return (
+    <input
+      className="input code"
+      aria-label={label}
+      placeholder="Choices, with commas"
+      spellCheck={false}
+      autoComplete="off"
+      value={readChoices(typed).join(',') === written ? typed : written}
+      onChange={({ target }) => {
+        setTyped(target.value);
+        onChange(readChoices(target.value));
+      }}
+      onBlur={onBlur}
+    />
   );
 }
 
