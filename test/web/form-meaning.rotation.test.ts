@@ -80,4 +80,32 @@ describe('a job means the same in the form as in a file', needsBrowser, () => {
       expect((await save(page, 'load')).params).toEqual([{ name: 'table', choices: ['all', 'new users', 'orders'] }]);
     });
   });
+
+  it('warns about invalid JSON in a body, but not about placeholders or other types', async () => {
+    const call = { method: 'POST', url: `${node().url}/health`, expectCode: '2xx' };
+    const lines = { ...call, headers: '["Content-Type: application/x-ndjson"]', body: '{"a": 1}\n{"a": 2}' };
+    await create(
+      { name: 'posts', executor: 'http', executor_config: call },
+      { name: 'lines', executor: 'http', executor_config: lines },
+    );
+    await visit('/ui/jobs/posts/edit', async (page) => {
+      const body = page.getByRole('textbox', { name: 'Body', exact: true });
+      const warning = page.getByText(/^The body isn't valid JSON/);
+      await body.fill(`{"day": "\${run.date}",}`);
+      expect(await warning.textContent()).toContain('(line 1, column 23)');
+      await body.fill(`{"day": "\${run.date}", "attempt": \${run.attempt}}`);
+      await warning.waitFor({ state: 'detached' });
+      await body.fill('{"full": true');
+      await warning.waitFor();
+      await select(page, 'YAML');
+      await yamlIn(page).waitFor();
+      await warning.waitFor();
+      await select(page, 'Form');
+      await body.fill('{}');
+      await save(page, 'posts');
+      await page.goto('/ui/jobs/lines/edit');
+      await body.waitFor();
+      expect(await warning.count()).toBe(0);
+    });
+  });
 });

@@ -9,6 +9,7 @@ import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime, WaitingTime } from '../../../components/due-times.tsx';
 import { useDebounced } from '../../../components/use-debounced.ts';
 import { scheduleGap } from '../../../format/schedule-text.ts';
+import { bodyWarnings } from './body-warnings.ts';
 import {
   bodyOf,
   type Draft,
@@ -85,7 +86,7 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
   // because the form always shows where the job runs.
   const command = textAt(draft, commandField.path);
   const ofScript = withScript(draft, command, shell).warnings.map((text): ServerWarning => ({ text }));
-  const warnings = [...answer.warnings, ...(hasScript(draft) ? ofScript : [])]
+  const warnings = [...answer.warnings, ...(hasScript(draft) ? ofScript : []), ...bodyWarnings(completed)]
     .filter(({ text, untagged }) => !untagged && mistakes.every(({ path }) => path === null || !text.startsWith(path)))
     .map((warning) => placeWarning(warning, draft));
   const form: JobForm = {
