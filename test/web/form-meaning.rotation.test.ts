@@ -108,4 +108,22 @@ describe('a job means the same in the form as in a file', needsBrowser, () => {
       expect(await warning.count()).toBe(0);
     });
   });
+
+  it('the YAML view shows a wrong value by its key, before the job is saved', async () => {
+    await create({ name: 'valued' });
+    await visit('/ui/jobs/valued/edit', async (page) => {
+      await select(page, 'YAML');
+      const text = await textIn(yamlIn(page));
+      await yamlIn(page).fill(`${text}notify:\n  on: [failur]\n`);
+      await page
+        .getByRole('alert')
+        .getByText(/^Notify\.on must only contain failure/)
+        .waitFor();
+      await page.getByText(/^1 error: Notify\.on/).waitFor();
+      await expect.poll(() => page.locator('.error-line').allTextContents()).toEqual(['  on: [failur]']);
+      await yamlIn(page).fill(`${text}notify:\n  on: [failure]\n`);
+      await page.getByRole('alert').waitFor({ state: 'detached' });
+      expect((await save(page, 'valued')).notify.on).toEqual(['failure']);
+    });
+  });
 });

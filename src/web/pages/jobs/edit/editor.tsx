@@ -47,6 +47,9 @@ export function Editor({ before, start, original, isApplied = false }: Props) {
   /** The text that the user has typed into the YAML view, if it is invalid. Otherwise null. */
   const [json, setJson] = useState<string | null>(null);
   const isBroken = json !== null;
+  // While the text is invalid, the errors of the server are about an earlier text.
+  const current = isBroken ? [] : mistakes;
+  const refused = view === 'yaml' ? current.filter(({ keyMessage }) => keyMessage !== undefined) : [];
   const [base, setBase] = useState(before);
   const list = changes(base ?? {}, draft);
   const typed = changes(base ?? start, draft).length + (isBroken ? 1 : 0);
@@ -129,6 +132,7 @@ export function Editor({ before, start, original, isApplied = false }: Props) {
               base={base}
               draft={draft}
               warnings={form.warnings}
+              refused={refused}
               replace={replace}
               broken={json}
               setBroken={setJson}
@@ -146,7 +150,7 @@ export function Editor({ before, start, original, isApplied = false }: Props) {
       {questioned !== null && <ConfirmMoreRuns rehearsal={questioned} onConfirm={() => save(draft)} onClose={close} />}
       <NextLine draft={draft} />
       <div className="save-bar">
-        <Verdict form={form} mistakes={mistakes} isBroken={isBroken} problem={problem} />
+        <Verdict form={form} mistakes={current} refused={refused} isBroken={isBroken} problem={problem} />
         <span className="push" />
         <button className="button plain" type="button" onClick={() => navigate(back)}>
           Cancel
@@ -179,15 +183,19 @@ const views = [
 interface VerdictProps {
   readonly form: JobForm;
   readonly mistakes: readonly Mistake[];
+  /** Those of `mistakes` that the YAML view shows. */
+  readonly refused: readonly Mistake[];
   readonly isBroken: boolean;
   /** The reason why saving has failed, or null. */
   readonly problem: string | null;
 }
 
 /** Shows errors that don't belong to a single field or, if there are none, the number of errors or warnings. */
-function Verdict({ form, mistakes, isBroken, problem }: VerdictProps) {
+function Verdict({ form, mistakes, refused, isBroken, problem }: VerdictProps) {
   const general = problem === null ? form.errorAt('') : `Not saved: ${problem}`;
-  const shown = mistakes.map(({ path }) => form.errorAt(path ?? '')).filter((message) => message !== null);
+  const shown = mistakes
+    .map((one) => (refused.includes(one) ? one.keyMessage : null) ?? form.errorAt(one.path ?? ''))
+    .filter((message) => message !== null);
   const count = shown.length + (isBroken ? 1 : 0);
   if (count === 0 && general === null && form.warnings.length > 0) {
     return (

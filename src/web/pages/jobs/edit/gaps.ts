@@ -9,6 +9,8 @@ import { hasCommands } from './script.ts';
 export interface Mistake {
   readonly path: string | null;
   readonly message: string;
+  /** The message for the YAML view, which has keys instead of labels. Undefined if a setting is only missing. */
+  readonly keyMessage?: string;
 }
 
 /** What the form says if a required field is empty. */

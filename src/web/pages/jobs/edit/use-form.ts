@@ -4,7 +4,7 @@ import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { chosenShellOf, withScript } from '../../../../state/jobs/spelling/edit-job.ts';
 import { withJsonContentType } from '../../../../state/jobs/spelling/json-body.ts';
 import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
-import { withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
+import { inShortSpelling, withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime, WaitingTime } from '../../../components/due-times.tsx';
 import { useDebounced } from '../../../components/use-debounced.ts';
@@ -232,6 +232,7 @@ async function checkedOnce(draft: Draft, query: SavingQuery, signal: AbortSignal
 const mistakeOf = (error: ApiError): Mistake => ({
   path: fieldOf(error),
   message: inWordsOfForm(plainSentence(error.message)),
+  keyMessage: plainSentence(inShortSpelling(error.message)),
 });
 
 /** Returns an error if the name of a new job is already in use. Saving would overwrite the existing job. */
@@ -240,7 +241,8 @@ async function takenName(draft: Draft, signal: AbortSignal): Promise<Mistake | n
   if (job === '') return null;
   try {
     await request('GET /v1/jobs/{job}', { path: { job }, signal });
-    return { path: 'name', message: 'A job with this name already exists' };
+    const message = 'A job with this name already exists';
+    return { path: 'name', message, keyMessage: message };
   } catch (error) {
     // Usually, the error means that no job has this name yet. Other errors are also reported when the job itself is
     // checked.

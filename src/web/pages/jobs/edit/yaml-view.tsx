@@ -6,6 +6,7 @@ import { CodeEditor } from './code/code-editor.tsx';
 import type { LineMark } from './code/marks.ts';
 import type { Draft } from './draft.ts';
 import type { Warning } from './form-state.ts';
+import type { Mistake } from './gaps.ts';
 import { readEditedYaml, writeYaml } from './job-yaml.ts';
 import { yamlLineOfNote } from './note-lines.ts';
 import { Line } from './parts.tsx';
@@ -16,6 +17,8 @@ interface Props {
   readonly base: Draft | null;
   readonly draft: Draft;
   readonly warnings: readonly Warning[];
+  /** The values of `draft` that the server refuses. */
+  readonly refused: readonly Mistake[];
   readonly replace: (draft: Draft) => void;
   /** The typed text, if it is invalid. Otherwise null. */
   readonly broken: string | null;
@@ -28,12 +31,13 @@ interface Typed {
 }
 
 /** A text editor for the job as YAML. */
-export default function YamlView({ base, draft, warnings, replace, broken, setBroken }: Props) {
+export default function YamlView({ base, draft, warnings, refused, replace, broken, setBroken }: Props) {
   const [typed, setTyped] = useState<Typed | null>(null);
   // If the draft was typed here and hasn't changed since, its text is displayed as typed, without reformatting.
   const text = broken ?? (typed?.draft === draft ? typed.text : writeYaml(draft));
   const read = readEditedYaml(text, base);
-  const error = read.problems.length === 0 ? null : read.problems.map(capital).join('\n');
+  const errors = [...read.problems.map(capital), ...refused.flatMap(({ keyMessage }) => keyMessage ?? [])];
+  const error = errors.length === 0 ? null : errors.join('\n');
   const allWarnings = [
     ...read.warnings.map((warning) => ({ message: capital(warning) })),
     ...warnings.map(({ keyMessage, secret }) => ({ message: keyMessage, secret })),
@@ -48,7 +52,9 @@ export default function YamlView({ base, draft, warnings, replace, broken, setBr
   const notes = scriptNotes(read.job, 'file').map(
     (note): LineMark => ({ type: 'note', line: yamlLineOfNote(note, read.job, text), text: capital(note.text) }),
   );
-  const marks = [...changedLines(text, base), ...errorLines(read.problems), ...notes];
+  const wrong = [...errorLines(read.problems), ...refused.flatMap(({ path }) => keyLine(text, path ?? ''))];
+  const changed = changedLines(text, base).filter(({ line }) => wrong.every((mark) => mark.line !== line));
+  const marks = [...changed, ...wrong, ...notes];
   return (
     <Line label="Definition">
       <div className="field">
@@ -61,7 +67,7 @@ export default function YamlView({ base, draft, warnings, replace, broken, setBr
           error={error}
         >
           <b>YAML</b>
-          {error === null ? 'The same keys as in a job file' : countText(read.problems.length, 'error')}
+          {error === null ? 'The same keys as in a job file' : countText(errors.length, 'error')}
         </CodeEditor>
         {error !== null && (
           <p className="error lines" role="alert">
@@ -87,3 +93,13 @@ const errorLines = (problems: readonly string[]): readonly LineMark[] =>
     const line = /^Line (\d+):/.exec(problem)?.[1];
     return line === undefined ? [] : { type: 'error', line: Number(line) };
   });
+
+/** Marks the innermost key of a path that begins a line. Outer keys may be missing, as `executor_config` usually is. */
+function keyLine(text: string, path: string): readonly LineMark[] {
+  const lines = text.split('\n');
+  const at = path.split('.').reduce((outer, key) => {
+    const found = lines.findIndex((line, index) => index > outer && line.trimStart().startsWith(`${key}:`));
+    return Math.max(outer, found);
+  }, -1);
+  return at === -1 ? [] : [{ type: 'error', line: at + 1 }];
+}
