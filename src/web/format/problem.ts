@@ -68,7 +68,9 @@ function failure(problem: Problem, why: readonly string[]): string {
   const { state, failures = 1, attempt = 1, since } = problem;
   const where = state === 'partially_failed' ? ' on some nodes' : '';
   if (failures > 1 && since !== undefined) {
-    return [`Failed ${failures} times in a row${where} since ${timeOfDay(since)}`, ...why.slice(-1)].join(': ');
+    // If a call got no response, the last part is only advice, which makes no sense without the cause.
+    const reasons = problem.ending?.code === 'no_response' ? why : why.slice(-1);
+    return [`Failed ${failures} times in a row${where} since ${timeOfDay(since)}`, ...reasons].join(': ');
   }
   const [first = 'Failed', ...rest] = why;
   // The words for a time limit already end with "after 5 s".

@@ -161,6 +161,14 @@ it("a schedule without a time zone is labelled with the cluster's zone, whatever
   expect([zoneLabel(job, ownZone), zoneLabel(job, '')]).toEqual(['', '']);
 });
 
+it('the page of a job names the cause if several calls got no response', () => {
+  const ending = { code: 'no_response', value: '2000', text: 'no response within 2 s' } as const;
+  const since = '2027-01-04T05:00:00Z';
+  expect(problemSentence({ job: 'a', state: 'failed', error: 'deadline', ending, failures: 5, since })).toMatch(
+    /^Failed 5 times in a row since .*: no response within 2 s: the application may still be working/,
+  );
+});
+
 describe('the next run of a job', () => {
   const job = { next: '2027-01-10T00:00:00Z', expires_at: null };
   it.each([
