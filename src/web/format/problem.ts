@@ -3,6 +3,7 @@ import { lostWithKeeper } from '../../state/runs/attempts/endings.ts';
 import { shownFailure } from '../../state/runs/explanations/shown-failure.ts';
 import { duration } from './duration.ts';
 import { capital, locale } from './formats.ts';
+import { plainError } from './plain-error.ts';
 import type { StateName } from './states.ts';
 import { timeOfDay } from './time-of-day.ts';
 
@@ -100,4 +101,4 @@ export function endWords(run: Ending): string {
 export const errorWords = ({ error = '', ending }: Ending): string =>
   ending?.code === 'exit' && error.endsWith(` ${ending.value}`)
     ? `exit code ${ending.value}`
-    : shownFailure({ error, ending }).error;
+    : plainError(shownFailure({ error, ending }).error);

@@ -1,6 +1,7 @@
 import type { ProblemAccount, Problems } from '../../../../dist/api-types.d.ts';
 import { duration, roughly } from '../../format/duration.ts';
 import { locale } from '../../format/formats.ts';
+import { plainError } from '../../format/plain-error.ts';
 import { errorWords, type Problem, problemStates, timeLimitOf } from '../../format/problem.ts';
 import type { StateName } from '../../format/states.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
@@ -46,7 +47,7 @@ export function titleOf(cause: Cause): Sentence {
   if (kind === 'slow') return { job: latest.job, words: 'is taking longer than usual' };
   // The title of the server has the times of the cluster's zone, not those of the browser.
   const isOutage = kind === 'outage' && state !== 'late' && since !== null && until !== null;
-  return { job: null, words: isOutage ? `No server ${periodWords(since, until)}` : title };
+  return { job: null, words: isOutage ? `No server ${periodWords(since, until)}` : plainError(title) };
 }
 
 export const textOf = ({ job, words }: Sentence): string => (job === null ? words : `${job} ${words}`);

@@ -5,7 +5,7 @@ import { duration, fromNow, roughly } from '../../../../src/web/format/duration.
 import { nextAttemptWords, repetitionWords } from '../../../../src/web/format/follow-up.ts';
 import { percent } from '../../../../src/web/format/formats.ts';
 import { historyOf, jobState, jobStateWords, nextRun, type Run } from '../../../../src/web/format/job-state.ts';
-import { lostWords, type Problem, problemSentence } from '../../../../src/web/format/problem.ts';
+import { endWords, lostWords, type Problem, problemSentence } from '../../../../src/web/format/problem.ts';
 import { scheduleWords, specWords } from '../../../../src/web/format/schedule.ts';
 import { nextMorning, timeOfDay } from '../../../../src/web/format/time-of-day.ts';
 import { startWords, triggerWords } from '../../../../src/web/format/trigger.ts';
@@ -167,6 +167,22 @@ it('the page of a job names the cause if several calls got no response', () => {
   expect(problemSentence({ job: 'a', state: 'failed', error: 'deadline', ending, failures: 5, since })).toMatch(
     /^Failed 5 times in a row since .*: no response within 2 s: the application may still be working/,
   );
+});
+
+it.each([
+  ['Post "http://crm:81/a": dial tcp 10.0.0.1:81: connect: connection refused', 'Connection refused by 10.0.0.1:81'],
+  ['Get "http://crm/a": dial tcp [::1]:80: connect: no route to host', "Can't connect to crm: no route to host"],
+  ['Get "http://crm": dial tcp: i/o timeout', "Can't connect to crm: timed out"],
+  ['Get "http://crm/": dial tcp: lookup crm on 10.0.0.2:53: no such host', 'The host crm was not found in DNS'],
+  ['Get "http://ann:***@crm/?to=a@b": EOF', 'The connection to crm was closed without a complete response'],
+  [
+    'Get "https://crm:81": http: server gave HTTP response to HTTPS client',
+    'The server at crm:81 responded without TLS',
+  ],
+  ['chdir /srv/a: permission denied', "Can't use the working directory /srv/a: permission denied"],
+  ['Get "http://crm": stopped after 10 redirects', 'Get "http://crm": stopped after 10 redirects'],
+])('the error %s is shown as "%s"', (error, words) => {
+  expect(endWords({ error })).toBe(words);
 });
 
 describe('the next run of a job', () => {
