@@ -240,6 +240,25 @@ describe('the page of a run', needsBrowser, () => {
     await node().request({ method: 'POST', path: `/v1/jobs/slow-sync/executions/${id}/stop?wait` });
   });
 
+  it('names a time limit once, and puts the duration before the message of an executor', async () => {
+    const cwd = `${node().dataDir}/missing`;
+    await create(
+      { name: 'limited', executor_config: { command: 'sleep 300', timeout: '1s' } },
+      { name: 'homeless', executor_config: { command: 'true', cwd } },
+    );
+    await visit(await run('limited', '?wait'), async (page) => {
+      await page.getByText(/^Started manually today \S+\. Timed out after 1 s$/).waitFor();
+    });
+    await visit(await run('homeless', '?wait'), async (page) => {
+      await page.getByText(/\. Failed after \S+ m?s\. Can't use the working directory .*missing: no such/).waitFor();
+      await page.goto('/ui/problems');
+      await page
+        .getByText(/^can't use the working directory/)
+        .first()
+        .waitFor();
+    });
+  });
+
   it('shows the request and the response of an HTTP job', async () => {
     const headers = '["Authorization: Bearer abcdefgh"]';
     const url = `${node().url}/v1/jobs/nope`;

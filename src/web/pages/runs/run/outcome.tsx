@@ -8,7 +8,7 @@ import { awaitedWords } from '../../../format/elsewhere.ts';
 import { repetitionWords } from '../../../format/follow-up.ts';
 import { statusWords } from '../../../format/http-status.ts';
 import { runPath } from '../../../format/job-state.ts';
-import { endWords, lostWords } from '../../../format/problem.ts';
+import { endWords, lostWords, timeLimitOf } from '../../../format/problem.ts';
 import { runState, shownRun } from '../../../format/shown-run.ts';
 import { whenWords } from '../../../format/time-of-day.ts';
 import { startWords } from '../../../format/trigger.ts';
@@ -75,10 +75,21 @@ function endOf(run: RecentExecution, runs: readonly RecentExecution[]): string {
     case 'stopped':
       return `${run.stop === 'replaced' ? 'Replaced by a newer run' : `Stopped by ${run.stopped_by ?? 'a user'}`} after ${took}`;
     case 'failed':
-      return `${whyFailed(run)} after ${attempt === 1 ? took : `${attempt} attempts in ${sinceFirst(run, runs)}`}`;
+      return failureOf(run, attempt === 1 ? took : `${attempt} attempts in ${sinceFirst(run, runs)}`);
     default:
       return attempt === 1 ? `Took ${took}` : `Took ${took} on attempt ${attempt}`;
   }
+}
+
+/** `effort` is the duration, or the number of attempts with their duration. */
+function failureOf(run: RecentExecution, effort: string): string {
+  const why = whyFailed(run);
+  const code = run.ending?.code;
+  // These words already end with the time limit.
+  if (timeLimitOf(run) !== null || code === 'no_response')
+    return run.attempt === 1 ? why : `${why}, in the last of ${effort}`;
+  // The message of an executor is a whole sentence, which "after" can't continue.
+  return code === 'error' || code === 'connection' ? `Failed after ${effort}. ${why}` : `${why} after ${effort}`;
 }
 
 function whyFailed(run: RecentExecution): string {
