@@ -335,8 +335,10 @@ describe('the Runs page', needsBrowser, () => {
       await active.getByRole('button', { name: /^Stop/ }).click();
       const plan = page.getByRole('dialog', { name: 'Cancel waiting runs?' });
       await plan.getByText('Backfill of rebuild: active runs continue').waitFor();
+      await plan.getByRole('button', { name: 'Keep them' }).waitFor();
       await plan.getByRole('button', { name: 'Cancel runs' }).press('Enter');
       await active.getByText('Stopping').waitFor();
+      await active.getByText('0 of 3 runs finished, 2 cancelled').waitFor();
       const { text } = await node().request({ method: 'GET', path: '/v1/jobs/rebuild/executions' });
       const [{ id }] = JSON.parse(text);
       await node().request({ method: 'POST', path: `/v1/jobs/rebuild/executions/${id}/stop` });

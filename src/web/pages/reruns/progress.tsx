@@ -37,7 +37,7 @@ interface Props {
 export function RerunProgress({ rerun }: Pick<Props, 'rerun'>) {
   const { id, total, waiting, running, succeeded, failed, cancelled, ended_at: endedAt } = rerun;
   const [isOpen, setOpen] = useState(false);
-  const ended = total - waiting - running;
+  const ended = total - waiting - running - cancelled;
   const facts = [
     endedAt === null
       ? `${ended.toLocaleString(locale)} of ${countText(total, 'run')} finished`
@@ -71,7 +71,13 @@ export function StopRerun({ rerun: { id, state }, title, renew }: Props) {
         Stop…<span className="only-reader">: {title}</span>
       </ActionButton>
       {isAsking && (
-        <Confirm title="Cancel waiting runs?" label="Cancel runs" onConfirm={stop} onClose={() => setAsking(false)}>
+        <Confirm
+          title="Cancel waiting runs?"
+          label="Cancel runs"
+          closeLabel="Keep them"
+          onConfirm={stop}
+          onClose={() => setAsking(false)}
+        >
           <p>{title}: active runs continue, and the others won't start.</p>
         </Confirm>
       )}
