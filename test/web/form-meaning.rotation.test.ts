@@ -126,4 +126,12 @@ describe('a job means the same in the form as in a file', needsBrowser, () => {
       expect((await save(page, 'valued')).notify.on).toEqual(['failure']);
     });
   });
+
+  it('offers time zones by their current names', async () => {
+    await create({ name: 'zoned', schedule: '0 0 6 * * *' });
+    await visit('/ui/jobs/zoned/edit', async (page) => {
+      await page.getByRole('combobox', { name: 'Time zone' }).selectOption('Asia/Kolkata');
+      expect((await save(page, 'zoned')).timezone).toBe('Asia/Kolkata');
+    });
+  });
 });

@@ -12,6 +12,21 @@ export function offsetMs(atMs: number, timeZone: string): number {
 
 export const ownZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
+/** Chromium only lists these zones by their former names, such as Asia/Calcutta, under which few people look for them. */
+const renamedZones = [
+  'America/Nuuk',
+  'Asia/Ho_Chi_Minh',
+  'Asia/Kathmandu',
+  'Asia/Kolkata',
+  'Asia/Yangon',
+  'Europe/Kyiv',
+];
+
+/** Returns the time zones that users can select, beginning with the most likely ones. */
+export const listZones = (): readonly string[] => [
+  ...new Set([ownZone, 'UTC', ...[...Intl.supportedValuesOf('timeZone'), ...renamedZones].sort()]),
+];
+
 interface Timed {
   readonly schedule: string;
   readonly timezone: string;

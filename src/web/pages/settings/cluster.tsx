@@ -7,7 +7,7 @@ import { useRefusal } from '../../api/session.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Problem, Select } from '../../components/dialog-parts.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
-import { ownZone } from '../../format/zone.ts';
+import { listZones } from '../../format/zone.ts';
 import { Part, Setting } from './section.tsx';
 
 type Settings = Operations['GET /v1/settings']['answer'];
@@ -21,7 +21,7 @@ interface Choice {
   readonly options: readonly (readonly [value: string, label: string])[];
 }
 
-const zones = [...new Set([ownZone, 'UTC', ...Intl.supportedValuesOf('timeZone')])];
+const zones = listZones();
 
 const choices: readonly Choice[] = [
   {

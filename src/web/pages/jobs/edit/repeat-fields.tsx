@@ -22,7 +22,7 @@ import {
   usualRepeat,
   writeRepeat,
 } from '../../../format/schedule-text.ts';
-import { ownZone } from '../../../format/zone.ts';
+import { listZones, ownZone } from '../../../format/zone.ts';
 import { type Draft, textAt, valueAt } from './draft.ts';
 import { Written } from './field.tsx';
 import type { FormState } from './form-state.ts';
@@ -256,7 +256,7 @@ function Minute({ minute, set, leave }: MinuteProps) {
   );
 }
 
-const zones = [...new Set([ownZone, 'UTC', ...Intl.supportedValuesOf('timeZone')])];
+const zones = listZones();
 
 const zoneName = (zone: string): string => (zone === ownZone ? `${zone} (your time zone)` : zone || 'Cluster default');
 
