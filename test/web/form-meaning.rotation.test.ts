@@ -134,4 +134,12 @@ describe('a job means the same in the form as in a file', needsBrowser, () => {
       expect((await save(page, 'zoned')).timezone).toBe('Asia/Kolkata');
     });
   });
+
+  it('the preview reports an unknown time zone without the name of a query parameter', async () => {
+    await visit('/ui/new', async (page) => {
+      await select(page, 'YAML');
+      await yamlIn(page).fill('name: berlin\nschedule: 0 6 * * *\ntimezone: Europe/Berln\ncommand: date');
+      await page.locator('.next-runs').getByText('Unknown time zone Europe/Berln', { exact: true }).waitFor();
+    });
+  });
 });

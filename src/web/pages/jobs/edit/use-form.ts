@@ -288,9 +288,10 @@ export function usePreview(draft: Draft, count: number): Preview | null {
         const { body } = await request('GET /v1/schedule/preview', { query, signal });
         return { times: body.next, leftOut: body.left_out ?? [], waiting: body.waiting, error: null };
       } catch (error) {
-        if (error instanceof ApiError && error.status === 400)
-          return { times: [], leftOut: [], error: withShortSchedules(plainSentence(error.message)) };
-        throw error;
+        if (!(error instanceof ApiError && error.status === 400)) throw error;
+        // `tz` is a parameter of this request, and not a key of the job.
+        const message = plainSentence(error.message.replace(/^tz: /, ''));
+        return { times: [], leftOut: [], error: withShortSchedules(message) };
       }
     },
     gcTime: 10_000,
