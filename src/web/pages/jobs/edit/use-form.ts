@@ -4,11 +4,12 @@ import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { chosenShellOf, withScript } from '../../../../state/jobs/spelling/edit-job.ts';
 import { withJsonContentType } from '../../../../state/jobs/spelling/json-body.ts';
 import { hasScript, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
-import { withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
+import { inShortSpelling, withShortSchedules } from '../../../../state/jobs/spelling/short-keys.ts';
 import { ApiError, request, textOfHeader } from '../../../api/client.ts';
 import type { LeftOutTime, WaitingTime } from '../../../components/due-times.tsx';
 import { useDebounced } from '../../../components/use-debounced.ts';
 import { scheduleGap } from '../../../format/schedule-text.ts';
+import { bodyWarnings } from './body-warnings.ts';
 import {
   bodyOf,
   type Draft,
@@ -85,7 +86,7 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
   // because the form always shows where the job runs.
   const command = textAt(draft, commandField.path);
   const ofScript = withScript(draft, command, shell).warnings.map((text): ServerWarning => ({ text }));
-  const warnings = [...answer.warnings, ...(hasScript(draft) ? ofScript : [])]
+  const warnings = [...answer.warnings, ...(hasScript(draft) ? ofScript : []), ...bodyWarnings(completed)]
     .filter(({ text, untagged }) => !untagged && mistakes.every(({ path }) => path === null || !text.startsWith(path)))
     .map((warning) => placeWarning(warning, draft));
   const form: JobForm = {
@@ -231,6 +232,7 @@ async function checkedOnce(draft: Draft, query: SavingQuery, signal: AbortSignal
 const mistakeOf = (error: ApiError): Mistake => ({
   path: fieldOf(error),
   message: inWordsOfForm(plainSentence(error.message)),
+  keyMessage: plainSentence(inShortSpelling(error.message)),
 });
 
 /** Returns an error if the name of a new job is already in use. Saving would overwrite the existing job. */
@@ -239,7 +241,8 @@ async function takenName(draft: Draft, signal: AbortSignal): Promise<Mistake | n
   if (job === '') return null;
   try {
     await request('GET /v1/jobs/{job}', { path: { job }, signal });
-    return { path: 'name', message: 'A job with this name already exists' };
+    const message = 'A job with this name already exists';
+    return { path: 'name', message, keyMessage: message };
   } catch (error) {
     // Usually, the error means that no job has this name yet. Other errors are also reported when the job itself is
     // checked.
@@ -285,9 +288,10 @@ export function usePreview(draft: Draft, count: number): Preview | null {
         const { body } = await request('GET /v1/schedule/preview', { query, signal });
         return { times: body.next, leftOut: body.left_out ?? [], waiting: body.waiting, error: null };
       } catch (error) {
-        if (error instanceof ApiError && error.status === 400)
-          return { times: [], leftOut: [], error: withShortSchedules(plainSentence(error.message)) };
-        throw error;
+        if (!(error instanceof ApiError && error.status === 400)) throw error;
+        // `tz` is a parameter of this request, and not a key of the job.
+        const message = plainSentence(error.message.replace(/^tz: /, ''));
+        return { times: [], leftOut: [], error: withShortSchedules(message) };
       }
     },
     gcTime: 10_000,
