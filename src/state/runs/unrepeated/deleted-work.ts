@@ -2,7 +2,6 @@ import { oncePerKey } from '../../../common/caches.ts';
 import { type JobName, jobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
 import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
-import { jobOfInstance } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release013Level } from '../../machine/command-levels.ts';
@@ -116,8 +115,7 @@ export function forgetFinalDeletions(ledger: Ledger): void {
   if (deletions.length === 0) return;
   const canUndo = oncePerKey((ownerId: string) => ledger.changes.canUndoDeletion(ownerId));
   for (const [jobId, name] of deletions) {
-    const canUndoThis = (): boolean =>
-      ledger.isBeingDeleted(jobOfInstance(name)) || canUndo(jobId.split('@', 1)[0] ?? '');
+    const canUndoThis = (): boolean => ledger.isBeingDeleted(ownerIn(name)) || canUndo(ownerIn(jobId));
     erasePlans(ledger, name, jobId, canUndoThis);
     // The job may have been restored since, or even deleted again.
     if (findKeptJobs(ledger, name, jobId, 1).size === 0 || canUndoThis()) continue;
@@ -129,6 +127,8 @@ export function forgetFinalDeletions(ledger: Ledger): void {
 }
 
 /** A job can own further jobs, whose names and IDs continue its own after `@`. They are deleted and restored with it. */
+const ownerIn = (nameOrId: string): string => nameOrId.split('@', 1)[0] ?? '';
+
 function findKeptJobs({ overlay }: Ledger, name: JobName, jobId: string, limit: number): ReadonlyMap<string, JobName> {
   const kept = new Map<string, JobName>();
   for (const prefix of [`${name}\0`, `${name}@`])

@@ -7,7 +7,7 @@ import { type Single, singles, type Table, tables } from '../../../../../src/sta
 import { failedPlans, upcomingPlans } from '../../../../../src/state/runs/planned/plan-lists.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { registering } from '../../../../support/state/outbound.ts';
-import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
+import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
 const inHours = (hours: number): WallMs => wallMs(T0 + hours * 3_600_000);
 const [report, fragile] = [jobName('report'), jobName('fragile')];
@@ -85,7 +85,7 @@ function setUpEverything(): StateHarness {
   const after = { jobs: ['hook', 'other'], when: 'all', on: 'success', within: '24h' } as const;
   const secret = '5bf66975-d4c7-4bf5-bcc8-b8d8a82ea279';
   state.setJob('hook', { schedule: '', trigger });
-  state.setJob('other', { schedule: '@manually' });
+  apply({ type: 'setJob', nowMs: T0, job: submitted('other', { schedule: '@manually' }), next: null, isApplied: true });
   state.setJob('joined', { schedule: '', parentJob: 'hook', after });
   apply(
     { type: 'setJobUrl', job: jobName('hook'), secret, replaces: false },
