@@ -108,6 +108,22 @@ describe('a job in the web UI', needsBrowser, () => {
     });
   });
 
+  it('shows its next run during a pause that ends before it', async () => {
+    await create({ name: 'paused-yearly', schedule: '0 0 3 29 2 *' }, { name: 'paused-often', schedule: '@every 30m' });
+    await visit('/ui/jobs/paused-often', async (page) => {
+      const data = { selector: { jobs: 'paused-' }, until: '1h' };
+      const { id } = await (await page.request.post('/v1/schedule-pauses', { data })).json();
+      await page.getByText('After the pause').waitFor();
+      await page.goto('/ui/jobs/paused-yearly');
+      await page
+        .getByRole('button', { name: /^Resume/ })
+        .first()
+        .waitFor();
+      expect(await page.getByText('After the pause').count()).toBe(0);
+      await page.request.delete(`/v1/schedule-pauses/${id}`);
+    });
+  });
+
   it.skipIf(hasBoxes)('is selected by a long press on its row if the list has no checkboxes', async () => {
     await create({ name: 'held-1' }, { name: 'held-2' });
     const use = async (page: Page): Promise<void> => {

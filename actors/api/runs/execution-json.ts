@@ -19,6 +19,7 @@ import type { BusyExecution } from '../../../src/state/runs/attempts/node-messag
 import { dateOfRun, fillRunDates } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
 import { hasRunDates } from '../../../src/state/runs/placeholders/run-dates.ts';
 import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/records.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
@@ -26,6 +27,7 @@ import type { HeldRun } from '../../../src/state/runs/waiting/held-runs.ts';
 import { repetitionsOf } from '../reruns/repetitions.ts';
 import { timeOf, timeOfNs } from '../server/answers.ts';
 import type { Services } from '../server/services.ts';
+import { cycleTimeJson } from './cycle-time.ts';
 import { resultJson } from './execution-properties.ts';
 import type {
   executionSchema,
@@ -171,11 +173,13 @@ export function recentExecutions(
   const repetitionOf = job === null ? null : repetitionsOf(services, job);
   return (record) => {
     const isRunning = record.state.result === 'running';
+    const step = record.cause === 'parent' ? state.get('runs', keyOfRun(record.job, record.runStamp)) : undefined;
     return executionWith(withDates(record), NO_OUTPUT, {
       ...runOf(services, record),
       state: stateOf(record),
       cause: record.cause,
       scheduled_at: timeOf(record.scheduledAtMs),
+      ...cycleTimeJson(step?.purpose, record.scheduledAtMs),
       dropped_bytes: record.droppedBytes || undefined,
       late_ms: isLateExecution(record) ? latenessMs(record) : undefined,
       usual_ms: isRunning ? usual(record.job) : undefined,

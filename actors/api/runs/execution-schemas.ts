@@ -16,6 +16,7 @@ import {
 import { causes } from '../../../src/state/runs/records.ts';
 import { endStates } from '../../../src/state/runs/results/run-results.ts';
 import { droppedBytes, longerOutput } from '../outputs/output-schemas.ts';
+import { cycleTimeProperties } from './cycle-time.ts';
 import { recentProperties } from './execution-properties.ts';
 import { explained, noted } from './launch-schemas.ts';
 import { runListLimits } from './limits.ts';
@@ -81,6 +82,7 @@ export const recentExecution = objectOf({
   state: oneOf(['running', ...endStates]),
   cause: oneOf(causes),
   scheduled_at: time,
+  ...cycleTimeProperties,
   ...allOptional(recentProperties),
 });
 

@@ -75,7 +75,10 @@ function NextRun({ job }: Pick<Props, 'job'>) {
   const next = nextRun(job);
   const pause = pauseOf(usePauses(), job);
   const start = useStartInHours(job);
-  if (pause !== undefined && !job.disabled) return <Figure label="Next run" value="After the pause" />;
+  // A short pause may end long before the job is due.
+  const isDueLater = next.type === 'due' && pause !== undefined && Date.parse(next.at) > Date.parse(pause.until);
+  const isHeld = pause !== undefined && (!isDueLater || job.runs_after_pause === true);
+  if (isHeld && !job.disabled) return <Figure label="Next run" value="After the pause" />;
   if (start !== undefined)
     return (
       <Figure label="Next run" value={minuteWords(start)}>

@@ -14,7 +14,7 @@ import { explanationPath } from '../../../format/job-state.ts';
 import { withKey } from '../../../format/planned-run.ts';
 import { errorWords, lostWords } from '../../../format/problem.ts';
 import { shownRun } from '../../../format/shown-run.ts';
-import { whenWords } from '../../../format/time-of-day.ts';
+import { timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { reasonWords, triggerWords } from '../../../format/trigger.ts';
 import { waitingSentence } from '../../../format/waiting.ts';
 
@@ -114,7 +114,10 @@ export function Runs({ runs, unrun, waiting, selected, select }: Props) {
                   <State state={shownRun(run).state} />
                 </button>
               </td>
-              <td>{shownRun(run).due}</td>
+              <td>
+                {shownRun(run).due}
+                {run.cycle_at !== undefined && <span className="quiet"> for {timeOfDay(run.cycle_at)}</span>}
+              </td>
               {hasParams && (
                 <td>
                   <Params params={run.input?.params} />

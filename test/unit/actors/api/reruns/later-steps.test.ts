@@ -94,4 +94,17 @@ describe('a plan', () => {
     expect(shown.sort()).toEqual(started.sort());
     expect(plan.following_runs).toHaveLength(count);
   });
+
+  it("the child's history says which night each of its repeated runs was for", () => {
+    const world = new NightWorld('2027-03-01T00:00Z');
+    world.save('a', { schedule: '0 0 1 * * *' }).save('b', { parent_job: 'a' });
+    world.behaviour = (job) => ({ fails: job === 'a' });
+    world.until('2027-03-02T12:00Z');
+    world.behaviour = () => undefined;
+    world.rerun({ not_repeated: true });
+    world.until('2027-03-03T12:00Z');
+    const [, runs] = world.ask('GET', '/v1/executions?job=b');
+    const nights = runs.map(({ cycle_at }: { cycle_at?: string }) => cycle_at);
+    expect(nights).toEqual([undefined, '2027-03-02T01:00:00Z', '2027-03-01T01:00:00Z']);
+  });
 });
