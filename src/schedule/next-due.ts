@@ -9,7 +9,7 @@ import type { ZoneTable } from './zone-table.ts';
  * before the end of the fifth year.
  */
 export const HORIZON_YEARS = 5;
-/** The same for a plus before a weekday, which Dkron doesn't have. A date can take this long to fall on a weekday again. */
+/** Years to search for a schedule such as `29 2 +MON`, in which both day fields must match. */
 const BOTH_DAYS_HORIZON_YEARS = 40;
 
 /**

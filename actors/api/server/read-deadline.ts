@@ -7,8 +7,8 @@ export const limits = {
   /** A request that only reads is ended when the actor has been reading for this long without a pause, in ms. */
   uninterruptedReadMs: 10_000,
   /**
-   * Other work can't be ended halfway, so the actor is restarted if a single turn takes this long, in ms. The time for
-   * which the thread waits for a CPU doesn't count.
+   * Longest turn before the actor is restarted, in ms. Only reads can be aborted without a restart. Time in which the
+   * thread waits for a CPU doesn't count.
    */
   uninterruptedWorkMs: 15_000,
 } as const;

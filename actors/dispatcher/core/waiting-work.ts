@@ -59,7 +59,7 @@ export class WaitingWork {
   readonly #times = new Heap<DueTime>((a, b) => a.dueMs - b.dueMs);
   /** When all work that waits for a node is tried again. */
   #retryAtMs = Number.POSITIVE_INFINITY;
-  /** The nodes that have changed since the last such round. Null if any may have. */
+  /** The nodes that have changed since waiting work was last retried. Null if any node may have changed. */
   #changedNodes: Set<NodeName> | null = new Set();
   #retriedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -119,7 +119,7 @@ export class WaitingWork {
     this.#setDue(waiting, againMs);
   }
 
-  /** Lets held work go on waiting for its time. */
+  /** Schedules the next check of work that may not start yet. */
   sleep(now: Now, waiting: WaitingWorkItem): void {
     this.#setDue(waiting, now.monoMs + heldPauseMs(now, waiting.work));
   }
@@ -133,8 +133,8 @@ export class WaitingWork {
   }
 
   /**
-   * Tries work again that waits for a node. If only the given nodes have changed, work that needs another one is left
-   * alone, because thousands of hosts may return one after another, each with its own work.
+   * Retries the work that waits for a node. With `nodes`, work that needs a different node is skipped,
+   * because thousands of hosts may return one after another, each with its own work.
    */
   nodesChanged(nowMs: MonoMs, nodes?: readonly NodeName[]): void {
     if (this.#waiting.size === 0) return;

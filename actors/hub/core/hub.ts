@@ -22,8 +22,8 @@ export const limits = {
   /** Maximum number of bytes that a connection may send before its agent is accepted. */
   unacceptedBytes: 32 << 10,
   /**
-   * Maximum number of connections that haven't sent their hello, besides one for each agent that isn't connected here. A
-   * further one replaces the oldest. If returning agents replaced each other, they would only connect more often.
+   * Maximum number of connections that haven't sent their hello. Beyond it, the oldest is closed. Each registered agent
+   * that isn't connected raises the limit by one, so that returning agents don't displace each other.
    */
   pendingHellos: 2_048,
   /** Time limit for accepting an agent while there is no leader. */
@@ -45,7 +45,7 @@ export const limits = {
    * would otherwise wait behind the stop of a large run, and behind the responses to it.
    */
   relayedPerRound: 256,
-  /** Maximum number of messages that wait for their round, which is several for each agent. Further ones push them out early. */
+  /** Maximum number of messages that wait for their round: several for each agent. Beyond it, the oldest are sent at once. */
   waitingRelayed: 65_536,
 } as const;
 
