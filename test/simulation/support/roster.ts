@@ -15,7 +15,9 @@ export interface RosterConfig {
   readonly greetMs?: number | undefined;
 }
 
-type RosterCommand = MembershipCommand | { readonly type: 'random'; readonly member: Member };
+type RosterCommand =
+  | MembershipCommand
+  | { readonly type: 'random'; readonly member: Member; readonly isJoining?: boolean };
 
 const GREET_MS = 200;
 /** A node counts as failed when this number of its greetings is missing. */
@@ -52,6 +54,7 @@ class Roster {
     switch (message.type) {
       case 'random':
         this.#heard.set(message.member.name, { member: message.member, atMs: this.#context.monoNow() });
+        if (message.isJoining === true) this.#sendGreeting(message.member.name, false);
         this.#tell();
         return;
       case 'announceEpoch':
@@ -116,12 +119,14 @@ class Roster {
   }
 
   #greet(): void {
-    for (const node of this.#config.nodes) {
-      if (node === this.#config.nodeName) continue;
-      this.#context.send({ actor: 'membership', node }, { type: 'random', member: this.#self });
-    }
+    for (const node of this.#config.nodes) if (node !== this.#config.nodeName) this.#sendGreeting(node, !this.#isReady);
     this.#tell();
     this.#context.arm('greet', monoMs(this.#context.monoNow() + this.#greetMs));
+  }
+
+  /** A node that is joining gets a response at once. */
+  #sendGreeting(node: NodeName, isJoining: boolean): void {
+    this.#context.send({ actor: 'membership', node }, { type: 'random', member: this.#self, isJoining });
   }
 
   #members(): readonly Member[] {

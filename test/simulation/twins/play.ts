@@ -14,6 +14,9 @@ const READING_MS = 500;
 /** After this time, a server counts a silent outbound agent as failed. */
 const SILENCE_MS = 45_000;
 
+/** A run that was requested two rounds earlier stops waiting for its node with the steps, so a host must not return just then. */
+const SWITCHING_ON_MS = 450;
+
 const { roundMs: ROUND_MS } = paces.minutes;
 
 const outcomes: Readonly<Record<Behaviour, (start: Start) => Outcome>> = {
@@ -150,8 +153,7 @@ export class Play {
       case 'shut down':
         return this.#removeHost(step[2], step[1]);
       case 'start':
-        if (this.#absentHosts.delete(step[2])) this.cluster.startHost(step[2]);
-        return;
+        return this.#returnHost(step[2]);
       case 'backup':
         this.#hasForgottenEdits = true;
         return this.#restoreIfIdle();
@@ -180,6 +182,13 @@ export class Play {
     else this.cluster.stopHost(host);
     // Skipped time doesn't count as silence.
     if (how === 'crash' && this.#pace.isOutbound) await this.cluster.runFor(SILENCE_MS);
+  }
+
+  async #returnHost(host: string): Promise<void> {
+    if (!this.#absentHosts.has(host)) return;
+    await this.cluster.runFor(SWITCHING_ON_MS);
+    this.#absentHosts.delete(host);
+    this.cluster.startHost(host);
   }
 
   async #restoreIfIdle(): Promise<void> {
