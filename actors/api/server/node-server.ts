@@ -1,9 +1,8 @@
 import { createServer, IncomingMessage, type Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import { createRequire } from 'node:module';
-import type { AddressInfo, Socket } from 'node:net';
+import { type AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { TLSSocket } from 'node:tls';
 import { defaultProxyHeaders, type ProxyHeaders } from '../../../src/config/login.ts';
 import { httpLimits } from '../../../src/http/limits.ts';
 import { outboundLimits } from '../../../src/outbound/limits.ts';
@@ -227,6 +226,8 @@ export class NodeServer implements HttpServer {
   readonly #intake: RequestIntake;
   readonly #sockets = new NodeSockets();
   readonly #upgrading = new Set<Duplex>();
+  /** The responses that are being sent in pieces. */
+  readonly #streams = new Set<ServerResponse>();
 
   constructor(
     handler: HttpHandler,
@@ -283,6 +284,7 @@ export class NodeServer implements HttpServer {
 
   close(): void {
     this.#server.close();
+    for (const response of this.#streams) if (!response.writableFinished) cut(response);
     this.#server.closeAllConnections();
     // After a request for an upgrade, Node's server no longer closes the connection itself.
     for (const socket of this.#upgrading) socket.destroy();
@@ -305,11 +307,17 @@ export class NodeServer implements HttpServer {
   #open(request: IncomingMessage, response: ServerResponse, upgrade: ResponseTransport['upgrade']): PendingResponse {
     const pending = this.#intake.open({
       send: (answer, closes) => send(response, answer, closes),
-      begin: (head) => begin(response, head),
+      begin: (head) => {
+        this.#streams.add(response);
+        return begin(response, head);
+      },
       address: () => request.socket.remoteAddress ?? '',
       upgrade,
     });
-    response.on('close', () => pending.aborted());
+    response.on('close', () => {
+      this.#streams.delete(response);
+      pending.aborted();
+    });
     // Errors of a connection need no handling here, because `close` follows each of them.
     request.on('error', () => undefined);
     return pending;
@@ -410,11 +418,13 @@ function begin(response: ServerResponse, head: AnswerHead): BodySink {
 
 /** HTTP/1.0 has no chunks, so a client takes a normal close for the end of the body. A reset is an error. */
 function cut(response: ServerResponse): void {
-  const { socket } = response;
-  const canReset = socket !== null && !(socket instanceof TLSSocket);
-  if (canReset && !response.chunkedEncoding) socket.resetAndDestroy();
+  if (response.socket !== null && !response.chunkedEncoding) tcpSocketOf(response.socket).resetAndDestroy();
   response.destroy();
 }
+
+/** A TLS socket can't be reset, and Node.js has no public way to get the connection below it. */
+const tcpSocketOf = (socket: Socket): Socket =>
+  '_parent' in socket && socket._parent instanceof Socket ? socket._parent : socket;
 
 function setHead(response: ServerResponse, { status, headers }: AnswerHead): void {
   response.statusCode = status;

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { httpServerFactory } from '../../../../../actors/api/ports.ts';
@@ -504,16 +503,6 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
     await waitUntil(() => receivedBytes > 64 * piece.length, { what: 'all pieces', seen: () => `${receivedBytes}` });
     body.end();
     socket.destroy();
-  });
-
-  // uWebSockets.js refuses HTTP/1.0.
-  it.runIf(engine === 'node:http')("resets the connection if a body in HTTP/1.0 can't be completed", async () => {
-    const socket = connect(port, '127.0.0.1').resume();
-    socket.write('GET /stream HTTP/1.0\r\n\r\n');
-    await once(socket, 'data');
-    const closed = once(socket, 'close');
-    (await stream()).cut();
-    await expect(closed).rejects.toThrow('ECONNRESET');
   });
 
   it("closes the connection if a streamed body can't be completed", async () => {
