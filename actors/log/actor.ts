@@ -64,7 +64,7 @@ class LogActor implements Actor<LogCommand> {
     this.#store = store;
     this.#queue = new AppendQueue(store);
     const { log, hardState, offer, identity: known } = readLog(store);
-    this.#space = new LogSpace(store, config.retention, log.base, context.log);
+    this.#space = new LogSpace(store, config.retention, log.base, context);
     const drawId = (): string => randomId((bound) => context.random.below(bound));
     const identity = ensureIdentity(known, config, drawId);
     if (identity !== known) this.#queue.addWrite(identityRecord(identity));

@@ -175,13 +175,18 @@ export class Retention {
   }
 }
 
+interface Reporter {
+  readonly log: Logger;
+  gauge(name: 'log_disk_full', value: number): void;
+}
+
 /**
  * Decides which entries are deleted to free space, and which proposals are refused because the disk is full (guarantee
  * P6).
  */
 export class LogSpace {
   readonly copies: StateCopies;
-  readonly #log: Logger;
+  readonly #context: Reporter;
   readonly #retention: Retention;
   readonly #reserve: DiskReserve;
   /**
@@ -200,9 +205,10 @@ export class LogSpace {
    */
   #hasCompactionFailed = false;
 
-  constructor(store: Store, config: RetentionConfig, base: LogIndex, log: Logger) {
-    this.#log = log;
-    this.copies = new StateCopies(store, log);
+  constructor(store: Store, config: RetentionConfig, base: LogIndex, context: Reporter) {
+    this.#context = context;
+    context.gauge('log_disk_full', 0);
+    this.copies = new StateCopies(store, context.log);
     this.#reserve = new DiskReserve(store);
     this.#retention = new Retention(config, base, store.space()?.totalBytes ?? null);
   }
@@ -236,8 +242,10 @@ export class LogSpace {
   /** Called when a transaction of the log's store was written to disk. */
   written(): void {
     this.#hasCompactionFailed = false;
-    if (!this.#isFull || !this.#reserve.admit('change', 0)) return;
-    this.#log.info('the log has free disk space again');
+    if (!this.#isFull) return;
+    if (this.#reserve.admit('launch', 0)) this.#context.gauge('log_disk_full', 0);
+    if (!this.#reserve.admit('change', 0)) return;
+    this.#context.log.info('the log has free disk space again');
     this.#isFull = false;
   }
 
@@ -286,7 +294,8 @@ export class LogSpace {
   }
 
   #reportFull(error: string): void {
-    if (!this.#isFull) this.#log.error('no disk space for the log: free disk space, or delete jobs', { error });
+    if (!this.#isFull) this.#context.log.error('no disk space for the log: free disk space, or delete jobs', { error });
+    this.#context.gauge('log_disk_full', 1);
     this.#isFull = true;
   }
 }

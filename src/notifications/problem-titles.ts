@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import type { CauseCode, CauseValues } from '../state/problems/cause-rows.ts';
-import { namedValuesOf, reasonOfCause } from '../state/problems/causes.ts';
+import { kindOf, namedValuesOf, reasonOfCause } from '../state/problems/causes.ts';
 import type { Problem, ProblemCause, RunEvidence } from '../state/problems/records.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
 import type { Reason } from '../state/runs/reasons/reasons.ts';
@@ -52,6 +52,8 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
   no_contact: ({ node }) => `Node ${node} lost contact with the leader`,
   no_server: ({ effect }) =>
     effect === undefined ? 'Runs started late, after an outage or under high load' : 'No server was available',
+  disk_full: ({ server, effect }) =>
+    effect === undefined ? `Runs started late, because the disk of ${server} was full` : `Disk of ${server} was full`,
   no_node: ({ tags = '', explanation }) => {
     if (explanation !== undefined) return capital(explanation);
     return tags === '' ? 'No node was available' : `No node matches ${tags}`;
@@ -115,10 +117,11 @@ export const errorOfRun = ({ cause, error }: RunEvidence): string =>
 /** The title of a problem on its page, in lists and in messages. Without `times`, it contains no time of day. */
 export function titleOfProblem({ cause, downTags, openedMs, lastMs }: Problem, times: LocalTimes | null): string {
   if (downTags !== null) return `Node ${cause.key} is down`;
-  if (cause.code !== 'no_server' || namedValuesOf(cause).effect === undefined || times === null)
+  if (kindOf(cause) !== 'outage' || namedValuesOf(cause).effect === undefined || times === null)
     return titleOfCause(cause);
+  const subject = cause.code === 'no_server' ? 'No server' : titleOfCause(cause);
   const [from, to] = [times.at(openedMs), times.at(lastMs)];
-  return from === to ? `No server at ${from}` : `No server from ${from} to ${to}`;
+  return from === to ? `${subject} at ${from}` : `${subject} from ${from} to ${to}`;
 }
 
 /** The page of a problem, relative to the URL of the web interface. */

@@ -39,6 +39,7 @@ export const metricHelp: ReadonlyMap<string, string> = new Map(
     links: 'Nodes to which this node is connected.',
     log_commit_index: 'Index of the last committed entry of the log.',
     log_direct_connections: 'Open connections that carry only Raft messages. Normally two for each other server.',
+    log_disk_full: '1 while this server refuses to store starts of jobs, because its disk is full.',
     log_flushes: 'Flushes of the log to the disk.',
     log_refused_not_leader: 'Proposals that were rejected because this server was not the leader.',
     log_refused_overloaded: 'Proposals that were rejected because too many were pending.',

@@ -15,6 +15,8 @@ const DISK_BYTES = 64 << 20;
  * so that jobs are still launched.
  */
 const ON_RESERVE_BYTES = 2.5 * 2 ** 20;
+/** Less than half of the reserve, so that no jobs start. But more than a quarter, so that problems are still stored. */
+const NO_STARTS_BYTES = 1.25 * 2 ** 20;
 
 /** Number of clients that change jobs while the disk fills up. */
 const WRITERS = 8;
@@ -100,6 +102,16 @@ describe('a node on a small disk', { timeout: 120_000 }, () => {
     if (whyNot !== null) skip(whyNot);
   });
 
+  it('the problem of a run that was missed because of a full disk names the disk', async ({ skip }) => {
+    const whyNot = await onSmallDisk(missRun);
+    if (whyNot !== null) skip(whyNot);
+  });
+
+  it('the problem of a run that waits for a full disk names the disk', async ({ skip }) => {
+    const whyNot = await onSmallDisk(delayRun);
+    if (whyNot !== null) skip(whyNot);
+  });
+
   it('a node whose disk was full accepts changes again after some data is deleted', async ({ skip }) => {
     const whyNot = await onSmallDisk(fillWithHistory);
     if (whyNot !== null) skip(whyNot);
@@ -124,6 +136,51 @@ it('a node whose disk becomes read-only exits with code 77 and logs one line of 
     disk.dispose();
   }
 });
+
+const readJson = async (node: NodeProcess, path: string) =>
+  JSON.parse((await node.request({ method: 'GET', path })).text);
+
+/** Waits until a problem with this code is open, and returns it. */
+async function untilProblem(node: NodeProcess, code: string): Promise<unknown> {
+  let causes: readonly { readonly code: string }[] = [];
+  const find = () => causes.find((cause) => cause.code === code);
+  const isListed = async (): Promise<boolean> => {
+    ({ causes } = await readJson(node, '/v1/problems'));
+    return find() !== undefined;
+  };
+  await waitUntil(isListed, { what: `the problem ${code}`, deadlineMs: 50_000, seen: () => JSON.stringify(causes) });
+  return find();
+}
+
+/** Creates the job `once`, which is due in a few seconds. Returns its due time. */
+async function createDueSoon(node: NodeProcess, catchup: object): Promise<string> {
+  const dueAt = new Date(Math.ceil(Date.now() / 1_000) * 1_000 + 5_000).toISOString();
+  const job = { name: 'once', schedule: `@at ${dueAt}`, executor: 'shell', executor_config: { command: 'true' } };
+  expect(await ask(node, 'POST', '/v1/jobs', JSON.stringify({ ...job, catchup }))).toEqual([201, '']);
+  return dueAt;
+}
+
+async function missRun(node: NodeProcess, disk: SmallDisk): Promise<void> {
+  const dueAt = await createDueSoon(node, { policy: 'skip', window: '1s' });
+  const readMetrics = async (): Promise<string> => (await node.request({ method: 'GET', path: '/metrics' })).text;
+  disk.fill(0);
+  // The first refusal is that of the start, and the second that of the note that the run was missed.
+  const isMissed = async () =>
+    Number(/^carillon_log_refused_storage_full_total (\d+)/m.exec(await readMetrics())?.[1]) >= 2;
+  await waitUntil(isMissed, { what: 'the run is missed', deadlineMs: 50_000 });
+  expect(await readMetrics()).toContain('carillon_log_disk_full 1');
+  disk.empty();
+  const title = expect.stringMatching(/^Disk of n0 was full (?:at|from) \d\d:\d\d/);
+  expect(await untilProblem(node, 'disk_full')).toMatchObject({ kind: 'outage', title, jobs: ['once'] });
+  expect((await readJson(node, `/v1/jobs/once/why?at=${dueAt}`)).answer).toMatch(/^Missed: disk of n0 was full /);
+  expect(await readMetrics()).toContain('carillon_log_disk_full 0');
+}
+
+async function delayRun(node: NodeProcess, disk: SmallDisk): Promise<void> {
+  await createDueSoon(node, { policy: 'all', window: '10m' });
+  disk.fill(NO_STARTS_BYTES);
+  expect(await untilProblem(node, 'not_started')).toMatchObject({ title: 'The leader n0 has run out of disk space' });
+}
 
 /** Number of jobs with large outputs. */
 const WORDY_JOBS = 4;

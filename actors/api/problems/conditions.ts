@@ -38,6 +38,7 @@ import { usualDurations } from '../runs/execution-texts.ts';
 import type { ActiveWork } from '../runs/running.ts';
 import type { Clock } from '../server/clock.ts';
 import { findBlockedRuns } from './blocked-runs.ts';
+import type { FullDisk } from './full-disk.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
 
 /** A run counts as slow if it takes at least this many times as long as usual, and at least this much longer. */
@@ -68,6 +69,7 @@ export type Conditions = ReadonlyMap<JobName, Found>;
 export function findConditions(
   sources: ConditionSources,
   stored: readonly ProblemWithJobs[],
+  disk: Pick<FullDisk, 'explainDelay'>,
   done: (found: Conditions) => void,
 ): void {
   const { jobIndex, activeWork, after } = sources;
@@ -80,7 +82,7 @@ export function findConditions(
           );
           const collect = function* (): TimeSliced<Conditions> {
             const search = new ConditionSearch(sources);
-            yield* search.addUnstarted(unstarted);
+            yield* search.addUnstarted(unstarted, disk);
             yield* search.addCrontabLines(index);
             search.addKeptSlots(executions);
             search.addBlocked();
@@ -120,7 +122,7 @@ class ConditionSearch {
   }
 
   /** Adds jobs that are due but haven't started. */
-  *addUnstarted(launches: readonly HeldRun[]): TimeSliced<void> {
+  *addUnstarted(launches: readonly HeldRun[], disk: Pick<FullDisk, 'explainDelay'>): TimeSliced<void> {
     const { state, nowMs } = this.#services;
     const launchedUntilMs = launches.length >= BURST_JOBS ? wallMsOf(wallNs(state.meta().lastStamp)) : 0;
     for (const [index, { job: name, dueAtMs, reason, awaitsNode }] of launches.entries()) {
@@ -132,14 +134,11 @@ class ConditionSearch {
       if (noNode !== null && hasProblemOfAbsence(state, name)) continue;
       const awaitsItsTurn = awaitsNode !== true && dueAtMs <= launchedUntilMs && nowMs() - dueAtMs < BURST_MS;
       if (noNode === null && awaitsItsTurn) continue;
+      const isUnexplained = noNode === null && awaitsNode !== true;
+      const explanation = (isUnexplained ? disk.explainDelay(dueAtMs) : undefined) ?? reason;
       const cause =
-        noNode === null ? causeOf('not_started', { explanation: reason }, '') : causeOfMissingNode(job, noNode.title);
-      this.#add(job, cause, {
-        state: 'late',
-        sinceMs: dueAtMs,
-        explanation: reason,
-        ...(awaitsNode && { awaitsNode }),
-      });
+        noNode === null ? causeOf('not_started', { explanation }, '') : causeOfMissingNode(job, noNode.title);
+      this.#add(job, cause, { state: 'late', sinceMs: dueAtMs, explanation, ...(awaitsNode && { awaitsNode }) });
     }
   }
 

@@ -39,6 +39,7 @@ import { type ConditionSources, type Conditions, findConditions } from './condit
 import { DiskWatch } from './disk-watch.ts';
 import { EndDates } from './end-dates.ts';
 import { ETCD_KEY, findEtcdCause } from './etcd-watch.ts';
+import { FullDisk } from './full-disk.ts';
 import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
 import { PlanWatch } from './plan-watch.ts';
 import { findRefusingHosts } from './refusing-hosts.ts';
@@ -97,6 +98,7 @@ type Sources = ConditionSources &
 export class ProblemWatch {
   readonly #sources: Sources;
   readonly #disk: DiskWatch;
+  readonly #fullDisk: FullDisk;
   readonly #endDates: EndDates;
   readonly #refusing: RefusingNodes;
   readonly #plans = new PlanWatch();
@@ -112,6 +114,7 @@ export class ProblemWatch {
   constructor(sources: Sources) {
     this.#sources = sources;
     this.#disk = new DiskWatch(sources.state);
+    this.#fullDisk = new FullDisk(sources);
     this.#endDates = new EndDates(sources.state);
     this.#refusing = new RefusingNodes(sources);
     this.#verdicts = new VerdictWatch(sources);
@@ -122,6 +125,7 @@ export class ProblemWatch {
     const { cluster, node, metrics, nowMs } = this.#sources;
     this.#secondsSinceJump = Math.abs(nowMs() - this.#checkedMs) > CLOCK_JUMP_MS ? 0 : this.#secondsSinceJump + 1;
     this.#checkedMs = nowMs();
+    this.#checkFullDisk();
     if (isStopping(cluster, node.name)) {
       this.#checkShutdown();
       return;
@@ -135,6 +139,16 @@ export class ProblemWatch {
     // The clock may have been set back.
     if (this.#isSearching || Math.abs(nowMs() - this.#endedMs) < this.#restMs) return;
     if (this.#secondsAsLeader > SETTLING_SECONDS) this.search();
+  }
+
+  /** This can't wait for a search, because the first message about an outage is sent after two seconds. */
+  #checkFullDisk(): void {
+    const { cluster, writes, nowMs } = this.#sources;
+    this.#fullDisk.observe(cluster.isLeader());
+    const correction = this.#fullDisk.findCorrection();
+    if (correction === null) return;
+    const findings = { nodes: [], reports: [correction], jobs: [], expired: [] };
+    writes.propose({ type: 'recordFindings', nowMs: wallMs(Math.trunc(nowMs())), ...findings }, () => undefined);
   }
 
   /** That jobs don't start during a shutdown is expected, and they catch up afterwards. But that must not take hours unnoticed. */
@@ -158,7 +172,7 @@ export class ProblemWatch {
     const begunMs = sources.nowMs();
     this.#isSearching = true;
     sources.problems.read((stored) =>
-      findConditions(sources, stored, (conditions) => {
+      findConditions(sources, stored, this.#fullDisk, (conditions) => {
         const tookMs = sources.nowMs() - begunMs;
         this.#restMs = Math.min(Math.max(limits.problemSearchMs, REST_FACTOR * tookMs), MAX_REST_MS);
         const members = sources.cluster.regionMembers();

@@ -1,5 +1,6 @@
 import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { DeliveryEnd } from '../../../src/notifications/outbox.ts';
+import { kindOf } from '../../../src/state/problems/causes.ts';
 import { openProblems, type ProblemReads, resolvedProblems } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem } from '../../../src/state/problems/records.ts';
 import { GATHER_MS, LONGEST_PAUSE_MS } from './job-lists.ts';
@@ -76,7 +77,7 @@ export class DueProblems {
       if (atMs > nowMs || this.#resting.has(id)) continue;
       const problem = this.#state.get('problems', id);
       // The scheduler records runs as missed while the clock is ahead, and starts them after it was corrected.
-      if (problem?.cause.code === 'no_server' && !isClockSettled) continue;
+      if (problem !== undefined && kindOf(problem.cause) === 'outage' && !isClockSettled) continue;
       this.#due.delete(id);
       if (problem === undefined || nowMs - (problem.resolvedMs ?? nowMs) > this.#maxAgeMs) continue;
       due.push(problem);

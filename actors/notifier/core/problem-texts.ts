@@ -191,6 +191,7 @@ function awaitedNameOf(cause: ProblemCause): string {
 }
 
 function lateReasonOf(cause: ProblemCause, problem: Problem | undefined, { node }: RunEvidence): string {
+  if (problem?.cause.code === 'disk_full') return `the disk of ${namedValuesOf(problem.cause).server} was full`;
   const wait = waitsByCause[cause.code];
   if (wait !== undefined) return describeDelay(wait, awaitedNameOf(cause), node);
   return kindOf(cause) === 'late' || problem === undefined ? '' : titleOfProblem(problem, null);

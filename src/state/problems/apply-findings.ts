@@ -4,7 +4,7 @@ import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { causeOf, kindOf } from './causes.ts';
-import { findDownNode, findReturnedNode } from './choose-problem.ts';
+import { correctOutage, findDownNode, findReturnedNode } from './choose-problem.ts';
 import { noteAlarmOfInstance, relieveJob } from './instance-problems.ts';
 import { ALARMS_PER_JOB, problemLimits } from './limits.ts';
 import { clearedAt } from './problem-ledger.ts';
@@ -32,6 +32,10 @@ export function applyNodeFinding({ problems }: Ledger, { node, tags, end, sinceM
 }
 
 export function applyReportFinding({ problems }: Ledger, { cause, isReported }: ReportFinding, nowMs: WallMs): void {
+  if (kindOf(cause) === 'outage') {
+    correctOutage(problems, cause, nowMs);
+    return;
+  }
   const problem = isReported ? problems.withCause(cause, nowMs) : problems.latest(cause);
   if (problem !== undefined && (isReported || problem.isReported))
     problems.put({ ...problem, isReported, lastMs: nowMs }, nowMs);

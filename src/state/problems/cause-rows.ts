@@ -48,6 +48,8 @@ export const causeRows = {
   no_contact: { kind: 'node', values: ['node'] },
   /** `effect` is `missed`, or absent if runs only started late. */
   no_server: { kind: 'outage', values: ['effect'] },
+  /** An outage during which the leader, `server`, could store no starts. `effect`: as for `no_server`. */
+  disk_full: { kind: 'outage', values: ['server', 'effect'] },
   no_node: { kind: 'cannot_run', values: ['tags', 'explanation'] },
   /** The values of the reason follow its code. */
   obstacle: { kind: 'cannot_run', values: ['reason'] },

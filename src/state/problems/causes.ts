@@ -61,6 +61,8 @@ export function causeOf<Code extends CauseCode>(code: Code, given: CauseValues<C
 /** Returns a text that is the same for all causes that make up one problem. */
 export function groupOf(cause: ProblemCause): string {
   const kind = kindOf(cause);
+  // An outage stays the same problem when its cause becomes known.
+  if (kind === 'outage') return `no_server ${cause.key}`;
   return `${kind === 'failure' || kind === 'node' || kind === 'overdue' ? kind : cause.code} ${cause.key}`;
 }
 

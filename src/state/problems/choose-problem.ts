@@ -90,8 +90,16 @@ const ownProblem = (problems: ProblemLedger, { name }: JobRecord, kind: ProblemK
 const latestOutage = (problems: ProblemLedger): Problem | undefined => problems.latest(causeOf('no_server'));
 const withMissedRuns = (outage: Problem): Problem => ({
   ...outage,
-  cause: causeOf('no_server', { effect: 'missed' }, ''),
+  cause: causeOf(outage.cause.code, { ...namedValuesOf(outage.cause), effect: 'missed' }, ''),
 });
+
+/** Replaces the cause of the latest outage, and keeps its effect. */
+export function correctOutage(problems: ProblemLedger, cause: ProblemCause, nowMs: WallMs): void {
+  const outage = latestOutage(problems);
+  if (outage === undefined) return;
+  const { effect } = namedValuesOf(outage.cause);
+  problems.put({ ...outage, cause: causeOf(cause.code, { ...namedValuesOf(cause), effect }, '') }, nowMs);
+}
 
 /** Whether the job fails with another error than that of its problem. */
 const isOtherError = ({ cause: known }: Problem, cause: ProblemCause): boolean =>

@@ -125,6 +125,7 @@ export class ApiHarness {
   readonly #fleet: Fleet;
   readonly #turns: (() => void)[] = [];
   readonly #problems: OpenProblems;
+  readonly gauges = new Map([['state_applied_index', 12]]);
   #problemWatch: ProblemWatch | undefined;
   #problemReads = 0;
   readonly #jobTexts = new JobJsonCache();
@@ -316,7 +317,7 @@ export class ApiHarness {
             ['launches', 3],
             ['http_answers_total{class="2xx"}', 7],
           ]),
-        readGauges: () => new Map([['state_applied_index', 12]]),
+        readGauges: () => this.gauges,
       },
       events: new EventHub({
         nowMs: () => this.state.nowMs,

@@ -25,6 +25,7 @@ import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
 import { neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
 import { describeUnmetTag } from '../../../../src/state/nodes/unmatched-nodes.ts';
+import { kindOf } from '../../../../src/state/problems/causes.ts';
 import { planKeyOf } from '../../../../src/state/runs/launch/purposes.ts';
 import type { ExecutionRecord } from '../../../../src/state/runs/records.ts';
 import { isFailedResult } from '../../../../src/state/runs/results/run-results.ts';
@@ -290,7 +291,7 @@ function problemOf({ state }: Pick<Services, 'state'>, job: JobName, { outcome, 
   const problem = findProblemOfRun(state, { job, status: isMissed ? 'missed' : 'failed', lastMs: atMs });
   if (problem === undefined) return undefined;
   const title = titleOfProblem(problem, new LocalTimes(times.zone, atMs, 'minute'));
-  const isOutage = outcome?.reason?.code === 'not_in_time' && problem.cause.code === 'no_server';
+  const isOutage = outcome?.reason?.code === 'not_in_time' && kindOf(problem.cause) === 'outage';
   return { id: problem.id, title, outage: isOutage ? title.charAt(0).toLowerCase() + title.slice(1) : undefined };
 }
 
