@@ -1,12 +1,16 @@
 #!/bin/sh
 # `npm run package:try`: installs, upgrades and removes the packages from `npm run package` in a minimal Debian system,
 # and runs jobs there, with one server and with three. `npm run package:try -- bullseye` uses another release of Debian
-# than that of this machine. The RPM package is installed in the same system. Requires root, mmdebstrap and
-# systemd-analyze. The system has its own process and network namespaces. OLD_PACKAGE can name the Debian package
-# of an earlier release, from which it then upgrades.
+# than that of this machine. The RPM package is installed in the same system. Requires root, mmdebstrap,
+# systemd-analyze, nats-server and rabbitmq-server. The system has its own process and network namespaces. OLD_PACKAGE
+# can name the Debian package of an earlier release, from which it then upgrades.
 set -eu
 if [ "${1-}" != inside ]; then
   cd "$(dirname "$0")/../.."
+  # The test of the brokers would be skipped without them.
+  for program in nats-server epmd /usr/lib/rabbitmq/bin/rabbitmq-server; do
+    command -v "$program" >/dev/null || { echo "$program is not installed" >&2; exit 1; }
+  done
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   . /etc/os-release
@@ -33,7 +37,7 @@ if [ "${1-}" != inside ]; then
   echo /etc/carillon/carillon.yml >"$work/old/DEBIAN/conffiles"
   dpkg-deb --root-owner-group -Znone --build "$work/old" "$work/root/old.deb" >/dev/null
   touch "$work/root/is-test-root"
-  unshare --net --mount --pid --fork --kill-child sh src/packaging/try-package.sh inside "$work/root"
+  unshare --net --mount --pid --fork --mount-proc --kill-child sh src/packaging/try-package.sh inside "$work/root"
   exit
 fi
 
@@ -82,12 +86,9 @@ job() {
   debian carillon jobs run "$1" --wait >&2
   debian carillon logs "$1"
 }
-# Whether the node can load the client of each broker, which then misses its settings.
-loads_clients() {
-  for executor in gcppubsub grpc kafka nats rabbitmq; do
-    printf 'name: %s\nschedule: "@manually"\nexecutor: %s\n' "$executor" "$executor" | debian carillon jobs apply --yes -f - >&2
-    debian carillon jobs run "$executor" --wait 2>&1 | grep -qE 'is empty|missing project' || return 1
-  done
+# Whether the node sends messages to a real NATS and RabbitMQ, and loads the clients of the other brokers.
+reaches_brokers() {
+  INSTALLED_CARILLON="chroot '$root' carillon" npx vitest run test/cluster/installed-clients.rotation.test.ts >&2
 }
 warnings() { grep -c 'A JOB THAT CLEANS UP' "$root/log" || true; }
 # Checks that a job that empties its working directory and its home harms no data. The node must be running.
@@ -144,7 +145,7 @@ holds 'an upgrade keeps settings' grep -q 'log-level: debug' "$root/etc/carillon
 start
 holds 'an upgrade keeps jobs and history' [ "$(debian carillon logs hello)" = carillon ]
 holds 'an upgrade keeps the files of jobs' [ "$(job files 'echo $(cat report ~/.netrc)')" = 'a b' ]
-holds 'the executors for brokers work after an upgrade' loads_clients
+holds 'the executors for brokers work after an upgrade' reaches_brokers
 holds 'the node warns that jobs start in the data directory' [ "$(warnings)" = 1 ]
 stop
 # The steps of the warning.
@@ -171,6 +172,7 @@ debian chown -R carillon: /var/lib/carillon
 holds 'systemd accepts the unit of a new installation' systemd-analyze --root="$root" verify carillon.service
 start
 cleans_up 'a new Debian package'
+holds 'the executors for brokers work in a new installation' reaches_brokers
 stop
 holds 'the first installation creates the settings, which only the user of the service can read' \
   [ "$(debian stat -c '%U:%G %a' /etc/carillon/carillon.yml)" = 'root:carillon 640' ]

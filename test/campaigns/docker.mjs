@@ -7,12 +7,16 @@ import { fileURLToPath } from 'node:url';
 import { anyWord, readOptions, refuse, runTestsOnce } from './campaign.mjs';
 
 const folder = join(homedir(), '.cache', 'carillon', 'docker');
-const programs = ['dockerd', 'docker', 'docker-compose', 'containerd', 'runc', 'debootstrap', 'ip', 'curl'];
+const programs = [
+  ...['dockerd', 'docker', 'docker-compose', 'containerd', 'runc', 'debootstrap', 'ip', 'curl'],
+  ...['nats-server', 'epmd', '/usr/lib/rabbitmq/bin/rabbitmq-server'],
+];
 
 const { only, reuse, node } = readOptions(
   `npm run campaign docker -- [OPTIONS]
   Starts a separate engine without access to the network. Its images stay in ${folder}.
-  Needs Debian, root, the packages docker.io, debootstrap, iproute2 and curl, and docker-compose 2 or newer in PATH.`,
+  Needs Debian, root, the packages docker.io, debootstrap, iproute2, curl, nats-server and rabbitmq-server, and
+  docker-compose 2 or newer in PATH.`,
   {
     only: { pattern: anyWord, placeholder: 'PATTERN', about: "only the cases whose titles match, such as 'backup'" },
     reuse: { about: 'use the image of the previous run' },

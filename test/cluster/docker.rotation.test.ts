@@ -99,6 +99,15 @@ describe('with a Docker engine,', { ...needsFeature('npm run campaign docker', c
       expect(await sh(`${carillon} run who`)).toBe('node\n/jobs');
     });
 
+    it('sends messages to NATS and RabbitMQ, and loads the other clients', async () => {
+      await sh('docker run --detach --name carillon --network host carillon');
+      await untilReady('carillon');
+      // The brokers must be in the network of the engine, so a separate process runs that test there.
+      const test = 'npx vitest run test/cluster/installed-clients.rotation.test.ts';
+      const settings = "NO_COLOR=1 INSTALLED_CARILLON='docker exec --interactive carillon carillon'";
+      expect(await engine.sh(`${settings} ${test}`, repository)).toMatch(/Tests +1 passed/);
+    });
+
     it.each(['false', 'true'])(
       'fails container jobs that a shutdown cuts off, with keep-jobs=%s',
       async (keepsJobs) => {
