@@ -1,9 +1,19 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
-import { executionId, type JobName, jobName, wallNsOf } from '../../../src/common/units.ts';
-import { count, flag, listOf, objectOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { executionId, type JobName, jobName, type WallMs, wallNsOf } from '../../../src/common/units.ts';
+import {
+  count,
+  flag,
+  listOf,
+  objectOf,
+  optional,
+  text,
+  time,
+  type ValueOf,
+} from '../../../src/encoding/json-schema.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { findRunAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import type { StopItem } from '../../../src/state/runs/actions/stop-job.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { waitingAttemptsOfRun } from '../../../src/state/runs/planned/find-plan.ts';
@@ -13,6 +23,7 @@ import type { ExecutionRecord, UnplacedWork } from '../../../src/state/runs/reco
 import { isStoppable } from '../../../src/state/runs/results/run-results.ts';
 import { runId, stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { JOBS_PER_SLICE, latestFirst, withSleepingRetries } from '../../../src/state/runs/storage/active-runs.ts';
+import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -53,6 +64,10 @@ const stopResult = objectOf({
     ...listOf(stoppedSchema),
     description: `The attempts that were stopped, and up to ${runLimits.listedLaunches} of the runs that waited.`,
   },
+  after_pause: optional({
+    ...listOf(objectOf({ job: text, scheduled_at: time })),
+    description: `With \`waiting\`: up to ${runLimits.listedLaunches} runs that would have started at the end of a pause, and no longer do.`,
+  }),
   elsewhere: {
     ...count,
     description:
@@ -69,6 +84,8 @@ interface Selection {
   readonly attempts: readonly ExecutionRecord[];
   /** One attempt of each selected run that isn't running. */
   readonly waiting: readonly UnplacedWork[];
+  /** The due time of the selected run that waits for the end of a pause. Such a run has no ID yet. */
+  readonly afterPauseMs?: WallMs | undefined;
 }
 
 function* select({ state, nowMs }: Stopping, job: JobName, { run, all, waiting }: Wish): TimeSliced<Selection | null> {
@@ -84,7 +101,10 @@ function* select({ state, nowMs }: Stopping, job: JobName, { run, all, waiting }
       : waitingAttemptsOfRun(state, { job, runStamp });
   const byRun = new Map(work.filter((one) => !running.has(one.runStamp)).map((one) => [one.runStamp, one]));
   const found = { attempts, waiting: [...byRun.values()] };
-  if (waiting) return { ...found, item: { job, scope: 'due', runStamps: [...running] } };
+  if (waiting) {
+    const afterPauseMs = findRunAfterPause(state, state.list('schedulePauses'), job)?.dueMs;
+    return { ...found, afterPauseMs, item: { job, scope: 'due', runStamps: [...running] } };
+  }
   if (all && (byRun.size > 0 || hasDuePlans(state, job, nowMs())))
     return { ...found, item: { job, scope: 'runs', runStamps: [] } };
   return byRun.size === 0 ? null : { ...found, item: { job, scope: 'given', runStamps: [...byRun.keys()] } };
@@ -151,7 +171,17 @@ function* describeStop(
   const elsewhere = selections
     .flatMap((selection) => selection.attempts)
     .filter((attempt) => attempt.state.type === 'awaited').length;
-  return { found: selections.length > 0, stopped, elsewhere, remaining: yield* readRemainingWork(services, jobs) };
+  const afterPause = selections
+    .flatMap(({ item: { job }, afterPauseMs }) => (afterPauseMs === undefined ? [] : { job, afterPauseMs }))
+    .slice(0, runLimits.listedLaunches)
+    .map(({ job, afterPauseMs }) => ({ job, scheduled_at: timeOf(afterPauseMs) }));
+  return {
+    found: selections.length > 0,
+    stopped,
+    after_pause: afterPause.length === 0 ? undefined : afterPause,
+    elsewhere,
+    remaining: yield* readRemainingWork(services, jobs),
+  };
 }
 
 const stopJob = route('POST /v1/jobs/:job/stop', {

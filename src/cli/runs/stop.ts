@@ -76,7 +76,7 @@ async function stopRuns({ client, host, job, options }: Stop, run: string | unde
   });
   if (codeOf(answer) === 'several_runs') throw askWhich(String(JSON.parse(answer.text).message));
   if (answer.status !== 200) throw refusalOf(answer, about);
-  const { stopped, remaining, found, elsewhere } = objectIn(answer);
+  const { stopped, remaining, found, elsewhere, after_pause: afterPause = [] } = objectIn(answer);
   if (stopped.length === 0 && run !== undefined) return false;
   const isHeld = remaining.planned > 0 && (await countPlannedRuns(client, job)).held;
   const rest = json ? '' : describeRemaining(visible(job), remaining, isHeld);
@@ -90,6 +90,8 @@ async function stopRuns({ client, host, job, options }: Stop, run: string | unde
   // Planned runs that wait in their own records, for example for their hours, have no IDs yet.
   else if (stopped.length === 0 && hadDuePlans) host.output.out(`The waiting work of ${visible(job)} was stopped\n`);
   else host.output.out(stopped.map((one) => stopLine(textOf(one, 'id') || textOf(one, 'run'), options)).join(''));
+  for (const { job: name, scheduled_at: dueAt } of afterPause)
+    host.output.error(`The run of ${visible(name)} for ${shownTime(dueAt)} won't start after the pause.\n`);
   if (elsewhere > 0)
     host.output.error(
       `${quantity(elsewhere, 'attempt')} may still be running outside Carillon, which has only stopped waiting for the result.\n`,
