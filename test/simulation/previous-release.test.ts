@@ -9,6 +9,7 @@ import { StateHarness } from '../support/state/state-harness.ts';
 import { drawScenario } from './model/generator.ts';
 import { savedScenarios } from './model/scenario.ts';
 import { logOf } from './model/world.ts';
+import { branchLogs } from './support/branch-logs.ts';
 import { BranchCoverage, findBranches } from './support/compatibility-branches.ts';
 import { compareDecisions, converted } from './support/decisions.ts';
 import { FleetStorm } from './support/fleet-storm.ts';
@@ -117,6 +118,10 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
     await compare(withAdoptionFirst(await logOf(scenario)), new Prng(first), name);
   });
 
+  it('both releases make the same decisions with the logs for single branches', async () => {
+    for (const [name, log] of branchLogs()) await compare(log, new Prng(first), name);
+  });
+
   it.each(seeds)(
     'the previous release reads all jobs and executions of a backup in its format (seed %i)',
     async (seed) => {
@@ -139,6 +144,15 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
     const release = await loadPreviousRelease(program);
     const logs = recordedSeeds.map((seed) => randomLog(seed, oldestLevel, RANDOM_ENTRIES));
     saveRecordings(logs.map((entries) => record(release, entries, [36, 120, 190])));
+  });
+
+  it.runIf(process.env.RECORD_DECISIONS !== undefined)('records the logs for single branches', async () => {
+    const release = await loadPreviousRelease(program);
+    const recordings = branchLogs().map(([name, entries]) => ({
+      name,
+      ...record(release, entries, [Math.floor(entries.length / 2)]),
+    }));
+    saveRecordings(recordings, '0.12-branches');
   });
 
   it.runIf(process.env.RECORD_DECISIONS !== undefined)('records its planned runs in each state', async () => {

@@ -18,7 +18,7 @@ const decided: ReadonlySet<string> = new Set(
 );
 
 /** Describing all jobs takes much longer than applying an entry. */
-const ENTRIES_PER_STATE = 5;
+export const ENTRIES_PER_STATE = 5;
 
 const isReason = (value: object): value is Reason => 'code' in value && 'values' in value;
 

@@ -13,6 +13,8 @@ import { type Entries, type Release, Replica } from './replica.ts';
 
 /** What the previous release has done with a log. */
 export interface Recording {
+  /** Only set for the logs of `branch-logs.ts`. */
+  readonly name?: string | undefined;
   readonly entries: Entries;
   /** For each entry: see `decisionsOf`. */
   readonly decisions: readonly (readonly string[])[];
@@ -64,7 +66,7 @@ export function recordsOf(store: Pick<Store, 'range'>): readonly { key: Uint8Arr
   return records;
 }
 
-interface SavedRecording extends Pick<Recording, 'decisions'> {
+interface SavedRecording extends Pick<Recording, 'name' | 'decisions'> {
   readonly entries: readonly string[];
   readonly stores: readonly (readonly (readonly [key: string, value: string])[])[];
 }
@@ -74,22 +76,26 @@ const toText = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));
 const root = path.resolve(import.meta.dirname, '../../..');
 
-export function saveRecordings(recordings: readonly Recording[], name?: '0.12-plans'): void {
+export function saveRecordings(recordings: readonly Recording[], release?: '0.12-plans' | '0.12-branches'): void {
   const saved = recordings.map(
-    ({ entries, decisions, stores }): SavedRecording => ({
+    ({ name, entries, decisions, stores }): SavedRecording => ({
+      name,
       entries: entries.map(toText),
       decisions,
       stores: stores.map((store) => recordsOf(store).map(({ key, value }) => [toText(key), toText(value)])),
     }),
   );
-  writeFileSync(path.join(root, fileOf(name)), brotliCompressSync(JSON.stringify(saved)));
+  writeFileSync(path.join(root, fileOf(release)), brotliCompressSync(JSON.stringify(saved)));
 }
 
-export function readRecordings(release?: '0.6' | '0.7' | '0.8' | '0.11-plans' | '0.12-plans'): readonly Recording[] {
+export function readRecordings(
+  release?: '0.6' | '0.7' | '0.8' | '0.11-plans' | '0.12-plans' | '0.12-branches',
+): readonly Recording[] {
   const saved: readonly SavedRecording[] = JSON.parse(
     String(brotliDecompressSync(readFileSync(path.join(root, fileOf(release))))),
   );
-  return saved.map(({ entries, decisions, stores }) => ({
+  return saved.map(({ name, entries, decisions, stores }) => ({
+    name,
     entries: entries.map(toBytes),
     decisions,
     stores: stores.map((records) => {
