@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { newestVersion, writeZoneFiles } from '../support/zone-files.ts';
@@ -59,4 +60,40 @@ it('three servers follow the newest time zone rules, even after their server has
   const names = ['before', 'after', 'before-by-old-rules', 'after-by-old-rules'];
   expect(await Promise.all(names.map(dueTimesOf))).toEqual([[beforeMs], [afterMs], [], []]);
   expect(await isShown()).toBe(true);
+});
+
+it("the date of a run, its alert and the command line follow the host's newer rules", {
+  timeout: 180_000,
+}, async () => {
+  const files = new TemporaryFolder();
+  onTestFinished(() => files.remove());
+  writeZoneFiles(files.path, `Z Asia/Tokyo ${NEW_HOURS} - JST`);
+  const receivers = new MessageReceivers();
+  await receivers.start();
+  onTestFinished(() => receivers.close());
+  await withNode({ flags: [fewThreads], env: { TZDIR: files.path } }, async (node) => {
+    const cli = async (...args: readonly string[]): Promise<string> =>
+      (await run(node, files.path, args, ['env', `TZDIR=${files.path}`])).out;
+    const isShown = async (): Promise<boolean> => (await cli('settings')).includes(`Time zone rules: ${newestVersion}`);
+    await waitUntil(isShown, { what: 'the newest rules are shown', deadlineMs: 90_000, intervalMs: 1_000 });
+    const dueMs = Math.ceil(Date.now() / 1_000) * 1_000 + 5_000;
+    const dkron = new DkronClient(node);
+    await dkron.create({
+      name: 'report',
+      schedule: `@at ${new Date(dueMs).toISOString()}`,
+      timezone: 'Asia/Tokyo',
+      executor_config: { shell: 'true', env: 'CLOCK=${run.date:%H:%M}', command: 'echo "$CLOCK"; exit 1' },
+      notify: { to: [`slack:${receivers.url}/slack`] },
+    });
+    const clockAt = (atMs: number): string => new Date(atMs + NEW_HOURS * HOUR_MS).toISOString().slice(11, 16);
+    const [attempt] = await dkron.untilEnded('report', 1);
+    const [startClock, endClock] = [attempt?.started_at, attempt?.finished_at].map((at) =>
+      clockAt(Date.parse(at ?? '')),
+    );
+    expect(attempt?.output).toContain(`${clockAt(dueMs)}\n`);
+    expect((await receivers.request('/slack')).body).toMatch(
+      new RegExp(`failed on n0 at (?:${startClock}|${endClock})`),
+    );
+    expect(await cli('runs', 'report')).toMatch(new RegExp(`T${startClock}:\\d\\d\\+${NEW_HOURS}:00`));
+  });
 });
