@@ -1,7 +1,8 @@
+import path from 'node:path';
 import { type handleUnaryCall, Server, ServerCredentials, type ServiceDefinition, status } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   fieldsOf,
   rejectionInBytes,
@@ -15,6 +16,8 @@ import {
 } from '../../../../actors/tracer/otlp.ts';
 import { GrpcCalls } from '../../../../actors/tracer/ports.ts';
 import { SendRefused } from '../../../../src/notifications/outbox.ts';
+import { newAuthority, serverPair } from '../../../support/cluster/certificates.ts';
+import { TemporaryFolder } from '../../../support/temporary-folder.ts';
 
 const span = (more: Partial<Span> = {}): Span => ({
   traceId: traceIdOf('backup', 12n),
@@ -97,6 +100,30 @@ describe('traces over gRPC', () => {
       },
     ]);
     expect(keys).toEqual(['secret']);
+  });
+
+  it('traces reach a collector with a private CA if SSL_CERT_FILE names that CA', async () => {
+    const authority = newAuthority();
+    const { certificate, key } = serverPair(authority, 'collector');
+    const pair = { cert_chain: Buffer.from(certificate), private_key: Buffer.from(key) };
+    const port = await new Promise<number>((resolve, reject) =>
+      server.bindAsync('127.0.0.1:0', ServerCredentials.createSsl(null, [pair]), (error, bound) =>
+        error === null ? resolve(bound) : reject(error),
+      ),
+    );
+    const folder = new TemporaryFolder();
+    const secured = new GrpcCalls(`https://127.0.0.1:${port}`, {});
+    onTestFinished(() => {
+      secured.close();
+      vi.unstubAllEnvs();
+      folder.remove();
+    });
+    await expect(secured.send(spansBytes(resource, spans))).rejects.toThrow(/certificate/);
+    folder.write('ca.pem', authority.certificate);
+    vi.stubEnv('SSL_CERT_FILE', path.join(folder.path, 'ca.pem'));
+    const count = taken.length;
+    await secured.send(spansBytes(resource, spans));
+    expect(taken).toHaveLength(count + 1);
   });
 
   it('a collector can reject a part of the traces, with a reason', async () => {
