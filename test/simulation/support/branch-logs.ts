@@ -12,6 +12,7 @@ import {
 } from '../../../src/common/units.ts';
 import { instanceName } from '../../../src/state/jobs/instances/names.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
+import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
@@ -278,6 +279,12 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
     script.launch(a, 0);
     script.end(a, 'success');
     script.apply({ type: 'rewindClock', nowMs: T0, items: [{ job: a, next: null }] });
+  },
+  'more instances than one step handles are run and deleted'(script) {
+    script.setJob(a, { perNode: true });
+    script.match(Array.from({ length: jobLimits.instancesPerStep + 1 }, (_, at) => nodeName(`h${at}`)));
+    script.apply({ type: 'runInstances', nowNs: script.nowNs, name: a });
+    script.apply({ type: 'deleteJob', name: a, running: 'kept' });
   },
   'the default time zone is changed'(script) {
     script.apply({ type: 'setTimezone', timezone: 'UTC', changedAtMs: null });

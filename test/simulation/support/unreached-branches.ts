@@ -3,6 +3,8 @@
  * something while a command is applied needs a log in `branch-logs.ts` instead.
  */
 export const unreachedBranches: Readonly<Record<string, string>> = {
+  'actors/api/jobs/instance-steps.ts: if (items.length <= size || !hasCurrentRules(state)) return [items];':
+    'The API proposes one command for all instances, because the previous release would audit each step.',
   "actors/api/nodes/node-matching.ts: if (job.disabled || state.get('nodeTotals', job.name) !== undefined || !hasCurrentRules(state)) return;":
     'The leader decides whether it proposes `missWithoutNodes`, which the previous release lacks.',
   'actors/api/nodes/node-matching.ts: hasCurrentRules(state),':
