@@ -84,9 +84,10 @@ export class BranchCoverage {
     };
     // `hasCurrentRules` can't be replaced, but it reads the level from here while a command is applied.
     Overlay.prototype.single = function watched(this: Overlay, name) {
+      const read = single.bind(this);
       const isAsked = name === 'ruleLevel' && callersOf(watched).some(isInLevels);
-      if (isAsked && single.call(this, name) !== levels.commandLevel) record(watched);
-      return single.bind(this)(name);
+      if (isAsked && read('ruleLevel') !== levels.commandLevel) record(watched);
+      return read(name);
     };
     try {
       work();
