@@ -49,7 +49,8 @@ describe('servers whose etcd was restored to an older state', () => {
     }
     for (const { node } of servers) {
       node.start();
-      simulation.runFor(2_000);
+      // It first waits a second for the other servers, which are down.
+      simulation.runFor(3_000);
       expect(node.exitCode, 'a restart changes nothing').toBe(82);
       // This is what `carillon recover --rejoin` does.
       node.disk.portFor(onlooker).remove('state');
