@@ -41,12 +41,12 @@ const isUnstarted = ({ state, execution }: Problem): boolean => state === 'late'
 
 /** The headline of a problem: the error, or what is wrong with a single job. */
 export function titleOf(cause: Cause): Sentence {
-  const { kind, state, title, latest, since, until } = cause;
+  const { kind, code, state, title, latest, since, until } = cause;
   const limit = exceededTime(cause);
   if (limit !== null) return { job: latest.job, words: `timed out after ${limit}` };
   if (kind === 'slow') return { job: latest.job, words: 'is taking longer than usual' };
   // The title of the server has the times of the cluster's zone, not those of the browser.
-  const isOutage = kind === 'outage' && state !== 'late' && since !== null && until !== null;
+  const isOutage = code === 'no_server' && state !== 'late' && since !== null && until !== null;
   return { job: null, words: isOutage ? `No server ${periodWords(since, until)}` : plainError(title) };
 }
 

@@ -12,7 +12,7 @@ import { startWords, triggerWords } from '../../../../src/web/format/trigger.ts'
 import { fateOf, scheduledDuringBackfill, waitingSentence } from '../../../../src/web/format/waiting.ts';
 import { ownZone, zoneLabel } from '../../../../src/web/format/zone.ts';
 import { currentAddressOf } from '../../../../src/web/layout/old-links.ts';
-import { type Cause, effectOf, othersOf, stateOfCause } from '../../../../src/web/pages/problems/words.ts';
+import { type Cause, effectOf, othersOf, stateOfCause, titleOf } from '../../../../src/web/pages/problems/words.ts';
 
 const minute = 60_000;
 const hour = 60 * minute;
@@ -388,6 +388,13 @@ it('the difference between two scripts shows only the changed lines, and those n
   const changed = script.map((line) => (line === 'make check' ? 'make test' : line));
   const shown = linesBetween(script.join('\n'), changed.join('\n')).map(({ sign, text }) => sign + text);
   expect(shown).toEqual([' cd /srv', ' make', '-make check', '+make test', ' make install', ' date']);
+});
+
+it('an outage is only called "No server" if its cause is unknown', () => {
+  const at = '2027-01-20T00:49:00Z';
+  const outage = { kind: 'outage', state: 'missed', job_count: 2, since: at, until: at, title: 'Disk of s1 was full' };
+  expect(titleOf({ ...outage, code: 'disk_full' } as Cause).words).toBe('Disk of s1 was full');
+  expect(titleOf({ ...outage, code: 'no_server' } as Cause).words).toMatch(/^No server at /);
 });
 
 it('the problem of a blocked job is marked as blocked, not as missed', () => {
