@@ -41,7 +41,7 @@ export function proposeSteps<Step>(
       return;
     }
     const command = commandOf(step, at === 0 ? {} : { isContinued: true });
-    writes.propose(command, (outcome) => (outcome.ok ? proposeFrom(at + 1) : done(outcome)));
+    writes.submit(command, (outcome) => (outcome.ok ? proposeFrom(at + 1) : done(outcome)));
   };
   proposeFrom(0);
 }
