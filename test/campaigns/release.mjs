@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { root } from '../runner/test-files.mjs';
 import { anyWord, endOfGroup, endSignals, readOptions, refuse } from './campaign.mjs';
-import { findObjection, releaseItems } from './release-items.mjs';
+import { batchesOf, findObjection, releaseItems } from './release-items.mjs';
 
 const options = readOptions('npm run campaign release -- [options]', {
   status: { about: 'only show on which commit each item has passed' },
@@ -35,10 +35,12 @@ function savePasses() {
 let isInterrupted = false;
 for (const signal of endSignals) process.on(signal, () => (isInterrupted = true));
 
-/** Returns why the item hasn't passed, and the file with its output. */
-async function runItem({ name, command }) {
+/** Returns the outcome, and the file with the output. */
+async function runBatch(batch) {
+  const [first] = batch;
+  const command = [first.command, ...batch.flatMap(({ argument }) => argument ?? [])].join(' ');
   const report = join(folder, 'report.json');
-  const log = join(folder, `${name.replaceAll(/[^\w.]+/g, '-')}.log`);
+  const log = join(folder, `${first.name.replaceAll(/[^\w.]+/g, '-')}.log`);
   fs.rmSync(report, { force: true });
   const descriptor = fs.openSync(log, 'w');
   const env = { ...process.env, REPORT: report };
@@ -51,27 +53,28 @@ async function runItem({ name, command }) {
   const status = await endOfGroup(child);
   fs.closeSync(descriptor);
   const output = stripVTControlCharacters(fs.readFileSync(log, 'utf8'));
-  return { objection: findObjection(status, output, readJson(report)), log };
+  return { outcome: { names: batch.map(({ name }) => name), status, output, rows: readJson(report) }, log };
 }
 
 async function runItems(items) {
   fs.mkdirSync(folder, { recursive: true });
-  for (const item of items) {
+  for (const batch of batchesOf(items)) {
     if (isInterrupted) return;
     if (git('status', '--porcelain') !== '')
       refuse('the clone has uncommitted changes, so no commit would have passed');
     const commit = git('rev-parse', 'HEAD');
     // An earlier pass must not survive a repetition that fails or is interrupted.
-    passes.delete(item.name);
+    for (const { name } of batch) passes.delete(name);
     savePasses();
-    const { objection, log } = await runItem(item);
-    if (objection === null && !isInterrupted) passes.set(item.name, commit);
+    const { outcome, log } = await runBatch(batch);
+    for (const item of batch) {
+      const objection = isInterrupted ? 'interrupted' : findObjection(item, outcome);
+      const isRetried = outcome.rows?.some(({ name, firstError }) => name === item.name && firstError !== '');
+      if (objection === null) passes.set(item.name, commit);
+      if (objection !== null) console.log(`FAILED: ${item.name}: ${objection}; see ${log}`);
+      else console.log(isRetried ? `passed in a second attempt: ${item.name}; see ${log}` : `passed: ${item.name}`);
+    }
     savePasses();
-    console.log(
-      passes.has(item.name)
-        ? `passed: ${item.name}`
-        : `FAILED: ${item.name}: ${objection ?? 'interrupted'}; see ${log}`,
-    );
   }
 }
 

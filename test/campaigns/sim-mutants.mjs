@@ -7,6 +7,7 @@ import { basename, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { ensure } from '../../src/packaging/build/ensure.mjs';
 import { inParallel } from '../runner/in-parallel.mjs';
+import { failure as failedRow, row } from '../runner/results.mjs';
 import { mutantFolder, mutantNames, root } from '../runner/test-files.mjs';
 import { withBundledTest } from './bundled-test.mjs';
 import { anyNumber, anyWord, endOfGroup, endSignals, oneOrMore, readOptions, refuse } from './campaign.mjs';
@@ -47,6 +48,7 @@ const options = readOptions('npm run campaign sim-mutants -- [options]', {
   fleet: { about: 'simulate servers and agents, as for patches whose names begin with fleet-' },
   seed: { default: '1', pattern: anyNumber, about: 'first seed of the search, if the recorded seed detects nothing' },
   record: { about: `save the seeds that detect the changes in ${mutantFolder}/seeds.json` },
+  report: { placeholder: 'FILE', pattern: anyWord, about: 'write a row for each patch to this file' },
   'cpu-seconds': {
     placeholder: defaultCpuSeconds.other,
     pattern: oneOrMore,
@@ -64,6 +66,8 @@ const options = readOptions('npm run campaign sim-mutants -- [options]', {
 // `endOfGroup` only ends the simulations and tests that are running.
 let isInterrupted = false;
 for (const signal of endSignals) process.on(signal, () => (isInterrupted = true));
+
+const found = new Set();
 
 /** Returns the selected patches, or all of them. Exits if a name or file doesn't exist. */
 function chosenPatches() {
@@ -236,15 +240,13 @@ async function isFoundByTests(tree, patch, paths) {
 }
 
 /** Runs the tests with each patch in the same copy of the sources, because Vitest then reuses the unchanged modules. */
-async function missedByTests(patches, paths) {
+async function tryWithTests(patches, paths) {
   const tree = copySources();
-  let missed = 0;
   try {
-    for (const patch of patches) if (!(await isFoundByTests(tree, patch, paths))) missed += 1;
+    for (const patch of patches) if (await isFoundByTests(tree, patch, paths)) found.add(patch);
   } finally {
     fs.rmSync(tree, { recursive: true });
   }
-  return missed;
 }
 
 /** Returns the changed decision, which is in the first line of each patch. */
@@ -277,9 +279,9 @@ function printResult(patch, outcome) {
     console.log(`${name} NOT ENDED: the simulation did not come to its end with seed ${unended}`);
     return false;
   }
-  const found = failure === null ? 'NOT FOUND' : `found by seed ${failure.seed}`;
+  const result = failure === null ? 'NOT FOUND' : `found by seed ${failure.seed}`;
   const effort = `${cpuSeconds.toFixed(1).padStart(5)} s CPU, ${String(seeds).padStart(2)} seeds`;
-  console.log(`${name} ${found.padEnd(20)} ${effort}`);
+  console.log(`${name} ${result.padEnd(20)} ${effort}`);
   console.log(`    ${decisionOf(patch)}`);
   if (failure !== null) console.log(`    ${plainLine(failure.message)}`);
   if (ownFailure !== null) console.log(ownFailureLine(ownFailure));
@@ -293,34 +295,37 @@ function recordSeed(patch, seed) {
   fs.writeFileSync(seedsFile, `${JSON.stringify(knownSeeds, Object.keys(knownSeeds).sort(), 2)}\n`);
 }
 
-async function missedBySimulation(patches) {
-  let missed = 0;
-  await inParallel(patches, availableParallelism(), async (patch) => {
-    if (isInterrupted) {
-      missed += 1;
-      return;
-    }
-    const outcome = await hunt(patch);
-    const seed = outcome?.failure?.seed;
-    if (seed !== undefined && !(await passesWithout(patch, seed))) {
-      console.log(
-        `${basename(patch, '.patch').padEnd(34)} NOT PROVED: seed ${seed} doesn't pass without the patch either`,
-      );
-      missed += 1;
-    } else if (!printResult(patch, outcome)) missed += 1;
-    else if (options.record && options.patch === undefined) recordSeed(patch, outcome.failure.seed);
-  });
-  return missed;
+async function tryWithSimulation(patch) {
+  if (isInterrupted) return;
+  const outcome = await hunt(patch);
+  const seed = outcome?.failure?.seed;
+  if (seed !== undefined && !(await passesWithout(patch, seed))) {
+    const name = basename(patch, '.patch').padEnd(34);
+    console.log(`${name} NOT PROVED: seed ${seed} doesn't pass without the patch either`);
+    return;
+  }
+  if (!printResult(patch, outcome)) return;
+  found.add(patch);
+  if (options.record && options.patch === undefined) recordSeed(patch, seed);
+}
+
+function rowOf(patch) {
+  const name = `mutant ${basename(patch, '.patch')}`;
+  return found.has(patch) ? row(name, { passed: 1 }) : failedRow(name, 'not found');
 }
 
 await ensure();
 const chosen = chosenPatches().map((patch) => ({ patch, tests: options.tests ?? testsFor(patch) }));
-let missed = await missedBySimulation(chosen.filter(({ tests }) => tests === undefined).map(({ patch }) => patch));
 const testLists = new Map(chosen.flatMap(({ tests }) => (tests === undefined ? [] : [[String(tests), tests]])));
-await inParallel([...testLists], availableParallelism(), async ([key, paths]) => {
-  const patches = chosen.filter(({ tests }) => String(tests) === key).map(({ patch }) => patch);
-  const count = await missedByTests(patches, paths);
-  missed += count;
-});
+const patchesOf = (key) => chosen.filter(({ tests }) => String(tests) === key).map(({ patch }) => patch);
+// Lists of tests take longest, so they start first.
+const tries = [
+  ...[...testLists].map(([key, paths]) => tryWithTests.bind(null, patchesOf(key), paths)),
+  ...chosen.filter(({ tests }) => tests === undefined).map(({ patch }) => tryWithSimulation.bind(null, patch)),
+];
+await inParallel(tries, availableParallelism(), (run) => run());
+if (options.report !== undefined)
+  fs.writeFileSync(options.report, JSON.stringify(chosen.map(({ patch }) => rowOf(patch))));
+const missed = chosen.filter(({ patch }) => !found.has(patch)).length;
 console.log(missed === 0 ? 'all found' : `${missed} not found`);
 process.exitCode = missed === 0 ? 0 : 1;

@@ -2,7 +2,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { filesOfCampaigns, findObjection, releaseItems } from '../../../campaigns/release-items.mjs';
+import { batchesOf, filesOfCampaigns, findObjection, releaseItems } from '../../../campaigns/release-items.mjs';
+import { failure, row } from '../../../runner/results.mjs';
 import { mutantNames, testFiles } from '../../../runner/test-files.mjs';
 import { stemOf } from '../../../runner/tiers.mjs';
 import { readText, repository } from '../../../support/repository/source-tree.ts';
@@ -25,16 +26,39 @@ describe('the items of a release', () => {
     }
   });
 
+  it('are each in one batch, and files with load have their own', () => {
+    const batches = batchesOf(releaseItems()).map((batch) => batch.map(({ name }) => name));
+    expect(batches.flat().sort()).toEqual(names.toSorted());
+    expect(batches.length).toBeLessThan(names.length / 10);
+    for (const name of names.filter((one) => /\.load\.|^campaign /.test(one))) expect(batches).toContainEqual([name]);
+  });
+
+  const passed = (name: string, fields = {}) => row(name, { passed: 3, ...fields });
+
   it.each([
     [0, '', null, null],
-    [0, ' Tests  3 passed | 1 skipped (4)', [{ passed: 3, needed: [] }], null],
-    [1, '', [{ passed: 3, needed: [] }], 'exit code 1'],
-    [0, '', [{ passed: 3, needed: ['java'] }], 'tests were skipped, because they need java'],
-    [1, '', [{ passed: 0, needed: [] }], 'no test has passed'],
+    [0, ' Tests  3 passed | 1 skipped (4)', [passed('x')], null],
+    [1, '', [passed('x')], 'exit code 1'],
+    [1, '', [passed('x', { failed: 1 })], 'it has failed'],
+    [0, '', [passed('x', { needed: ['java'] })], 'tests were skipped, because they need java'],
+    [1, '', [row('x', {})], 'no test has passed'],
     [0, 'a\ncarillon: skipped the RPM package\n', null, 'skipped the RPM package'],
     [0, 'a\n      Tests  4 skipped (4)\n', null, 'Tests  4 skipped (4)'],
-  ])('only pass if they have run: exit code %i, output %j, report %j', (status, output, rows, objection) => {
-    expect(findObjection(status, output, rows)).toBe(objection);
+  ])('only pass if they have run: case %#', (status, output, rows, objection) => {
+    expect(findObjection({ name: 'a' }, { names: ['a'], status, output, rows })).toBe(objection);
+  });
+
+  it.each([
+    ['another item has failed', 1, [passed('a'), failure('b', '')], null],
+    ['another item lacks a program', 0, [passed('a'), passed('b', { needed: ['java'] })], null],
+    ['it has failed', 1, [passed('a', { failed: 1 }), passed('b')], 'it has failed'],
+    ['it has no row', 0, [passed('b')], 'no test has passed'],
+    ['there is no report', 0, null, 'no test has passed'],
+    ['an error belongs to no item', 1, [passed('a'), failure('b', ''), failure('unhandled error', '')], 'exit code 1'],
+    ['nothing explains the exit code', 1, [passed('a'), passed('b')], 'exit code 1'],
+  ])('are judged by their own row in a batch: %s', (_, status, rows, objection) => {
+    const outcome = { names: ['a', 'b'], status, output: '', rows };
+    expect(findObjection({ name: 'a', argument: 'a' }, outcome)).toBe(objection);
   });
 });
 
@@ -68,7 +92,8 @@ describe('npm run campaign release', () => {
     project.write(
       'test/campaigns/release-items.mjs',
       `export const releaseItems = () => [{ name: 'a', command: 'true' }, { name: 'b', command: 'test -e works' }];
-      export const findObjection = (status) => (status === 0 ? null : 'it fails');`,
+      export const batchesOf = (items) => items.map((item) => [item]);
+      export const findObjection = (_, { status }) => (status === 0 ? null : 'it fails');`,
     );
     git('init', '--quiet');
   });
