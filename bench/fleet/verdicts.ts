@@ -11,7 +11,6 @@ import { type Fleet, within } from './fleet.ts';
 
 const READY_LIMIT_MS = 300_000;
 const ROUNDS = 9;
-const VISITS_PER_ROUND = 20;
 /** No job is due before the next 29 February. */
 const schedule = '0 0 3 29 2 *';
 const fleetJobs = { 'each-node': { schedule, per_node: true }, 'all-nodes': { schedule } };
@@ -67,17 +66,20 @@ async function servedPaths({ leader }: Fleet, paths: readonly string[]): Promise
 }
 
 /** The fleets take turns, so that a change of the machine's speed affects them alike. */
-async function measurePage(fleets: readonly Fleet[], paths: readonly string[]): Promise<readonly number[]> {
+async function measurePage(
+  fleets: readonly Fleet[],
+  paths: readonly string[],
+  visitsPerRound: number,
+): Promise<readonly number[]> {
   const times = fleets.map((): number[] => []);
   for (let round = 0; round < ROUNDS; round += 1)
     for (const [at, fleet] of fleets.entries()) {
       const { leader } = fleet;
       const served = await servedPaths(fleet, paths);
       const visit = async (): Promise<void> => {
-        for (let visits = 0; visits < VISITS_PER_ROUND; visits += 1)
-          for (const path of served) await call(leader, path);
+        for (let visits = 0; visits < visitsPerRound; visits += 1) for (const path of served) await call(leader, path);
       };
-      times[at]?.push((await processorMsOf([leader.pid], visit)) / VISITS_PER_ROUND);
+      times[at]?.push((await processorMsOf([leader.pid], visit)) / visitsPerRound);
     }
   return times.map(median);
 }
@@ -86,12 +88,12 @@ async function measurePage(fleets: readonly Fleet[], paths: readonly string[]): 
 export async function measureVerdicts(
   scope: Scope,
   fleets: readonly Fleet[],
-  load: { readonly jobs: number; readonly idleMs: number },
+  load: { readonly jobs: number; readonly idleMs: number; readonly visitsPerRound: number },
 ): Promise<readonly VerdictCost[]> {
   for (const fleet of fleets) await prepare(scope, fleet, load.jobs);
-  const jobs = await measurePage(fleets, pages.jobs);
-  const instances = await measurePage(fleets, pages.instances);
-  const sharedRuns = await measurePage(fleets, pages.sharedRuns);
+  const jobs = await measurePage(fleets, pages.jobs, load.visitsPerRound);
+  const instances = await measurePage(fleets, pages.instances, load.visitsPerRound);
+  const sharedRuns = await measurePage(fleets, pages.sharedRuns, load.visitsPerRound);
   // The watch adapts its pace to the number of jobs when it begins its next round.
   await pause(load.idleMs);
   const idle = await Promise.all(fleets.map((fleet) => measureIdle(fleet, load.idleMs)));

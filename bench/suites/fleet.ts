@@ -235,7 +235,12 @@ const verdictFigures: readonly Figure<VerdictCost>[] = [
 ];
 
 function verdictExperiment({ scope, effort, profiles, hosts, systems }: Setting): Experiment {
-  const load = { jobs: effort.amount(50_000, 100), idleMs: effort.amount(60, 1) * SECOND_MS };
+  const load = {
+    jobs: effort.amount(50_000, 100),
+    idleMs: effort.amount(60, 1) * SECOND_MS,
+    // During the first 200 visits or so, compiling the code costs up to twice as much as running it.
+    visitsPerRound: effort.amount(200, 2),
+  };
   const measure = (fleets: readonly Fleet[]): Promise<readonly VerdictCost[]> => {
     const system = systems[fleets.length];
     if (system === undefined) return measureVerdicts(scope, fleets, load);
