@@ -28,6 +28,7 @@ import { drainRoutes } from './nodes/drains.ts';
 import { encryptionKeyRoutes } from './nodes/encryption-keys.ts';
 import { nodeLoadRoutes } from './nodes/load.ts';
 import { memberRoutes } from './nodes/members.ts';
+import { nodeListRoutes } from './nodes/node-list.ts';
 import { nodeWorkRoutes } from './nodes/node-work.ts';
 import { outboundAgentRoutes } from './nodes/outbound-agents.ts';
 import { registrationTokenRoutes } from './nodes/registration-tokens.ts';
@@ -122,6 +123,7 @@ export const routes: readonly Route[] = [
   ...drainRoutes,
   ...serverRoutes,
   ...nodeLoadRoutes,
+  ...nodeListRoutes,
   ...cordonRoutes,
   ...nodeWorkRoutes,
   ...jobRoutes,

@@ -72,7 +72,7 @@ export interface Restart {
 }
 
 /** The requests that the pages of the web interface make when they are opened. */
-const nodesPage = ['/v1/members', '/v1/leader', '/v1/load', '/v1/load?recent=true', '/v1/servers'];
+const nodesPage = ['/v1/nodes?_end=50', '/v1/nodes?_end=50&recent=true', '/v1/leader', '/v1/servers'];
 const jobNodesPage = (job: string): readonly string[] => [
   `/v1/jobs/${job}/nodes?_end=0`,
   `/v1/jobs/${job}/nodes?_start=0&_end=50`,

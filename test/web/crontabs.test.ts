@@ -51,10 +51,10 @@ it('the page Nodes only links to the crontabs if the user may read them', needsB
   const links: number[] = [];
   for (const token of tokens)
     await visit('/ui/docs/reference/limits', async (page) => {
-      await page.route('**/v1/members', async (route) => {
+      await page.route('**/v1/nodes?*', async (route) => {
         const response = await route.fetch();
-        const members: readonly { readonly Tags: object }[] = await response.json();
-        const json = members.map((member) => ({ ...member, Tags: { ...member.Tags, carillon_crontabs: 'on' } }));
+        const list: { readonly totals: object } = await response.json();
+        const json = { ...list, totals: { ...list.totals, with_crontabs: 1 } };
         await route.fulfill({ response, json });
       });
       await page.request.post('/v1/login', { data: { token } });

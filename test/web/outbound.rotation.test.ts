@@ -1,6 +1,9 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ClusterMember } from '../../actors/api/nodes/cluster-view.ts';
+import { nodeName } from '../../src/common/units.ts';
 import { resultsOf, startJob } from '../cluster/support/outbound.ts';
+import { ApiHarness, testMember, textOf } from '../support/api/api-harness.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { barriersOf } from './support/axe.ts';
@@ -71,16 +74,18 @@ describe('outbound agents in the web interface', { ...needsBrowser, timeout: 180
 
   it('with 2,000 agents, the Nodes page begins with those that are down, and finds the others', async () => {
     const { page, complaints } = await openPage(browser, server.url);
-    const agentAt = (like: Row | undefined, at: number): Row => ({
-      ...like,
-      Name: `web-${at}`,
-      statusText: at === 1_500 ? 'failed' : 'alive',
-      Tags: { carillon_outbound: 'n0', zone: `z${at % 100}`, ...(at === 900 && { carillon_copy: '10.0.0.9 at noon' }) },
+    const agentAt = (at: number): ClusterMember => ({
+      ...testMember,
+      name: nodeName(`web-${at}`),
+      status: at === 1_500 ? 'failed' : 'alive',
+      tags: { carillon_outbound: 'n0', zone: `z${at % 100}`, ...(at === 900 && { carillon_copy: '10.0.0.9 at noon' }) },
     });
-    await multiply(page, '/v1/members', (rows) => [
-      ...rows,
-      ...Array.from({ length: 2_000 }, (_, at) => agentAt(rows[0], at)),
-    ]);
+    const api = new ApiHarness();
+    api.members = [testMember, ...Array.from({ length: 2_000 }, (_, at) => agentAt(at))];
+    await page.route('**/v1/nodes?*', (route) => {
+      const body = textOf(api.send('GET', `/v1/nodes${new URL(route.request().url()).search}`));
+      return route.fulfill({ contentType: 'application/json', body });
+    });
     await page.goto('/ui/nodes');
     const names = page.getByRole('rowgroup', { name: 'Agents' }).locator('td.name');
     await page.getByText('50 of 2,000 agents').waitFor();

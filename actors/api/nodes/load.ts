@@ -9,6 +9,7 @@ import {
   optional,
   text,
   time,
+  type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { isNodeWait } from '../../../src/state/runs/launch/launch-rules.ts';
 import { endStates, hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
@@ -70,47 +71,73 @@ function recentRuns(services: EndReads, done: (runs: ReadonlyMap<NodeName, Recen
 
 type EndReads = Parameters<typeof findEndedLast>[0];
 
+export type LoadSources = EndReads & Pick<Services, 'activeWork' | 'cluster'>;
+
+export const recentParameter = { ...flag, description: 'Include the results of the latest attempts on each node.' };
+
+interface Loads {
+  /** The nodes with running or waiting attempts. They may no longer be members. */
+  readonly busyNodes: readonly NodeName[];
+  readonly running: number;
+  readonly waiting: number;
+  ofNode(node: NodeName, member: ClusterMember | undefined): ValueOf<typeof nodeLoadSchema>;
+}
+
+export function readLoads(
+  sources: LoadSources,
+  caller: Parameters<typeof isListed>[0],
+  withRecent: boolean,
+  done: (loads: Loads) => void,
+): void {
+  const { activeWork, cluster } = sources;
+  const loadsOf = (
+    { loads }: Running,
+    waiting: ReadonlyMap<NodeName, number>,
+    recent: ReadonlyMap<NodeName, RecentRuns> | null,
+  ): Loads => ({
+    busyNodes: [...loads.keys(), ...waiting.keys()],
+    running: [...loads.values()].reduce((sum, { running }) => sum + running, 0),
+    waiting: [...waiting.values()].reduce((sum, attempts) => sum + attempts, 0),
+    ofNode(node, member) {
+      const { running, jobs } = loads.get(node) ?? { running: 0, jobs: [] };
+      const sinceMs = cluster.statusSince(node);
+      const startedAtMs = startOf(member);
+      return {
+        node,
+        running,
+        waiting: waiting.get(node) ?? 0,
+        jobs: jobs.filter((job) => isListed(caller, job)),
+        status_since: sinceMs === null ? null : timeOf(sinceMs),
+        started_at: startedAtMs === null ? null : timeOf(startedAtMs),
+        ...(recent === null ? {} : { recent: recent.get(node) ?? { ended: 0, failed: 0 } }),
+      };
+    },
+  });
+  activeWork.running((running) => {
+    activeWork.waiting(null, (work) => {
+      const waiting = new Map<NodeName, number>();
+      for (const { node, waits } of work) {
+        if (node !== null && isNodeWait(waits?.for)) waiting.set(node, (waiting.get(node) ?? 0) + 1);
+      }
+      if (withRecent) recentRuns(sources, (recent) => done(loadsOf(running, waiting, recent)));
+      else done(loadsOf(running, waiting, null));
+    });
+  });
+}
+
 const getLoad = route('GET /v1/load', {
   id: 'getLoad',
   tag: 'members',
   summary: 'List all nodes with their running jobs, and the number of attempts that wait for each node.',
   access: 'viewer of their jobs',
-  query: { recent: { ...flag, description: 'Include the results of the latest attempts on each node.' } },
+  query: { recent: recentParameter },
   answers: { 200: ['The nodes.', listOf(nodeLoadSchema)] },
-  handle({ query, caller }, services: EndReads & Pick<Services, 'activeWork' | 'cluster'>) {
-    const { activeWork, cluster } = services;
-    const loadsOf = (
-      { loads }: Running,
-      waiting: ReadonlyMap<NodeName, number>,
-      recent: ReadonlyMap<NodeName, RecentRuns> | null,
-    ) => {
-      const members = new Map(cluster.members().map((member) => [member.name, member]));
-      const nodes = [...new Set([...members.keys(), ...loads.keys(), ...waiting.keys()])].sort();
-      return nodes.map((node) => {
-        const { running, jobs } = loads.get(node) ?? { running: 0, jobs: [] };
-        const sinceMs = cluster.statusSince(node);
-        const startedAtMs = startOf(members.get(node));
-        return {
-          node,
-          running,
-          waiting: waiting.get(node) ?? 0,
-          jobs: jobs.filter((job) => isListed(caller, job)),
-          status_since: sinceMs === null ? null : timeOf(sinceMs),
-          started_at: startedAtMs === null ? null : timeOf(startedAtMs),
-          ...(recent === null ? {} : { recent: recent.get(node) ?? { ended: 0, failed: 0 } }),
-        };
-      });
-    };
+  handle({ query, caller }, services: LoadSources) {
     return ({ answer }) =>
-      activeWork.running((running) => {
-        activeWork.waiting(null, (work) => {
-          const waiting = new Map<NodeName, number>();
-          for (const { node, waits } of work) {
-            if (node !== null && isNodeWait(waits?.for)) waiting.set(node, (waiting.get(node) ?? 0) + 1);
-          }
-          if (query.recent === true) recentRuns(services, (recent) => answer(loadsOf(running, waiting, recent)));
-          else answer(loadsOf(running, waiting, null));
-        });
+      readLoads(services, caller, query.recent === true, (loads) => {
+        const members = new Map(services.cluster.members().map((member) => [member.name, member]));
+        const nodes = [...new Set([...members.keys(), ...loads.busyNodes])].sort();
+        answer(nodes.map((node) => loads.ofNode(node, members.get(node))));
       });
   },
 });

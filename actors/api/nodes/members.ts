@@ -61,7 +61,7 @@ const member = {
   DelegateCur: count,
 };
 export const leaderSchema = named('Leader', objectOf(member));
-const memberSchema = named(
+export const memberSchema = named(
   'Member',
   objectOf({
     ...member,
@@ -76,7 +76,18 @@ const memberSchema = named(
   }),
 );
 
+type MemberSources = Pick<Services, 'uuid' | 'state' | 'nowMs'>;
+
 /** As in Dkron, each response contains new random IDs. */
+export const listedMemberJson = (sources: MemberSources, member: ClusterMember): ValueOf<typeof memberSchema> => ({
+  ...memberJson(member),
+  id: sources.uuid(),
+  statusText: member.status,
+  is_restarting: isRestarting(sources.state, member, sources.nowMs()) || undefined,
+  last_contact: lastContactOf(sources, member),
+  ...(member.cordon === undefined ? {} : { cordon: cordonJson(member.cordon) }),
+});
+
 const listMembers = route('GET /v1/members', {
   id: 'getMember',
   tag: 'members',
@@ -84,15 +95,8 @@ const listMembers = route('GET /v1/members', {
   access: 'viewer',
   needsCurrentState: false,
   answers: { 200: ['The nodes.', listOf(memberSchema)] },
-  handle: (_, services: Pick<Services, 'cluster' | 'uuid' | 'state' | 'nowMs'>) =>
-    services.cluster.members().map((one) => ({
-      ...memberJson(one),
-      id: services.uuid(),
-      statusText: one.status,
-      is_restarting: isRestarting(services.state, one, services.nowMs()) || undefined,
-      last_contact: lastContactOf(services, one),
-      ...(one.cordon === undefined ? {} : { cordon: cordonJson(one.cordon) }),
-    })),
+  handle: (_, services: MemberSources & Pick<Services, 'cluster'>) =>
+    services.cluster.members().map((member) => listedMemberJson(services, member)),
 });
 
 /** Undefined if the agent was never connected, or if its server has failed before it could record the end. */

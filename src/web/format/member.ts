@@ -1,12 +1,7 @@
 import type { Member } from '../../../dist/api-types.d.ts';
-import { isOwnTag } from '../../state/nodes/targets.ts';
+import { selectableTags, titleOfStatus } from '../../state/nodes/shown-nodes.ts';
 
-/** Returns the tags with which jobs can select the node, as `key=value`. */
-export const tagsOf = ({ Tags }: Member): readonly string[] =>
-  Object.entries(Tags)
-    .filter(([key, value]) => !isOwnTag(key) && !(key === 'role' && value === 'dkron'))
-    .map(([key, value]) => `${key}=${value}`)
-    .sort();
+export const tagsOf = ({ Tags }: Member): readonly string[] => selectableTags(Tags);
 
 export const isServer = ({ Tags }: Member): boolean => Tags.server === 'true';
 
@@ -22,41 +17,18 @@ export const isDead = (node: Member): boolean => statusOf(node) === 'failed';
 
 type Look = 'succeeded' | 'disabled' | 'lost';
 
-/** Text, icon and CSS class for each state of a node. */
-const memberStates: Readonly<Record<string, readonly [word: string, icon: Look, look: Look]>> = {
-  alive: ['Up', 'succeeded', 'succeeded'],
-  restarting: ['Restarting', 'disabled', 'disabled'],
-  leaving: ['Draining', 'disabled', 'disabled'],
-  left: ['Left the cluster', 'disabled', 'disabled'],
-  failed: ['Down', 'lost', 'lost'],
-};
+const looks: Readonly<Record<string, Look>> = { alive: 'succeeded', failed: 'lost' };
 
-export const memberState = (node: Member): readonly [word: string, icon: Look, look: Look] =>
-  memberStates[statusOf(node)] ?? [node.statusText, 'disabled', 'disabled'];
+/** Returns the text for the state of a node, and the name of its icon and CSS class. */
+export const memberState = (node: Member): readonly [word: string, look: Look] => [
+  titleOfStatus(statusOf(node)),
+  looks[statusOf(node)] ?? 'disabled',
+];
 
 /** Returns the maximum number of concurrent executions on the node. Null if there is no limit. */
 export function capacityOf({ Tags }: Member): number | null {
   const most = Number(Tags.max_executions ?? '');
   return most > 0 ? most : null;
-}
-
-/** Nodes that need attention have lower numbers. */
-function urgencyOf(node: Member): number {
-  if (isDead(node) || node.Tags.carillon_copy !== undefined) return 0;
-  if (statusOf(node) === 'left') return 3;
-  return isLive(node) && node.cordon === undefined ? 2 : 1;
-}
-
-/** Returns the nodes whose name, tags or state contain all words of the search. Those that need attention come first. */
-export function findNodes(nodes: readonly Member[], search: string): readonly Member[] {
-  const words = search.toLowerCase().match(/\S+/g) ?? [];
-  const matches = (node: Member): boolean => {
-    const text = [node.Name, ...tagsOf(node), memberState(node)[0], node.cordon ? 'cordoned' : '']
-      .join(' ')
-      .toLowerCase();
-    return words.every((word) => text.includes(word));
-  };
-  return (words.length === 0 ? [...nodes] : nodes.filter(matches)).sort((a, b) => urgencyOf(a) - urgencyOf(b));
 }
 
 /** Parses tags such as `kind=web, zone=a`. Throws an error for the user if one is invalid. */

@@ -45,6 +45,7 @@ export const reads: readonly Probe[] = [
   'GET /v1/leader',
   'GET /v1/isleader',
   'GET /v1/servers',
+  'GET /v1/nodes',
   'GET /v1/load',
   'GET /v1/load?recent=10',
   'GET /v1/jobs',

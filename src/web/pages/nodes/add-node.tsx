@@ -10,11 +10,11 @@ import { DocLink } from '../../components/doc-link.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { State } from '../../components/state.tsx';
 import { useAttempt } from '../../components/use-attempt.ts';
-import { isLive, isServer, joinFlags, parseTagList, tagsOf } from '../../format/member.ts';
+import { isLive, joinFlags, parseTagList, tagsOf } from '../../format/member.ts';
 import { NewSecret } from '../secrets/new-secret.tsx';
 
 interface Props {
-  readonly nodes: readonly Member[];
+  readonly servers: readonly Member[];
 }
 
 interface Invitation {
@@ -25,10 +25,15 @@ interface Invitation {
 }
 
 /** Creates the command that adds a host as an outbound agent, and shows when the host has arrived. */
-export function AddNode({ nodes }: Props) {
+export function AddNode({ servers }: Props) {
   const [invitation, setInvitation] = useState<Invitation | null>(null);
   const mayAdd = useRefusal('admin') === null;
-  const node = nodes.find(({ Name }) => Name === invitation?.name);
+  const { answer } = useLiveQuery(
+    'GET /v1/nodes',
+    { with: invitation?.name ?? '', _end: 0 },
+    { concerns: ({ topic }) => topic === 'member', restMs: 250, isOff: invitation === null },
+  );
+  const node = answer?.body.agents.find(({ member }) => member.Name === invitation?.name)?.member;
   // If the host is removed after it has arrived, its command is useless.
   if (invitation?.isUsed === true && node === undefined) setInvitation(null);
   else if (invitation?.isUsed === false && node !== undefined) setInvitation({ ...invitation, isUsed: true });
@@ -43,7 +48,7 @@ export function AddNode({ nodes }: Props) {
       {invitation !== null && <Arrival {...invitation} node={node} onNext={() => setInvitation(null)} />}
       <details>
         <summary>Add a server, or an agent that also runs jobs without tags</summary>
-        <HowToJoin nodes={nodes} />
+        <HowToJoin servers={servers} />
       </details>
     </section>
   );
@@ -116,8 +121,8 @@ function Arrival({ name, command, hint, node, onNext }: ArrivalProps) {
 }
 
 /** Shows the commands with which a node in the network of the servers joins this cluster. */
-function HowToJoin({ nodes }: Props) {
-  const first = nodes.find((node) => isServer(node) && isLive(node));
+function HowToJoin({ servers }: Props) {
+  const first = servers.find(isLive);
   const { answer } = useLiveQuery('GET /v1', {}, { concerns: () => false });
   const placement = usePlacement();
   if (first === undefined || answer === undefined) return null;

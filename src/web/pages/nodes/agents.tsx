@@ -1,34 +1,38 @@
-import { useState } from 'react';
-import { useSearchParams } from 'wouter';
-import type { Member } from '../../../../dist/api-types.d.ts';
+import type { NodeList } from '../../../../dist/api-types.d.ts';
 import { SearchField } from '../../components/search-field.tsx';
 import { countText, locale } from '../../format/formats.ts';
-import { findNodes } from '../../format/member.ts';
 import { type Cluster, columnsOf, NodeGroup } from './node-table.tsx';
 
 /** Number of rows that are shown at first, and that each click adds. Thousands of rows would make the page slow. */
 const pageRows = 50;
 
+interface Selection {
+  readonly search: string;
+  readonly rows: number;
+}
+
+export const firstAgents: Selection = { search: '', rows: pageRows };
+
 interface Props {
-  /** Sorted by name. */
-  readonly agents: readonly Member[];
+  readonly list: NodeList;
+  readonly selection: Selection;
+  readonly onSelect: (selection: Selection) => void;
   readonly cluster: Cluster;
 }
 
 /** The rows of the agents, beginning with those that need attention. If there are many, they can be searched. */
-export function Agents({ agents, cluster }: Props) {
-  const [search, setSearch] = useState('');
-  const [rows, setRows] = useState(pageRows);
-  const [parameters] = useSearchParams();
-  const isLong = agents.length > pageRows;
-  const found = findNodes(agents, isLong ? search : '');
-  // Other pages link to a node, which may be far down in the list.
-  const linked = found.slice(rows).filter(({ Name }) => Name === parameters.get('node'));
-  const shown = [...linked, ...found.slice(0, rows)];
+export function Agents({ list: { agents, total, totals }, selection: { search, rows }, onSelect, cluster }: Props) {
+  const isLong = totals.agents > pageRows || search !== '';
+  const shown = agents.map(({ member }) => member);
   const field = (
     <tr>
       <td colSpan={columnsOf(cluster)}>
-        <SearchField label="Find agents" placeholder="Name, tag or state" value={search} onChange={setSearch} />
+        <SearchField
+          label="Find agents"
+          placeholder="Name, tag or state"
+          value={search}
+          onChange={(typed) => onSelect({ search: typed, rows })}
+        />
       </td>
     </tr>
   );
@@ -37,11 +41,10 @@ export function Agents({ agents, cluster }: Props) {
       <td colSpan={columnsOf(cluster)}>
         <p className="table-end">
           <span className="quiet" role="status">
-            {shown.length.toLocaleString(locale)} of{' '}
-            {countText(found.length, search === '' ? 'agent' : 'matching agent')}
+            {shown.length.toLocaleString(locale)} of {countText(total, search === '' ? 'agent' : 'matching agent')}
           </span>
-          {shown.length < found.length && (
-            <button className="button" type="button" onClick={() => setRows(rows + pageRows)}>
+          {shown.length < total && (
+            <button className="button" type="button" onClick={() => onSelect({ search, rows: rows + pageRows })}>
               Show more
             </button>
           )}

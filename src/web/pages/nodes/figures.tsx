@@ -1,23 +1,25 @@
-import type { Load, Member, Servers } from '../../../../dist/api-types.d.ts';
+import type { Member, NodeList, Servers } from '../../../../dist/api-types.d.ts';
 import { countText, locale } from '../../format/formats.ts';
-import { isDead, isLive, isServer, toleranceOf } from '../../format/member.ts';
+import { isLive, toleranceOf } from '../../format/member.ts';
+
+type Totals = NodeList['totals'];
 
 interface Props {
-  readonly nodes: readonly Member[];
+  readonly servers: readonly Member[];
+  readonly totals: Totals;
   readonly leader: string | null;
   readonly log: Servers | undefined;
-  readonly loads: readonly Load[];
 }
 
 /** The state of the whole cluster in four figures. */
-export function Figures({ nodes, leader, log, loads }: Props) {
-  const servers = nodes.filter(isServer);
-  const agents = nodes.filter((node) => !isServer(node) && node.statusText !== 'left');
-  const running = loads.reduce((sum, load) => sum + load.running, 0);
-  const waiting = loads.reduce((sum, load) => sum + load.waiting, 0);
+export function Figures({ servers, totals, leader, log }: Props) {
+  const { running, waiting } = totals;
+  const agents = totals.agents - totals.left;
   const figures = [
-    ['Servers', upWords(servers), toleranceIn(servers, log)],
-    ['Agents', agents.length === 0 ? 'None' : upWords(agents), agentWords(agents)],
+    ['Servers', upWords(servers.filter(isLive).length, servers.length), toleranceIn(servers, log)],
+    agents === 0
+      ? ['Agents', 'None', 'The servers run all jobs']
+      : ['Agents', upWords(totals.up, agents), agentWords(totals)],
     ['Leader', leader ?? 'None', leader === null ? 'No jobs start' : termWords(log)],
     [
       'Running now',
@@ -43,18 +45,14 @@ export function Figures({ nodes, leader, log, loads }: Props) {
 const termWords = (log: Servers | undefined): string =>
   log === undefined ? '' : `Term ${log.term.toLocaleString(locale)}`;
 
-const upWords = (nodes: readonly Member[]): string =>
-  `${nodes.filter(isLive).length.toLocaleString(locale)} of ${nodes.length.toLocaleString(locale)} up`;
+const upWords = (up: number, all: number): string => `${up.toLocaleString(locale)} of ${all.toLocaleString(locale)} up`;
 
-function agentWords(agents: readonly Member[]): string {
-  if (agents.length === 0) return 'The servers run all jobs';
-  const wordsOf = (nodes: readonly Member[], state: string): readonly string[] => {
-    const [first] = nodes;
-    if (first === undefined) return [];
-    return [nodes.length === 1 ? `${first.Name} is ${state}` : `${nodes.length.toLocaleString(locale)} are ${state}`];
+function agentWords({ down, cordoned }: Totals): string {
+  const wordsOf = ({ count, name }: Totals['down'], state: string): readonly string[] => {
+    if (count === 0) return [];
+    return [count === 1 ? `${name} is ${state}` : `${count.toLocaleString(locale)} are ${state}`];
   };
-  const cordoned = agents.filter((node) => isLive(node) && node.cordon !== undefined);
-  return [...wordsOf(agents.filter(isDead), 'down'), ...wordsOf(cordoned, 'cordoned')].join(', ');
+  return [...wordsOf(down, 'down'), ...wordsOf(cordoned, 'cordoned')].join(', ');
 }
 
 /** Describes how many servers may fail. All voters count, whether online or not. */

@@ -182,13 +182,13 @@ function behindText(entries: number): string {
 }
 
 function NodeState({ node, load }: { readonly node: Member; readonly load: Load | undefined }) {
-  const [word, icon, look] = memberState(node);
+  const [word, look] = memberState(node);
   const startedAt = isLive(node) ? load?.started_at : null;
   const downSince = isDead(node) ? load?.status_since : null;
   return (
     <>
       <span className={`state ${look}`}>
-        <Icon name={icon} />
+        <Icon name={look} />
         {word}
       </span>{' '}
       {startedAt && <Uptime sinceMs={Date.parse(startedAt)} />}
@@ -221,8 +221,6 @@ function Version({ version, newest }: { readonly version: string; readonly newes
     </span>
   );
 }
-
-export const later = (a: string, b: string): string => (a.localeCompare(b, 'en', { numeric: true }) < 0 ? b : a);
 
 function Runs({ node, load }: { readonly node: Member; readonly load: Load | undefined }) {
   if (load === undefined || statusOf(node) === 'left') return null;

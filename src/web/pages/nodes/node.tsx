@@ -102,10 +102,10 @@ function Vitals({ member }: { readonly member: Member }) {
 }
 
 function MemberState({ member }: { readonly member: Member }) {
-  const [word, icon, look] = memberState(member);
+  const [word, look] = memberState(member);
   return (
     <span className={`state ${look}`}>
-      <Icon name={icon} />
+      <Icon name={look} />
       {word}
     </span>
   );

@@ -1,21 +1,23 @@
 import { useEffect, useState } from 'react';
+import { useSearchParams } from 'wouter';
+import type { ListedNode, NodeList } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { useRefusal } from '../../api/session.ts';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { useTitle } from '../../components/use-title.ts';
-import { locale } from '../../format/formats.ts';
-import { findNodes, isLive, isServer } from '../../format/member.ts';
+import { isLive } from '../../format/member.ts';
 import { AddNode } from './add-node.tsx';
-import { Agents } from './agents.tsx';
+import { Agents, firstAgents } from './agents.tsx';
 import { Figures } from './figures.tsx';
-import { type Cluster, later, NodeGroup, NodeTable } from './node-table.tsx';
+import { type Cluster, NodeGroup, NodeTable } from './node-table.tsx';
 
 /** For each node, the server searches all jobs for those that only this node can run. */
 const maxAskedNodes = 20;
 
-const nameOrder = new Intl.Collator(locale, { numeric: true });
+const listedIn = (list: NodeList | undefined): readonly ListedNode[] =>
+  list === undefined ? [] : [...list.servers, ...list.agents];
 
 /**
  * Shows which node is the leader, which nodes are at their limit, and which executions were lost when a node failed.
@@ -24,57 +26,53 @@ export default function NodesPage() {
   useTitle('Nodes');
   const mayOperate = useRefusal('operator', '') === null;
   const [isAdding, setAdding] = useState(false);
-  const members = useLiveQuery(
-    'GET /v1/members',
-    {},
-    { concerns: ({ topic }) => topic === 'member' || topic === 'leader', restMs: 250 },
-  );
-  const leader = useLiveQuery('GET /v1/leader', {}, { concerns: ({ topic }) => topic === 'leader', restMs: 250 });
-  const load = useLiveQuery(
-    'GET /v1/load',
-    {},
-    { concerns: ({ topic }) => topic === 'execution' || topic === 'member' },
-  );
+  const [selection, setSelection] = useState(firstAgents);
+  const [parameters] = useSearchParams();
+  // Other pages link to a node, which may be far down in the list.
+  const query = { q: selection.search, _end: selection.rows, with: parameters.get('node') ?? '' };
+  const nodes = useLiveQuery('GET /v1/nodes', query, {
+    concerns: ({ topic }) => topic === 'member' || topic === 'leader' || topic === 'execution',
+    restMs: 500,
+  });
   const recent = useLiveQuery(
-    'GET /v1/load',
-    { recent: true },
+    'GET /v1/nodes',
+    { ...query, recent: true },
     { concerns: ({ topic, type }) => topic === 'execution' && type === 'ended', restMs: 10_000 },
   );
+  const leader = useLiveQuery('GET /v1/leader', {}, { concerns: ({ topic }) => topic === 'leader', restMs: 250 });
+  const list = nodes.answer?.body;
+  const servers = list?.servers.map(({ member }) => member) ?? [];
   const log = useLiveQuery('GET /v1/servers', {}, { concerns: () => true, restMs: 2_000 });
   const voters = new Set(log.answer?.body.servers.filter(({ voter }) => voter).map((server) => server.node_name));
   const { renew } = log;
-  const isJoining =
-    members.answer?.body.some((node) => isServer(node) && isLive(node) && !voters.has(node.Name)) === true;
+  const isJoining = servers.some((node) => isLive(node) && !voters.has(node.Name));
   // A new server becomes a voter after a few seconds. No event reports this, so the list of servers is polled.
   useEffect(() => {
     if (!isJoining) return;
     const timer = setInterval(renew, 2_000);
     return () => clearInterval(timer);
   }, [isJoining, renew]);
-  const nodes = [...(members.answer?.body ?? [])].sort((a, b) => nameOrder.compare(a.Name, b.Name));
-  const servers = nodes.filter(isServer);
-  const agents = nodes.filter((node) => !isServer(node));
   // If there is no leader, the server returns an error. `answer` then still contains the previous response, which must
   // be ignored.
   const leaderName = leader.error === null ? (leader.answer?.body.Name ?? null) : null;
-  const runsOf = new Map((recent.answer?.body ?? []).map((one) => [one.node, one.recent]));
+  const runsOf = new Map(listedIn(recent.answer?.body).map(({ load }) => [load.node, load.recent]));
   const loads = new Map(
-    (load.answer?.body ?? []).map((one) => {
-      const runs = runsOf.get(one.node);
-      return [one.node, runs === undefined ? one : { ...one, recent: runs }];
+    listedIn(list).map(({ load }) => {
+      const runs = runsOf.get(load.node);
+      return [load.node, runs === undefined ? load : { ...load, recent: runs }];
     }),
   );
   const onDone = (): void => {
     log.renew();
-    members.renew();
+    nodes.renew();
   };
   const cluster: Cluster = {
     leader: leaderName,
     loads,
     log: log.answer?.body ?? null,
     liveServers: servers.filter(isLive).length,
-    newestVersion: nodes.map(({ Tags }) => Tags.version ?? '').reduce(later, ''),
-    hasSoleJobs: mayOperate && nodes.length <= maxAskedNodes,
+    newestVersion: list?.newest_version ?? '',
+    hasSoleJobs: mayOperate && servers.length + (list?.totals.agents ?? 0) <= maxAskedNodes,
     onDone,
   };
   return (
@@ -82,9 +80,7 @@ export default function NodesPage() {
       <div className="head">
         <h1>Nodes</h1>
         <span className="push" />
-        {members.answer?.body.some(({ Tags }) => Tags.carillon_crontabs === 'on') && (
-          <CrontabsLink>Crontabs</CrontabsLink>
-        )}
+        {list !== undefined && list.totals.with_crontabs > 0 && <CrontabsLink>Crontabs</CrontabsLink>}
         <button
           className={isAdding ? 'button' : 'button main'}
           type="button"
@@ -95,24 +91,21 @@ export default function NodesPage() {
           Add node
         </button>
       </div>
-      {isAdding && <AddNode nodes={nodes} />}
-      {members.error !== null && (
-        <Notice isBad title="Couldn't load the nodes." action={{ label: 'Try again', run: members.renew }}>
-          {members.error.message}
+      {isAdding && <AddNode servers={servers} />}
+      {nodes.error !== null && (
+        <Notice isBad title="Couldn't load the nodes." action={{ label: 'Try again', run: nodes.renew }}>
+          {nodes.error.message}
         </Notice>
       )}
-      {members.answer !== undefined && (
+      {list !== undefined && (
         <>
-          <Figures nodes={nodes} leader={leaderName} log={log.answer?.body} loads={[...loads.values()]} />
+          <Figures servers={servers} totals={list.totals} leader={leaderName} log={log.answer?.body} />
           <section className="card flush" aria-label="Nodes">
             <NodeTable cluster={cluster}>
-              <NodeGroup
-                title="Servers"
-                note="Schedule, store and run jobs"
-                nodes={findNodes(servers, '')}
-                cluster={cluster}
-              />
-              {agents.length > 0 && <Agents agents={agents} cluster={cluster} />}
+              <NodeGroup title="Servers" note="Schedule, store and run jobs" nodes={servers} cluster={cluster} />
+              {list.totals.agents > 0 && (
+                <Agents list={list} selection={selection} onSelect={setSelection} cluster={cluster} />
+              )}
             </NodeTable>
           </section>
         </>

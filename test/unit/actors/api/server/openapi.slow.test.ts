@@ -1085,6 +1085,8 @@ const executionCases: Case[] = [
   { ask: 'GET /v1/problems' },
   { ask: 'GET /v1/problems?_end=x', code: 'query_invalid' },
   { ask: 'GET /v1/load' },
+  { ask: 'GET /v1/nodes?recent' },
+  { ask: 'GET /v1/nodes?_end=x', code: 'query_invalid' },
   { ask: 'GET /v1/forecast' },
   { ask: 'GET /v1/forecast/load' },
   { ask: 'GET /v1/forecast/load?from=soon', code: 'query_invalid' },
