@@ -10,7 +10,7 @@ export const filesOfCampaigns = {
   host: ['test/cluster/host'],
   kubernetes: ['test/cluster/kubernetes'],
   'kubernetes-faults': ['test/cluster/kubernetes-faults'],
-  pages: ['test/web/tour'],
+  'pages --only tour': ['test/web/tour'],
   upgrade: ['test/cluster/upgrade', 'test/simulation/previous-release'],
   'year --upgrade': ['test/cluster/year-upgrade'],
 };

@@ -21,15 +21,17 @@ const git = (...args) => spawnSync('git', args, { cwd: root, encoding: 'utf8' })
 const readJson = (file) => (fs.existsSync(file) ? JSON.parse(fs.readFileSync(file, 'utf8')) : null);
 
 const { version } = readJson(join(root, 'package.json'));
-const folder = resolve(root, git('rev-parse', '--git-path', `carillon-release-${version}`));
-const passesFile = join(folder, 'passes.json');
+const folder = resolve(root, git('rev-parse', '--git-common-dir'), `carillon-release-${version}`);
 const history = new Set(git('rev-list', 'HEAD').split('\n'));
-/** The commit on which each item has passed. A commit of another branch proves nothing about this one. */
-const passes = new Map(Object.entries(readJson(passesFile) ?? {}).filter(([, commit]) => history.has(commit)));
 
-function savePasses() {
-  fs.writeFileSync(`${passesFile}.new`, JSON.stringify(Object.fromEntries(passes), null, 2));
-  fs.renameSync(`${passesFile}.new`, passesFile);
+/** Each item has its own files, so that several worktrees can run different items at the same time. */
+const fileOf = ({ name }, extension) => join(folder, `${name.replaceAll(/[^\w.]+/g, '-')}.${extension}`);
+
+/** The commit on which the item has passed, or null. A commit of another branch proves nothing about this one. */
+function passOf(item) {
+  const file = fileOf(item, 'passed');
+  const commit = fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : null;
+  return history.has(commit) ? commit : null;
 }
 
 let isInterrupted = false;
@@ -39,8 +41,8 @@ for (const signal of endSignals) process.on(signal, () => (isInterrupted = true)
 async function runBatch(batch) {
   const [first] = batch;
   const command = [first.command, ...batch.flatMap(({ argument }) => argument ?? [])].join(' ');
-  const report = join(folder, 'report.json');
-  const log = join(folder, `${first.name.replaceAll(/[^\w.]+/g, '-')}.log`);
+  const report = fileOf(first, 'json');
+  const log = fileOf(first, 'log');
   fs.rmSync(report, { force: true });
   const descriptor = fs.openSync(log, 'w');
   const env = { ...process.env, REPORT: report };
@@ -64,22 +66,20 @@ async function runItems(items) {
       refuse('the clone has uncommitted changes, so no commit would have passed');
     const commit = git('rev-parse', 'HEAD');
     // An earlier pass must not survive a repetition that fails or is interrupted.
-    for (const { name } of batch) passes.delete(name);
-    savePasses();
+    for (const item of batch) fs.rmSync(fileOf(item, 'passed'), { force: true });
     const { outcome, log } = await runBatch(batch);
     for (const item of batch) {
       const objection = isInterrupted ? 'interrupted' : findObjection(item, outcome);
       const isRetried = outcome.rows?.some(({ name, firstError }) => name === item.name && firstError !== '');
-      if (objection === null) passes.set(item.name, commit);
+      if (objection === null) fs.writeFileSync(fileOf(item, 'passed'), commit);
       if (objection !== null) console.log(`FAILED: ${item.name}: ${objection}; see ${log}`);
       else console.log(isRetried ? `passed in a second attempt: ${item.name}; see ${log}` : `passed: ${item.name}`);
     }
-    savePasses();
   }
 }
 
 function chooseItems(items) {
-  if (options.only === undefined) return items.filter(({ name }) => !passes.has(name));
+  if (options.only === undefined) return items.filter((item) => passOf(item) === null);
   const pattern = new RegExp(options.only);
   const chosen = items.filter(({ name }) => pattern.test(name));
   return chosen.length > 0 ? chosen : refuse(`no item matches '${options.only}'`);
@@ -87,9 +87,9 @@ function chooseItems(items) {
 
 const items = releaseItems();
 if (!options.status) await runItems(chooseItems(items));
-const passed = items.filter(({ name }) => passes.has(name));
-const missing = items.filter(({ name }) => !passes.has(name));
-for (const { name } of passed) console.log(`${passes.get(name).slice(0, 9)}   ${name}`);
+const passed = items.filter((item) => passOf(item) !== null);
+const missing = items.filter((item) => !passed.includes(item));
+for (const item of passed) console.log(`${passOf(item).slice(0, 9)}   ${item.name}`);
 for (const { name } of missing) console.log(`NOT PASSED  ${name}`);
 console.log(`${passed.length} of ${items.length} items have passed`);
 process.exitCode = missing.length === 0 ? 0 : 1;

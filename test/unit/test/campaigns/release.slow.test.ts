@@ -26,6 +26,10 @@ describe('the items of a release', () => {
     }
   });
 
+  it('have names that differ in more than punctuation, because their files are named after them', () => {
+    expect(new Set(names.map((name) => name.replaceAll(/\W+/g, '-'))).size).toBe(names.length);
+  });
+
   it('are each in one batch, and files with load have their own', () => {
     const batches = batchesOf(releaseItems()).map((batch) => batch.map(({ name }) => name));
     expect(batches.flat().sort()).toEqual(names.toSorted());
@@ -107,6 +111,13 @@ describe('npm run campaign release', () => {
     expect(release('--status').status).toBe(1);
     const stdout = `passed: b\n${first}   a\n${second}   b\n2 of 2 items have passed\n`;
     expect(release()).toMatchObject({ status: 0, stdout });
+  });
+
+  it('counts the passes of another worktree', () => {
+    const first = commit();
+    git('worktree', 'add', '--quiet', '--detach', 'other');
+    spawnSync(process.execPath, ['other/test/campaigns/main.mjs', 'release'], { cwd: project.path });
+    expect(release('--status').stdout).toContain(`${first}   a\nNOT PASSED  b\n`);
   });
 
   it('forgets a pass if its repetition fails', () => {
