@@ -110,10 +110,13 @@ const listNodes = route('GET /v1/nodes', {
       readLoads(services, caller, query.recent === true, (loads) => {
         const members = services.cluster.members();
         const nowMs = services.nowMs();
+        // Reading the few handovers at once is cheaper than asking for each of thousands of offline hosts.
+        const announced = new Set(services.state.list('handovers').map(({ node }) => node));
         const servers: Node[] = [];
         const agents: Node[] = [];
         for (const member of members) {
-          const status = isRestarting(services.state, member, nowMs) ? 'restarting' : member.status;
+          const isExpectedBack = announced.has(member.name) && isRestarting(services.state, member, nowMs);
+          const status = isExpectedBack ? 'restarting' : member.status;
           (member.tags.server === 'true' ? servers : agents).push({
             member,
             status,
