@@ -11,7 +11,7 @@ import { neglectedFebruary, setUp } from './support/year/story.ts';
 const { YEAR_CLONE: previous = '' } = process.env;
 
 it.runIf(previous !== '')(
-  'an upgrade after a month of neglected trouble sends one message',
+  'an upgrade after a month of neglected trouble keeps the problems, and tells nobody again',
   { timeout: HOUR_MS },
   async () => {
     const fromMs = timeOf('01-27 00:00');
@@ -23,19 +23,21 @@ it.runIf(previous !== '')(
     });
     await company.start(previous);
     await setUp(company);
+    const problemTitles = async (): Promise<readonly string[]> => {
+      const { causes } = await company.ask<{ causes: { title: string }[] }>('GET', '/v1/problems');
+      return causes.map(({ title }) => title);
+    };
     const happen = async (): Promise<void> => {
       await company.upgrade(path.resolve(import.meta.dirname, '../..'));
-      // A new leader looks for dead hosts after five seconds, and writes the summary after a minute. A skip would mix this up.
-      const isListed = async () => (await company.ask<{ nodes: unknown[] }>('GET', '/v1/problems')).nodes.length > 0;
-      await waitUntil(isListed, { what: 'the dead host is a problem' });
+      await waitUntil(async () => (await problemTitles()).length > 0, { what: 'the problems are listed' });
     };
     const upgrade = { atMs: upgradeMs, happen };
     const story = { ...neglectedFebruary, events: [...neglectedFebruary.events, upgrade] };
     const { messages } = await new Player(company, story).play(fromMs, upgradeMs + DAY_MS);
-    const texts = messages.filter(({ atMs }) => atMs >= upgradeMs).map(({ text }) => text);
-    console.log(texts.join('\n'));
-    expect(texts).toHaveLength(1);
-    for (const name of ['invoices and 3 more', 'web2 is down (since 12:30 on Mon 5 February)'])
-      expect(texts[0]).toContain(name);
+    const before = messages.filter(({ atMs }) => atMs < upgradeMs).map(({ text }) => text);
+    const after = messages.filter(({ atMs }) => atMs >= upgradeMs).map(({ text }) => text);
+    for (const trouble of ['invoices', 'web2 is down']) expect(before.join('\n')).toContain(trouble);
+    expect(after).toEqual([]);
+    expect(await problemTitles()).toEqual(['error: newsletter is broken', 'Node web2 is down']);
   },
 );
