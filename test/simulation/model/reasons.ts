@@ -183,7 +183,8 @@ export const reasons: readonly Reason[] = [
     text: /job was deleted|there is no job/,
     needsNoNote: true,
     isChoice: true,
-    fates: { ...ofInactiveJob, plan: skippedOrNotDone },
+    // When the deletion is undone, a job whose runs all count lists the due times and cycles in between.
+    fates: { ...ofInactiveJob, due: skippedOrNotDone, cycle: skippedOrNotDone, plan: skippedOrNotDone },
     wasTrue: ({ books, job, timeline, fromMs, untilMs }) =>
       timeline.has(job, ['delete'], fromMs, untilMs) ||
       (isEphemeral(timeline, job) &&
