@@ -85,6 +85,8 @@ class RunJudge {
   readonly #runs = new Map<Stamp, RunModel>();
   /** The jobs whose last result in the current entry is a failure. What ends a failure is up to the model. */
   readonly #failing = new Set<JobName>();
+  /** The work that a repetition has done. */
+  readonly #repeatedWork = new Set<string>();
   /** The names of deleted jobs. Reports can't tell their runs from those of other jobs with the same name. */
   readonly #deleted = new Set<JobName>();
 
@@ -215,7 +217,11 @@ class RunJudge {
     if (result === 'succeeded') this.#failing.delete(job);
     else if (effects[result][1].includes('failure') && !model.isTrial && !isCorrection) this.#failing.add(job);
     // Whether a repetition or a late success starts children depends on earlier runs, which only the model follows.
-    if (!isCorrection && !model.isRepetition) this.#judgeChildren(change, model, result, following);
+    // So does a run that a repetition of its work has overtaken, because the children must not follow both.
+    const work = stored?.purpose && `${job} ${stored.purpose.forMs} ${stored.purpose.id}`;
+    const isOvertaken = work !== undefined && this.#repeatedWork.has(work);
+    if (work !== undefined && model.isRepetition && result === 'succeeded') this.#repeatedWork.add(work);
+    if (!isCorrection && !model.isRepetition && !isOvertaken) this.#judgeChildren(change, model, result, following);
     this.#countCases(model, result);
   }
 

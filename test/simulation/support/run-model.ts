@@ -36,6 +36,8 @@ export class RunModel {
   #retried: Attempt | null = null;
   readonly #retries = new Set<string>();
   readonly #stopped = new Set<string>();
+  readonly #stoppedRetries = new Set<string>();
+  readonly #surplus = new Set<string>();
 
   constructor({ job, scheduledAtMs, cause }: Extract<Change, { type: 'launchBegan' }>) {
     [this.job, this.scheduledAtMs, this.cause] = [job, scheduledAtMs, cause];
@@ -55,7 +57,8 @@ export class RunModel {
       this.unstarted.set(change.work.stamp, change.work.attempt === 1);
     } else if (change.type === 'executionStopping') {
       this.stops.add(change.reason);
-      if (!this.#retries.has(change.id)) this.#stopped.add(change.id);
+      if (this.#retries.has(change.id)) this.#stoppedRetries.add(change.id);
+      else this.#stopped.add(change.id);
     } else if (change.type === 'executionEnded') {
       const attempt: Attempt = {
         outcome: change.outcome,
@@ -64,6 +67,7 @@ export class RunModel {
         isExcused: this.#stopped.has(change.id),
       };
       this.attempts.set(change.id, attempt);
+      if (this.#counting(change.id, attempt) !== attempt) this.#surplus.add(change.id);
       this.#retried = change.isRetried ? attempt : null;
     }
   }
@@ -82,12 +86,19 @@ export class RunModel {
     return earlier?.late === 'success' && last.outcome !== 'running' ? earlier : last;
   }
 
+  /** Whether the stop has only reached retries that ended after the success of their lost attempt was known. */
+  get #isStopSurplus(): boolean {
+    const hasReachedOthers = this.#stopped.size > 0 || this.unstarted.size > 0;
+    const retries = [...this.#stoppedRetries];
+    return !hasReachedOthers && retries.length > 0 && retries.every((id) => this.#surplus.has(id));
+  }
+
   /** The result according to docs/reference/guarantees.md. `leavesOutNodes`: whether a rollout has ended early. */
   expectedResult(leavesOutNodes: boolean): RunResult | null {
     const { last } = this;
     if (last.length === 0) return null;
     const bad = last.filter(({ outcome, late }) => outcome !== 'success' && late !== 'success');
-    if (this.stops.size > 0 && bad.every(({ isExcused }) => isExcused))
+    if (this.stops.size > 0 && !this.#isStopSurplus && bad.every(({ isExcused }) => isExcused))
       return this.stops.has('replaced') ? 'replaced' : 'stopped';
     if (bad.length === 0 && !leavesOutNodes) return 'succeeded';
     if (bad.length < last.length) return 'partially_failed';
