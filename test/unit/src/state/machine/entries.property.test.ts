@@ -364,6 +364,7 @@ describe('log entries', () => {
       acknowledge: 30,
       setTimezone: 31,
       setZoneRules: 240,
+      startNextSteps: 241,
       correctNextRuns: 32,
       pauseSchedules: 33,
       resumeSchedules: 34,
