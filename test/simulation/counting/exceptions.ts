@@ -76,6 +76,11 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
     ...ofJobsAndInstances,
     { costs: totals('wait 70 s'), bound: { perItem: 70 }, because: 'the leader keeps searching for overdue jobs' },
     {
+      costs: totals('POST /v1/schedule-pauses'),
+      bound: { records: 1_100 },
+      because: 'a slice of the jobs that the probe before it has changed can be read again while it waits',
+    },
+    {
       costs: turns('wait 70 s'),
       bound: { records: 4_000 },
       because: 'a step of the watch can share a turn with that search',
