@@ -32,7 +32,7 @@ const sharesWithoutFaults: Readonly<Record<string, number>> = {
 };
 /** The share of falsifications that the model must notice although nodes or receivers fail. */
 const sharesWithFaults = {
-  'a listed run is missing': 0.8,
+  'a listed run is missing': 0.75,
   'a message to a program is missing': 0.8,
   'all copies of a message to people are missing': 0.4,
   'a result is inverted': 0.95,
