@@ -66,6 +66,18 @@ describe('a node that returns with a lost attempt', () => {
     expect(world.state.changes).toContainEqual(expect.objectContaining({ endedFailures: 2 }));
   });
 
+  it('adds its success to those of the other nodes', () => {
+    const world = new FateWorld();
+    world.save('p', { schedule: '@every 1m' });
+    world.tick('p', ['n0', 'n1']);
+    const [first, second] = world.state.running('p');
+    if (first === undefined || second === undefined) throw new Error('p is not running on both nodes');
+    finish(world, first, 'success');
+    finish(world, second, 'lost');
+    finish(world, second, 'success');
+    expect(world.state.reader.list('runs')).toMatchObject([{ result: 'succeeded', succeeded: 2, failed: 0, lost: 0 }]);
+  });
+
   it('is explained together with what the child has done', () => {
     const { world, attempt } = lost();
     const explain = (): string => world.ask('GET', '/v1/jobs/p/why').answer;
