@@ -66,16 +66,18 @@ describe('a node that returns with a lost attempt', () => {
     expect(world.state.changes).toContainEqual(expect.objectContaining({ endedFailures: 2 }));
   });
 
-  it('adds its success to those of the other nodes', () => {
+  it.each(['exists', 'was deleted'])('adds its success to those of the other nodes, if the job %s', (job) => {
     const world = new FateWorld();
     world.save('p', { schedule: '@every 1m' });
     world.tick('p', ['n0', 'n1']);
     const [first, second] = world.state.running('p');
     if (first === undefined || second === undefined) throw new Error('p is not running on both nodes');
     finish(world, first, 'success');
+    if (job === 'was deleted') world.state.apply({ type: 'deleteJob', name: second.job, running: 'kept' });
     finish(world, second, 'lost');
     finish(world, second, 'success');
-    expect(world.state.reader.list('runs')).toMatchObject([{ result: 'succeeded', succeeded: 2, failed: 0, lost: 0 }]);
+    const corrected = expect.objectContaining({ result: 'succeeded', succeeded: 2, failed: 0, lost: 0 });
+    expect(world.state.reader.list('runs')).toContainEqual(corrected);
   });
 
   it('is explained together with what the child has done', () => {
