@@ -10,7 +10,7 @@ import { type LoadSources, nodeLoadSchema, readLoads, recentParameter } from './
 import { listedMemberJson, memberSchema } from './members.ts';
 
 const limits = {
-  /** Number of agents in a response without `_end`. */
+  /** Number of agents in the response if the request has no `_end`. */
   agentsPerPage: 50,
 } as const;
 
@@ -18,7 +18,7 @@ interface Node {
   readonly member: ClusterMember;
   /** The status of the member, or `restarting`. */
   readonly status: string;
-  /** Nodes that need attention have lower numbers. */
+  /** The list is sorted by this number, which is lowest for nodes that need attention. */
   readonly urgency: number;
 }
 
@@ -63,9 +63,9 @@ const nodeListSchema = named(
   'NodeList',
   objectOf({
     servers: { ...listOf(listedNodeSchema), description: 'All servers.' },
-    agents: { ...listOf(listedNodeSchema), description: 'One page of the selected agents.' },
-    total: { ...count, description: 'Number of selected agents on all pages.' },
-    totals: { ...totalsSchema, description: 'Without the search.' },
+    agents: { ...listOf(listedNodeSchema), description: 'One page of the agents that match `q`.' },
+    total: { ...count, description: 'Number of agents that match `q`, on all pages.' },
+    totals: { ...totalsSchema, description: 'These numbers ignore `q`.' },
     newest_version: { ...text, description: 'The newest version that a node has.' },
   }),
 );
@@ -98,7 +98,7 @@ const listNodes = route('GET /v1/nodes', {
   needsCurrentState: false,
   query: {
     q: { ...text, description: 'Only agents whose name, tags or state contain all of these words.' },
-    with: { ...text, description: 'Put the selected agent with this name first, if it is not on the page.' },
+    with: { ...text, description: 'Add this agent at the top if it matches `q`, but is on another page.' },
     recent: recentParameter,
     ...page,
   },

@@ -26,11 +26,11 @@ describe('the items of a release', () => {
     }
   });
 
-  it('have names that differ in more than punctuation, because their files are named after them', () => {
+  it('still have unique names without punctuation, so that each gets its own result file', () => {
     expect(new Set(names.map((name) => name.replaceAll(/\W+/g, '-'))).size).toBe(names.length);
   });
 
-  it('are each in one batch, and files with load have their own', () => {
+  it('each run in exactly one batch, and load tests and campaigns run alone', () => {
     const batches = batchesOf(releaseItems()).map((batch) => batch.map(({ name }) => name));
     expect(batches.flat().sort()).toEqual(names.toSorted());
     expect(batches.length).toBeLessThan(names.length / 10);
