@@ -39,3 +39,13 @@ export function* mapInSlices<From, To>(
   }
   return converted;
 }
+
+/** Like `filter`, but ends a slice after each `perSlice` items. */
+export function* filterInSlices<Item>(
+  items: readonly Item[],
+  perSlice: number,
+  isKept: (item: Item) => boolean,
+): TimeSliced<Item[]> {
+  const verdicts = yield* mapInSlices(items, perSlice, isKept);
+  return items.filter((_, at) => verdicts[at]);
+}

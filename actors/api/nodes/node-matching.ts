@@ -1,9 +1,9 @@
 import { isNodeName } from '../../../src/common/servers.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
-import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { filterInSlices, runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, jobName, type NodeName, nodeName, wallMs } from '../../../src/common/units.ts';
 import { crc32c } from '../../../src/encoding/crc32c.ts';
-import { chainFrom, instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { chainFrom, readWithInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { NodeChanges } from '../../../src/state/jobs/instances/instances.ts';
 import { instanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
@@ -11,7 +11,7 @@ import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import { type NodeSelector, selectorInForce } from '../../../src/state/nodes/node-selector.ts';
 import { neededTags, nodeTag, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
-import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { readRowNodes } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { findPeriodReason } from '../../../src/state/runs/timing/period.ts';
 import { firstUnlaunchedTime } from '../../../src/state/runs/verdict/due-work.ts';
 import type { Services } from '../server/services.ts';
@@ -30,6 +30,9 @@ export const limits = {
 const SETTLING_SECONDS = 30;
 /** Only their tables and problems depend on the rows of other jobs, so these are checked less often. */
 const ROWS_EVERY_SECONDS = 30;
+
+/** Number of nodes whose records are read in one slice. */
+const NODES_PER_SLICE = 200;
 
 type Sources = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs' | 'after'> & {
   readonly writes: Pick<Services['writes'], 'propose'>;
@@ -99,7 +102,7 @@ export class NodeMatching {
       if (chain.some((step) => this.#sources.state.get('jobDeletions', step.name) !== undefined)) continue;
       const circumstances = this.#circumstancesOf(chain, members);
       if (this.#checked.get(name) === circumstances) continue;
-      const commands = inCommands(name, this.#compare(job, chain, members), chain.length);
+      const commands = inCommands(name, yield* this.#compare(job, chain, members), chain.length);
       if (commands.length === 0) this.#checked.set(name, circumstances);
       found.push(...commands);
       yield;
@@ -174,31 +177,35 @@ export class NodeMatching {
     return parent === undefined ? null : this.#tagsOf(parent);
   }
 
-  #compare(job: JobRecord, chain: readonly JobRecord[], { listed, all }: Members): NodeChanges {
+  *#compare(job: JobRecord, chain: readonly JobRecord[], { listed, all }: Members): TimeSliced<NodeChanges> {
     const { state } = this.#sources;
     const query = selectorInForce(this.#tagsOf(job), state);
     const isUnknown = this.#tagsOf(job) === null;
     const matching = [...listed].filter(([node, tags]) => isUnknown || query.matches(tagsWithName(node, tags)));
     const wanted = new Set([...matching.map(([node]) => node), ...unlistedNodes(query, listed)]);
-    const rows = chain.map(({ name }) => new Set(rowsOf(state, name).map(({ node }) => node)));
+    const rows: ReadonlySet<NodeName>[] = [];
+    for (const { name } of chain) rows.push(new Set(yield* readRowNodes(state, name)));
     // An older backup lacks the tags that an agent sets itself, so these are unknown until it has connected.
     const hasUnknownTags = (node: NodeName): boolean => {
       const tags = state.get('outboundAgents', node)?.restored?.tags;
       return tags !== undefined && Object.keys(tags).length === 0 && state.get('agentSessions', node) === undefined;
     };
-    const isUnwanted = (node: NodeName): boolean =>
-      !wanted.has(node) && !hasUnknownTags(node) && (all.has(node) || this.#isSettled);
+    const isUnwanted = (node: NodeName): boolean => !hasUnknownTags(node) && (all.has(node) || this.#isSettled);
     const isGone = (node: NodeName): boolean => !all.has(node) && !wanted.has(node);
-    const unmatched = [...new Set(rows.flatMap((nodes) => [...nodes]))].filter(isUnwanted);
+    const others = [...new Set(rows.flatMap((nodes) => [...nodes]))].filter((node) => !wanted.has(node));
+    const unmatched = yield* filterInSlices(others, NODES_PER_SLICE, isUnwanted);
     if (job.perNode !== true) {
-      const idle = rowsOf(state, job.name, 'idleRows').map(({ node }) => node);
+      const idle = yield* readRowNodes(state, job.name, 'idleRows');
       const removed = this.#isSettled ? idle.filter(isGone) : [];
       return { matched: idle.filter((node) => wanted.has(node)), unmatched, removed };
     }
-    const instances = chain.map(({ name }) => new Set(instanceNames(state, name).map(nodeOfInstance)));
+    const instances: ReadonlySet<NodeName>[] = [];
+    for (const { name } of chain)
+      instances.push(new Set((yield* readWithInstances(state, name)).slice(1).map(nodeOfInstance)));
     const matched = [...wanted].filter((node) => [...rows, ...instances].some((nodes) => !nodes.has(node)));
     const missing = [...(instances[0] ?? [])].filter(isGone);
-    return { matched, unmatched, removed: missing.filter((node) => this.#isForgotten(node, chain)) };
+    const removed = yield* filterInSlices(missing, NODES_PER_SLICE, (node) => this.#isForgotten(node, chain));
+    return { matched, unmatched, removed };
   }
 
   /** Membership forgets a node that has failed or left, without a command. */

@@ -1,4 +1,5 @@
 import { isNodeName } from '../../../src/common/servers.ts';
+import { filterInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { NodeName, WallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { OutboundAgent } from '../../../src/state/nodes/records.ts';
@@ -11,6 +12,9 @@ export const limits = {
   removalsAtOnce: 20,
 } as const;
 
+/** Number of hosts whose records are read in one slice. */
+const HOSTS_PER_SLICE = 200;
+
 /** Returns the host with this name if it was removed for its absence, and could return. */
 export function findLapsedHost(
   { state, cluster }: { readonly state: Pick<StateReads, 'get'>; readonly cluster: Pick<ClusterView, 'members'> },
@@ -21,20 +25,19 @@ export function findLapsedHost(
 }
 
 /** Returns the short-lived hosts that are to be removed now. */
-export function findGoneHosts(
+export function* findGoneHosts(
   state: Pick<StateReads, 'get'>,
   members: readonly ClusterMember[],
   nowMs: WallMs,
-): readonly NodeName[] {
-  const isGone = ({ name, status }: ClusterMember): boolean => {
-    if (status === 'alive' || state.get('outboundAgents', name)?.isShortLived !== true) return false;
+): TimeSliced<readonly NodeName[]> {
+  const isGone = ({ name }: ClusterMember): boolean => {
+    if (state.get('outboundAgents', name)?.isShortLived !== true) return false;
     const session = state.get('agentSessions', name);
     // A restored host has no session.
     const awaySinceMs = session === undefined ? state.get('outboundAgents', name)?.taggedMs : session.end?.atMs;
     return awaySinceMs !== undefined && nowMs - awaySinceMs >= limits.shortLivedAwayMs;
   };
-  return members
-    .filter(isGone)
-    .slice(0, limits.removalsAtOnce)
-    .map(({ name }) => name);
+  const away = members.filter(({ status }) => status !== 'alive');
+  const gone = yield* filterInSlices(away, HOSTS_PER_SLICE, isGone);
+  return gone.slice(0, limits.removalsAtOnce).map(({ name }) => name);
 }

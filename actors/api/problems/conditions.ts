@@ -16,7 +16,7 @@ import { tagsOf } from '../../../src/state/jobs/listed-job.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { isRestarting } from '../../../src/state/nodes/handovers.ts';
+import { restartingAmongAll } from '../../../src/state/nodes/handovers.ts';
 import { explainMissingNode, hasNode, type LiveTags, liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { isAwayAsPlanned } from '../../../src/state/nodes/planned-absence.ts';
 import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state/problems/causes.ts';
@@ -115,9 +115,9 @@ class ConditionSearch {
     this.#services = services;
     const { cluster, state, nowMs } = services;
     // A node that has announced its restart isn't missing.
-    const members = cluster.regionMembers();
+    const isRestarting = restartingAmongAll(state, nowMs());
     this.#live = liveTags(
-      members.map((one) => (isRestarting(state, one, nowMs()) ? { ...one, status: 'alive' } : one)),
+      cluster.regionMembers().map((one) => (isRestarting(one) ? { ...one, status: 'alive' } : one)),
     );
   }
 

@@ -1,5 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { mapTableInSlices } from '../../../src/state/machine/table-slices.ts';
 import { jobSlices, problemKeys, RECORDS_PER_SLICE } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, Problem } from '../../../src/state/problems/records.ts';
 import type { JobListing } from '../jobs/job-index/listing.ts';
@@ -77,7 +78,7 @@ export class OpenProblems {
 
   *#readAll(): TimeSliced<readonly ProblemWithJobs[]> {
     const { state } = this.#sources;
-    const ids = new Set(state.list('problemIndex', problemKeys.open()));
+    const ids = new Set(yield* mapTableInSlices(state, 'problemIndex', problemKeys.open(), (_, id) => id));
     this.changed([...this.#jobs.keys()].filter((id) => !ids.has(id)));
     const all: ProblemWithJobs[] = [];
     let read = 0;

@@ -185,8 +185,10 @@ export class ProblemWatch {
         const open = stored.map(({ problem }) => problem);
         const refusals = endedRefusals(sources.state, open, settledMs).slice(0, limits.findingsPerEntry);
         const ends = settledMs === 0 ? [] : this.#endDates.findChanges(open, members, settledMs);
-        for (const name of findGoneHosts(sources.state, members, settledMs))
-          sources.writes.propose({ type: 'lapseAgent', name, nowMs: wallMs(Math.trunc(settledMs)) }, () => undefined);
+        runInSlices(findGoneHosts(sources.state, members, settledMs), sources.after, (gone) => {
+          for (const name of gone)
+            sources.writes.propose({ type: 'lapseAgent', name, nowMs: wallMs(Math.trunc(settledMs)) }, () => undefined);
+        });
         sources.activeWork.running(({ executions }) => this.#raiseHangs(executions, sources.nowMs()));
         this.#checkNodes(stored, (ofNodes) =>
           sources.jobIndex((index) =>

@@ -1,5 +1,6 @@
 import { assert } from '../../../src/common/assert.ts';
 import { findNearest } from '../../../src/common/nearest-word.ts';
+import { runInSlices } from '../../../src/common/time-slices.ts';
 import { type NodeName, nodeName, type Stamp, wallNsOf } from '../../../src/common/units.ts';
 import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
 import { flag, listOf, readJson, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
@@ -19,7 +20,7 @@ import { findParentNodes, followsParentNodes, unknownParentNode } from '../../..
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
-import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { readRowNodes } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
 import type { Caller } from '../access/authentication.ts';
@@ -49,7 +50,7 @@ import {
 } from './run-details.ts';
 import { checkInput, readRunKey, runInput } from './run-input.ts';
 
-export type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets' | 'nowMs' | 'rules'>;
+export type Running = Pick<Services, 'state' | 'writes' | 'cluster' | 'secrets' | 'nowMs' | 'rules' | 'after'>;
 
 const startCodes = [
   'job_not_found',
@@ -153,19 +154,31 @@ const awaitsInstances = ({ state, cluster, nowMs }: Running, job: JobRecord): bo
 
 /** Starts the instances of a job with `per_node`, and responds with the job. */
 function runEachNode(request: RunningInput, services: Running, job: JobRecord, wish: Wish) {
-  const { nodes, input, key, permission } = wish;
   refuseWaitForInstances(request, job);
-  if (permission === undefined) refuseOutsideHours(services, job);
+  if (wish.permission === undefined) refuseOutsideHours(services, job);
   if (awaitsInstances(services, job))
     refuse('overloaded', `The nodes of job ${job.name} are still being set up: try again in a moment.`);
-  const { call } = request;
+  return ({ reply }: Responder<never>): void =>
+    runInSlices(readRowNodes(services.state, job.name), services.after, (matching) =>
+      reply(() => runOnNodes(request, services, job, wish, matching)),
+    );
+}
+
+function runOnNodes(
+  { call }: RunningInput,
+  services: Running,
+  job: JobRecord,
+  wish: Wish,
+  matching: readonly NodeName[],
+) {
+  const { nodes, input, key, permission } = wish;
   const { node, ...shared } = input ?? { params: {} };
   const chosen = node === undefined ? nodes : [node];
   const unknown = chosen?.find((name) => services.state.get('nodeRows', rowKey(job.name, name)) === undefined);
   if (unknown !== undefined)
     reject('nodes', `the node ${JSON.stringify(unknown)} doesn't match the tags of job ${job.name}`);
   const warnings = [
-    ...checkAvailability(services, job, chosen, permission),
+    ...checkAvailability(services, job, { chosen, matching }, permission),
     ...warnOfOtherParams(services, job, chosen ?? [], shared.params),
   ];
   const given = {
@@ -196,11 +209,11 @@ function runEachNode(request: RunningInput, services: Running, job: JobRecord, w
 function checkAvailability(
   services: Running,
   job: JobRecord,
-  chosen: readonly NodeName[] | undefined,
+  { chosen, matching }: { readonly chosen: readonly NodeName[] | undefined; readonly matching: readonly NodeName[] },
   permission: Wish['permission'],
 ): readonly string[] {
   const { state, cluster } = services;
-  const nodes = chosen ?? rowsOf(state, job.name).map(({ node }) => node);
+  const nodes = chosen ?? matching;
   const lacksParentRun = (node: NodeName): boolean => {
     const instance = state.job(instanceName(job.name, node));
     return instance !== undefined && findParentNodes(state, instance, {}).length === 0;

@@ -1,4 +1,4 @@
-import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import { mapInSlices, runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, type JobName, jobName, type WallMs, wallNsOf } from '../../../src/common/units.ts';
 import {
   count,
@@ -11,7 +11,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
-import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { readWithInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { findRunAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import type { StopItem } from '../../../src/state/runs/actions/stop-job.ts';
@@ -157,6 +157,23 @@ const storedOf = (state: StateReads, { job, stamp, node }: ExecutionRecord) =>
 /** The attempts of a deleted job are removed when they end. */
 const currentOf = (state: StateReads, attempt: ExecutionRecord): ExecutionRecord => storedOf(state, attempt) ?? attempt;
 
+/** Calls `done` when each condition has been true once. They are checked in order, and in slices. */
+function awaitEach(
+  conditions: readonly (() => boolean)[],
+  { after, isAborted }: Pick<Stopping, 'after'> & { readonly isAborted: () => boolean },
+  done: () => void,
+): void {
+  const checkFrom = (first: number): void => {
+    if (isAborted()) return;
+    const slice = conditions.slice(first, first + JOBS_PER_SLICE);
+    const unmet = slice.findIndex((isMet) => !isMet());
+    if (unmet >= 0) after(CHECK_INTERVAL_MS, () => checkFrom(first + unmet));
+    else if (first + slice.length < conditions.length) after(0, () => checkFrom(first + slice.length));
+    else done();
+  };
+  checkFrom(0);
+}
+
 function* describeStop(
   services: Stopping,
   jobs: readonly JobName[],
@@ -215,38 +232,45 @@ const stopJob = route('POST /v1/jobs/:job/stop', {
     // The attempts of a deleted job may still be running.
     const hasAttempts = isJobOrInstanceName(path.job) && state.openExecutions(jobName(path.job)).length > 0;
     const name = hasAttempts ? jobName(path.job) : findJobOrInstance(services, path.job).name;
-    const jobs = withInstances(state, name);
     let isAborted = false;
     call.onAborted(() => {
       isAborted = true;
     });
     const report =
-      (selections: readonly Selection[]): Reply<ValueOf<typeof stopResult>> =>
+      (jobs: readonly JobName[], selections: readonly Selection[]): Reply<ValueOf<typeof stopResult>> =>
       ({ answer }) => {
-        const attempts = selections.flatMap((selection) => stoppedAttempts(state, selection));
-        const isAwaited = (attempt: ExecutionRecord): boolean =>
-          query.wait === true && storedOf(state, attempt)?.state.result === 'running';
-        const check = (): void => {
-          if (isAborted) return;
-          if (attempts.some(isAwaited) || selections.some(({ item }) => isSweepPending(state, item.job)))
-            after(CHECK_INTERVAL_MS, check);
-          else runInSlices(describeStop(services, jobs, attempts, selections), after, answer);
-        };
-        check();
+        const stopped = mapInSlices(selections, JOBS_PER_SLICE, (selection) => stoppedAttempts(state, selection));
+        runInSlices(stopped, after, (ofEach) => {
+          const attempts = ofEach.flat();
+          const awaited = query.wait === true ? attempts : [];
+          const conditions = [
+            ...awaited.map((attempt) => () => storedOf(state, attempt)?.state.result !== 'running'),
+            ...selections.map(
+              ({ item }) =>
+                () =>
+                  !isSweepPending(state, item.job),
+            ),
+          ];
+          awaitEach(conditions, { after, isAborted: () => isAborted }, () =>
+            runInSlices(describeStop(services, jobs, attempts, selections), after, answer),
+          );
+        });
       };
-    const stop = (selections: readonly Selection[]): Reply<ValueOf<typeof stopResult>> => {
-      if (selections.length === 0) return report(selections);
+    const stop = (jobs: readonly JobName[], selections: readonly Selection[]): Reply<ValueOf<typeof stopResult>> => {
+      if (selections.length === 0) return report(jobs, selections);
       if (!body.all && body.run === undefined) refuseSeveral(name, selections);
       return ({ whenDone }) =>
         proposeSteps(
           services,
           stepsOf(services, selections),
           (items, mark) => ({ type: 'stopJob', nowNs: wallNsOf(services.nowMs()), name, items, ...mark }),
-          whenDone(() => report(selections)),
+          whenDone(() => report(jobs, selections)),
         );
     };
     return ({ reply }) =>
-      runInSlices(selectEach(services, jobs, body), after, (selections) => reply(() => stop(selections)));
+      runInSlices(readWithInstances(state, name), after, (jobs) =>
+        runInSlices(selectEach(services, jobs, body), after, (selections) => reply(() => stop(jobs, selections))),
+      );
   },
 });
 

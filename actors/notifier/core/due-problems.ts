@@ -1,7 +1,8 @@
 import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import type { DeliveryEnd } from '../../../src/notifications/outbox.ts';
+import { scanInSlices } from '../../../src/state/machine/table-slices.ts';
 import { kindOf } from '../../../src/state/problems/causes.ts';
-import { openProblems, type ProblemReads, resolvedProblems } from '../../../src/state/problems/problem-reads.ts';
+import { type ProblemReads, problemKeys, resolvedProblems } from '../../../src/state/problems/problem-reads.ts';
 import type { Problem } from '../../../src/state/problems/records.ts';
 import { GATHER_MS, LONGEST_PAUSE_MS } from './job-lists.ts';
 
@@ -28,6 +29,8 @@ export class DueProblems {
   readonly #resting = new Map<string, number>();
   /** When to look for problems that the former leader has left. Null if that is done. */
   #handoverMs: number | null = null;
+  /** The IDs of the open problems that this search has yet to read. Each host that is down has one. */
+  #openSlices: Generator<readonly string[], void> | null = null;
 
   readonly #maxAgeMs: number;
   /** How long ago the problems of the next search may have ended. */
@@ -63,12 +66,15 @@ export class DueProblems {
 
   /** Returns the problems that are due. Must be called every second while this node leads. */
   take(nowMs: WallMs, isClockSettled: boolean): readonly Problem[] {
+    let resolved: readonly Problem[] = [];
     if (this.#handoverMs !== null && this.#handoverMs <= nowMs) {
       this.#handoverMs = null;
-      const resolved = resolvedProblems(this.#state, wallMs(Math.max(0, nowMs - this.#searchedMs)));
+      this.#openSlices = scanInSlices(this.#state, 'problemIndex', problemKeys.open(), JOBS_PER_SECOND);
+      resolved = resolvedProblems(this.#state, wallMs(Math.max(0, nowMs - this.#searchedMs)));
       this.#searchedMs = ENDED_MS;
-      for (const { id } of [...openProblems(this.#state), ...resolved]) this.examineAt(id, nowMs);
     }
+    const open = this.#openSlices?.next().value ?? [];
+    for (const id of [...open, ...resolved.map((problem) => problem.id)]) this.examineAt(id, nowMs);
     for (const [id, untilMs] of this.#resting) if (untilMs <= nowMs) this.#resting.delete(id);
     const due: Problem[] = [];
     let jobs = 0;
@@ -93,6 +99,7 @@ export class DueProblems {
     const problems = [...this.#due.keys()].flatMap((id) => this.#state.get('problems', id) ?? []);
     this.#due.clear();
     this.#handoverMs = null;
+    this.#openSlices = null;
     return problems;
   }
 }

@@ -18,3 +18,12 @@ export const isRestarting = (
   { name, status }: { readonly name: NodeName; readonly status: string },
   nowMs: number,
 ): boolean => status !== 'alive' && (state.get('handovers', name)?.untilMs ?? 0) > nowMs;
+
+/** Like `isRestarting`, for all nodes. Reading the few handovers is cheaper than asking for each of thousands of offline hosts. */
+export function restartingAmongAll(
+  state: Pick<StateReads, 'get' | 'list'>,
+  nowMs: number,
+): (member: Parameters<typeof isRestarting>[1]) => boolean {
+  const announced = new Set(state.list('handovers').map(({ node }) => node));
+  return (member) => announced.has(member.name) && isRestarting(state, member, nowMs);
+}

@@ -1,10 +1,14 @@
+import type { TimeSliced } from '../../../common/time-slices.ts';
 import { type JobName, jobName, type NodeName, type WallMs } from '../../../common/units.ts';
+import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { TableReader } from '../../machine/overlay.ts';
+import { mapTableInSlices } from '../../machine/table-slices.ts';
+import type { RecordOf } from '../../machine/tables.ts';
 import { childrenOf, parentsOf } from '../../runs/chains/after.ts';
 import { rowKey } from '../../runs/node-rows/records.ts';
 import type { JobRecord } from '../records.ts';
 import { isPausedByFailures, type Progress } from '../records.ts';
-import { instanceName } from './names.ts';
+import { instanceName, isInstanceName, jobOfInstance, keyAfterInstances, nodeOfInstance } from './names.ts';
 import { sumOf } from './summed-progress.ts';
 
 interface Jobs {
@@ -26,6 +30,42 @@ export function instanceNames(
 /** Returns the name of a job and, with `per_node`, those of its instances. An action on the job applies to all of them. */
 export const withInstances = (reads: Pick<TableReader, 'scan'> & Jobs, job: JobName): readonly JobName[] =>
   reads.job(job)?.perNode === true ? [job, ...instanceNames(reads, job)] : [job];
+
+/** Like `withInstances`, for readers that must not block their actor. */
+export function* readWithInstances(
+  reads: Pick<TableReader, 'scan'> & Jobs,
+  job: JobName,
+): TimeSliced<readonly JobName[]> {
+  if (reads.job(job)?.perNode !== true) return [job];
+  return [job, ...(yield* mapTableInSlices(reads, 'jobIds', instanceName(job, ''), jobName))];
+}
+
+/**
+ * Visits the records of a table whose keys begin with the name of a job, and passes over the instances on other nodes. An
+ * instance only has work on its own node.
+ */
+export function scanJobsOfNode<Name extends 'work' | 'unrepeated'>(
+  reads: Pick<TableReader, 'scan'>,
+  table: Name,
+  node: NodeName,
+  visit: (record: RecordOf<Name>) => void,
+): void {
+  for (let from: string | null = ''; from !== null; ) {
+    const first: string = from;
+    from = null;
+    const visitOrSkip = (key: string, record: RecordOf<Name>): boolean => {
+      const job = jobName(key.slice(0, key.indexOf('\0')));
+      if (!isInstanceName(job) || nodeOfInstance(job) === node) {
+        visit(record);
+        return true;
+      }
+      const own = `${instanceName(jobOfInstance(job), node)}\0`;
+      from = compareBytewise(key, own) < 0 ? own : keyAfterInstances(jobOfInstance(job));
+      return false;
+    };
+    reads.scan(table, '', visitOrSkip, first);
+  }
+}
 
 /** Returns the keys in which each instance differs from its job, apart from those that bind it to its node. */
 export function ownKeysOf(job: JobRecord, node: NodeName) {

@@ -1,5 +1,7 @@
-import type { JobName } from '../../../common/units.ts';
+import type { TimeSliced } from '../../../common/time-slices.ts';
+import type { JobName, NodeName } from '../../../common/units.ts';
 import type { TableReader } from '../../machine/overlay.ts';
+import { mapTableInSlices } from '../../machine/table-slices.ts';
 import { groupOf } from '../../problems/causes.ts';
 import type { ProblemCause } from '../../problems/records.ts';
 import { type NodeRow, rowKey } from './records.ts';
@@ -15,6 +17,13 @@ export function rowsOf(
   reads.scan(table, rowKey(job), (_, row) => rows.push(row) > 0);
   return rows;
 }
+
+/** Returns the nodes of these rows, for readers that must not block their actor. */
+export const readRowNodes = (
+  reads: Pick<TableReader, 'scan'>,
+  job: JobName,
+  table: 'nodeRows' | 'idleRows' = 'nodeRows',
+): TimeSliced<readonly NodeName[]> => mapTableInSlices(reads, table, rowKey(job), (_, { node }) => node);
 
 /** Returns since when the job has been failing on one of its nodes. Infinity if it fails on none. */
 export function firstNodeFailureMs(reads: Pick<TableReader, 'get' | 'scan'>, job: JobName): number {
