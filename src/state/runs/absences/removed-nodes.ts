@@ -1,4 +1,5 @@
-import { type LogIndex, type NodeName, type WallNs, wallMsOf } from '../../../common/units.ts';
+import { type JobName, type LogIndex, type NodeName, type WallNs, wallMsOf } from '../../../common/units.ts';
+import { scanJobsOfNode } from '../../jobs/instances/instance-reads.ts';
 import { removeInstancesOn } from '../../jobs/instances/instances.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -14,15 +15,18 @@ import { withdrawPart } from './absent-parts.ts';
 export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: Change[], index: LogIndex): void {
   removeInstancesOn(ledger, node, { nowMs: wallMsOf(nowNs), index, out });
   const parts: UnplacedWork[] = [];
-  ledger.overlay.table('work').visit('', (_, work) => {
+  scanJobsOfNode(ledger.runs.reads, 'work', node, (work) => {
     if (work.node === node && work.isPart === true) parts.push(work);
-    return true;
   });
   for (const part of parts) withdrawPart(ledger, part, because('node_removed', node), nowNs, out);
   for (const part of parts) settleRun(ledger, part, nowNs, out);
   for (const job of ledger.nodeRows.jobsOn(node)) dropRows(ledger, job, [node], wallMsOf(nowNs));
-  ledger.nodeRows.forgetIdle('', node);
+  ledger.nodeRows.forgetIdleOn(node);
   applyNodeFinding(ledger, { node, tags: null, end: 'removed' }, wallMsOf(nowNs));
-  for (const job of settlePartsOfNode(ledger, node))
+  const listing: JobName[] = [];
+  scanJobsOfNode(ledger.runs.reads, 'unrepeated', node, ({ job, nodes, onlyNode }) => {
+    if (nodes?.includes(node) || onlyNode?.node === node) listing.push(job);
+  });
+  for (const job of settlePartsOfNode(ledger, node, listing))
     if (ledger.job(job)?.unrepeated === null) endMissesOf(ledger, job, wallMsOf(nowNs));
 }

@@ -1,5 +1,5 @@
 import type { JobName, NodeName, WallMs } from '../../../common/units.ts';
-import { wallMs } from '../../../common/units.ts';
+import { jobName, wallMs } from '../../../common/units.ts';
 import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { Overlay, OverlayTable } from '../../machine/overlay.ts';
 import { groupOf } from '../../problems/causes.ts';
@@ -97,17 +97,32 @@ export class RowLedger {
     return row ?? emptyRow(node);
   }
 
-  /** Deletes the idle rows whose keys have this prefix. With `node`, only those of that node. */
-  forgetIdle(prefix: string, node?: NodeName): void {
+  #forgetIdleOf(job: JobName): void {
     const idle = this.#overlay.table('idleRows');
-    idle.visit(prefix, (key, row) => {
-      if (node === undefined || row.node === node) idle.delete(key);
+    idle.visit(rowKey(job), (key) => {
+      idle.delete(key);
       return true;
     });
   }
 
+  /** Deletes the idle rows of a node. It only reads the first row of each job, because a job can have thousands. */
+  forgetIdleOn(node: NodeName): void {
+    const idle = this.#overlay.table('idleRows');
+    for (let from: string | null = ''; from !== null; ) {
+      const first: string = from;
+      from = null;
+      const forgetInJob = (key: string): boolean => {
+        const job = jobName(key.slice(0, key.indexOf('\0')));
+        if (idle.get(rowKey(job, node)) !== undefined) idle.delete(rowKey(job, node));
+        from = `${job}\x01`;
+        return false;
+      };
+      idle.visit('', forgetInJob, first);
+    }
+  }
+
   deleteAll(job: JobName): void {
-    if (!isInstanceName(job)) this.forgetIdle(rowKey(job));
+    if (!isInstanceName(job)) this.#forgetIdleOf(job);
     if (this.totals(job) === undefined) return;
     for (const { node } of this.rows(job)) this.delete(job, node);
     // The totals still count the rows that `takeForDeletion` has removed.

@@ -141,14 +141,13 @@ export function settleEarlierParts(ledger: Ledger, job: JobRecord, run: EndedRun
   settle(ledger, job.name, complete, because('later_part'));
 }
 
-/** Settles the parts that only a removed node could have done. Returns their jobs. Other work can still run elsewhere. */
-export function settlePartsOfNode(ledger: Ledger, node: NodeName): readonly JobName[] {
-  const names = new Set<JobName>();
+/**
+ * Settles the parts that only a removed node could have done. Returns their jobs. Other work can still run elsewhere. `listing`:
+ * the jobs whose limited lists name the node.
+ */
+export function settlePartsOfNode(ledger: Ledger, node: NodeName, listing: readonly JobName[]): readonly JobName[] {
+  const names = new Set(listing);
   const { reads } = ledger.runs;
-  reads.scan('unrepeated', '', (_, listed) => {
-    if (listed.nodes?.includes(node) || listed.onlyNode?.node === node) names.add(listed.job);
-    return true;
-  });
   for (const { job, withNodes } of allUndoneTotals(reads)) if (withNodes > 0) names.add(job);
   const relieved: JobName[] = [];
   for (const name of names) {
