@@ -1,7 +1,6 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
-import { jobLimits } from '../jobs/limits.ts';
+import { instancesPerCommand } from '../jobs/instances/step-size.ts';
 import type { Change } from '../machine/changes.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { runnableOf } from '../pauses/pause-rules.ts';
@@ -17,6 +16,7 @@ import { dropIfWaiting, dropWaiting } from '../runs/waiting/drop-work.ts';
 import type { DraftRerun, StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
 import { jobOfList, startFurtherRuns, withFurtherRuns, withoutLists } from './further-runs.ts';
 import { onlyClaimsItsSteps } from './held-reruns.ts';
+import { listNextSteps } from './list-nodes.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { isRerunActive, type NewRerun, plannedStepsOf } from './reruns.ts';
 import { rerunKey } from './step-keys.ts';
@@ -156,7 +156,8 @@ export function beginRerun(
   out: Change[],
 ): Rerun {
   const rerun = ledger.reruns.begin(given, steps, nowNs);
-  continueRerun(ledger, rerun, nowNs, out);
+  if (rerun.isListing === true) continueLater(ledger, rerun);
+  else continueRerun(ledger, rerun, nowNs, out);
   return rerun;
 }
 
@@ -164,14 +165,20 @@ export function beginRerun(
 export function applyStartNextSteps(ledger: Ledger, { id, nowNs }: StopRerun, out: Change[]): CommandResult {
   ledger.overlay.table('startingReruns').delete(rerunKey(id));
   const rerun = ledger.reruns.get(id);
-  if (rerun !== undefined && rerun.endedAtMs === null) continueRerun(ledger, rerun, nowNs, out);
+  if (rerun === undefined || rerun.endedAtMs !== null) return DONE;
+  if (rerun.isListing === true) continueLater(ledger, listNextSteps(ledger, rerun));
+  else continueRerun(ledger, rerun, nowNs, out);
   return DONE;
+}
+
+function continueLater({ overlay }: Ledger, { id }: Rerun): void {
+  overlay.table('startingReruns').put(rerunKey(id), id);
 }
 
 /** Starting 10,000 instances with one command would hold up all other jobs for seconds. */
 function allowedStarts(ledger: Ledger, { kind, id }: Rerun): number {
-  if (kind !== 'nodes' || !ledger.hasRules(release013Level)) return Number.POSITIVE_INFINITY;
-  return ledger.overlay.table('startingReruns').get(rerunKey(id)) === undefined ? jobLimits.instancesPerStep : 0;
+  if (kind !== 'nodes') return Number.POSITIVE_INFINITY;
+  return ledger.overlay.table('startingReruns').get(rerunKey(id)) === undefined ? instancesPerCommand(ledger) : 0;
 }
 
 /** Cancels the steps of a rerun that haven't started on any node. Running ones continue. */
@@ -274,8 +281,7 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
     const [firstWaiting] = reruns.waitingSteps(before);
     next = firstWaiting?.[0] ?? total;
   }
-  if (allowed > 0 && isExhausted() && next < total)
-    ledger.overlay.table('startingReruns').put(rerunKey(before.id), before.id);
+  if (allowed > 0 && isExhausted() && next < total) continueLater(ledger, before);
   const stoppedAtMs = isActive && isHopeless() ? nowMs : before.stoppedAtMs;
   if (stoppedAtMs !== before.stoppedAtMs && next < total)
     recordSkippedRun(

@@ -126,6 +126,8 @@ export const rerunRecord = record({
   further: later(record({ lists: listOf(furtherRuns), atOnce: count(), first: count(), next: count() })),
   /** Applies to the run of each step. */
   permission: later(startPermission),
+  /** Set while a run on all instances still gets further steps. */
+  isListing: later(flag),
 });
 export type Rerun = Static<typeof rerunRecord>;
 

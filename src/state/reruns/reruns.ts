@@ -188,6 +188,24 @@ export class RerunLedger {
     return this.#add({ ...progress, ...given, jobsPrefix: commonPrefix(jobs) }, jobs, nowNs);
   }
 
+  /** Adds steps to an active rerun. None of them has a job that the rerun already has. */
+  append(before: Rerun, steps: readonly PlannedStep[]): Rerun {
+    const jobs = steps.map(({ job }) => job);
+    const { request, total } = before;
+    const rerun: Rerun = {
+      ...before,
+      request: { ...request, selector: { ...request.selector, names: [...request.selector.names, ...jobs] } },
+      total: total + steps.length,
+      jobsPrefix: commonPrefix([before.jobsPrefix, ...jobs]),
+    };
+    for (const [at, planned] of steps.entries())
+      this.putStep(rerun, total + at, { planned, state: 'waiting', runStamp: null, endedAtMs: null });
+    for (const job of jobs) addId(this.#active, job, rerun.id);
+    this.#begun.delete(rerun.id);
+    this.put(rerun);
+    return rerun;
+  }
+
   #add(rerun: Rerun, jobs: readonly JobName[], nowNs: WallNs): Rerun {
     const ended = this.all(rerun.kind).filter(({ endedAtMs }) => endedAtMs !== null);
     for (const old of ended.slice(0, Math.max(0, ended.length - limits.finishedReruns + 1))) this.#delete(old);

@@ -6,7 +6,7 @@ export const rerunTables = {
   reruns: table(50, fields(rerunRecord), unfinishedWork),
   /** Keys: number of the rerun, and position of the step. */
   rerunSteps: table(108, fields(rerunStepRecord), unfinishedWork),
-  /** The numbers of the runs on all instances that have more steps to start than one command does. */
+  /** The numbers of the runs on all instances that have more steps to list or start than one command does. */
   startingReruns: table(221, field(amount()), unfinishedWork),
 } as const;
 

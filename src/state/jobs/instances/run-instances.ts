@@ -1,4 +1,5 @@
 import { type JobName, type NodeName, stamp, type WallNs, wallMsOf } from '../../../common/units.ts';
+import { compareBytewise } from '../../../encoding/bytes.ts';
 import { later, listOf, long, record, type Static, text } from '../../../encoding/shapes.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release013Level } from '../../machine/command-levels.ts';
@@ -6,6 +7,7 @@ import { type CommandResult, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { runnableOf } from '../../pauses/pause-rules.ts';
 import { beginRerun } from '../../reruns/apply-rerun.ts';
+import { type ListedNodes, listNextNodes } from '../../reruns/list-nodes.ts';
 import type { PlannedStep } from '../../reruns/records.ts';
 import { followsParentNodes } from '../../runs/chains/parent-nodes.ts';
 import { checkRequestedRun, refusalOf } from '../../runs/launch/check-run.ts';
@@ -40,8 +42,9 @@ export function applyRunInstances(
   const job = ledger.job(name);
   if (job?.perNode !== true) return refusalOf(name, because('job_missing', name));
   if (job.disabled) return refusalOf(name, because('job_disabled', name));
-  const chosen = command.nodes && new Set(command.nodes);
-  const nodes = ledger.nodeRows.rows(name).flatMap(({ node }) => (chosen?.has(node) === false ? [] : node));
+  const chosen = command.nodes;
+  const { nodes, hasMore } =
+    chosen === undefined ? listNextNodes(ledger, name, null) : chosenNodes(ledger, name, chosen);
   const [first] = nodes;
   if (first === undefined) return refusalOf(name, because('no_targets', name));
   const checked = checkRequestedRun(ledger, instanceName(name, first), input);
@@ -63,7 +66,7 @@ export function applyRunInstances(
   const { permission } = command;
   const rerun = beginRerun(
     ledger,
-    { ...given, ...runnableOf(ledger), ...(permission && { permission }) },
+    { ...given, ...runnableOf(ledger), ...(permission && { permission }), ...(hasMore && { isListing: true }) },
     steps,
     nowNs,
     out,
@@ -71,4 +74,9 @@ export function applyRunInstances(
   const runStamp = stamp(BigInt(rerun.id));
   if (key !== undefined) storeRunKey(ledger.overlay, name, key, { runStamp, input, nowMs });
   return { type: 'launched', runStamp };
+}
+
+function chosenNodes({ nodeRows }: Ledger, job: JobName, chosen: readonly NodeName[]): ListedNodes {
+  const matching = [...new Set(chosen)].filter((node) => nodeRows.row(job, node) !== undefined);
+  return { nodes: matching.sort(compareBytewise), hasMore: false };
 }
