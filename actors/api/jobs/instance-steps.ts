@@ -74,11 +74,12 @@ export function startRemaining(services: Stepping, id: number, done: () => void)
   );
 }
 
-/** Finishes the deletions and runs whose requests have ended early, or that a bulk change has begun. */
+/** Finishes the deletions and runs whose requests have ended early, or that no request waits for. */
 export class UnfinishedSteps {
   readonly #services: Stepping & Pick<Services, 'cluster'>;
   readonly #deleting = new Set<JobName>();
   readonly #starting = new Set<number>();
+  #isForgetting = false;
 
   constructor(services: Stepping & Pick<Services, 'cluster'>) {
     this.#services = services;
@@ -94,6 +95,18 @@ export class UnfinishedSteps {
       this.#starting.add(id);
       startRemaining(this.#services, id, () => this.#starting.delete(id));
     }
+    if (!this.#isForgetting) this.#forgetNext();
+  }
+
+  #forgetNext(): void {
+    const { state, writes } = this.#services;
+    const [deletion] = state.list('finalDeletions');
+    this.#isForgetting = deletion !== undefined;
+    if (deletion === undefined) return;
+    writes.propose({ type: 'continueFinalDeletion', jobId: deletion.jobId }, ({ ok }) => {
+      if (ok) this.#forgetNext();
+      else this.#isForgetting = false;
+    });
   }
 
   #delete(name: JobName): void {

@@ -2,6 +2,7 @@ import { type LogIndex, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../
 import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { identityOf } from '../inbound/job-records.ts';
 import { continueDeliveries } from '../inbound/release-deliveries.ts';
+import { forgetFinalDeletions } from '../jobs/final-deletions.ts';
 import { updateInstances } from '../jobs/instances/instances.ts';
 import { jobSchedule } from '../jobs/job-schedule.ts';
 import { updateProblems } from '../problems/apply-changes.ts';
@@ -9,7 +10,6 @@ import { continueReruns } from '../reruns/apply-rerun.ts';
 import { continueChangedJoins } from '../runs/chains/changed-joins.ts';
 import { continuePlans, reviewPlans } from '../runs/planned/continue-plans.ts';
 import { dropFormerRetries } from '../runs/retries/former-retries.ts';
-import { forgetFinalDeletions } from '../runs/unrepeated/deleted-work.ts';
 import { continueReturnedJobs } from '../runs/unrepeated/undone-deletions.ts';
 import type { Change } from './changes.ts';
 import { release013Level } from './command-levels.ts';

@@ -2,6 +2,7 @@ import type { JobName, WallMs, WallNs } from '../../common/units.ts';
 import { amount, constant, later, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { deleteExecutionsFields } from '../jobs/command-fields.ts';
+import { applyContinueFinalDeletion } from '../jobs/final-deletions.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
 import { oldestLevel, release013Level } from '../machine/command-levels.ts';
@@ -53,6 +54,15 @@ export const runCommands = {
     jobs: ({ name }) => [name],
     audit: ({ name, isContinued }) => (isContinued === true ? null : { action: 'executions_deleted', about: name }),
     apply: applyDeleteExecutions,
+  }),
+  /** Deletes more of what was kept for a deletion that can no longer be undone. */
+  continueFinalDeletion: command({
+    code: 242,
+    fields: record({ jobId: text() }),
+    level: release013Level,
+    purpose: 'deletion',
+    isRequested: false,
+    apply: applyContinueFinalDeletion,
   }),
   /** Launches scheduled jobs. All jobs that are due at the same time are in one command. */
   launch: command({

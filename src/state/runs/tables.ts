@@ -27,7 +27,7 @@ import { planTables } from './planned/tables.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
 import { decodeRun, encodeRun, executionCodec } from './storage/run-codec.ts';
 import { undoneTotals, unrepeatedRun } from './unrepeated/records.ts';
-import { backedUpWork } from './unrepeated/saved-records.ts';
+import { backedUpWork, finalDeletion } from './unrepeated/saved-records.ts';
 
 export const runTables = {
   /** Keys: see `keyOfRun`, `absentRuns`, `planKey` and `lostRunKey`. */
@@ -100,6 +100,8 @@ export const runTables = {
   parentCycles: table(57, field(parentCycle), inBackups),
   /** What deleted jobs owe, while their deletion can be undone. Keys: the job, its permanent ID, and a number. */
   deletedWork: table(190, fields(backedUpWork), notInBackups("a backup doesn't contain deleted jobs")),
+  /** The deleted jobs whose pieces are still being deleted. Keys: the permanent ID. */
+  finalDeletions: table(222, fields(finalDeletion), unfinishedWork),
   /** The runs of parents that this work needs. Keys: the permanent IDs of the parent and of the deleted job. */
   keptResults: table(191, field(listOf(runRef)), notInBackups("a backup doesn't contain deleted jobs")),
 } as const;

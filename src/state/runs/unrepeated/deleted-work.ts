@@ -1,7 +1,6 @@
-import { oncePerKey } from '../../../common/caches.ts';
 import { type JobName, jobName, type NodeName, type WallMs, wallMs, wallMsOf } from '../../../common/units.ts';
 import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
-import { endHold, forgetDeliveries, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
+import { endHold, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { release013Level } from '../../machine/command-levels.ts';
@@ -10,7 +9,6 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
 import { isSameWork, purposeOf } from '../launch/purposes.ts';
 import { planDoneAfterDeletion } from '../planned/plan-events.ts';
-import { erasePlans } from '../planned/plans-of-job.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
 import { decisionAfterEdit } from '../verdict/decisions.ts';
@@ -26,7 +24,7 @@ import { eachRunOf, runsNeedingResults } from './unrepeated-reads.ts';
 
 const prefixOf = (name: JobName, jobId: string): string => `${name}\0${jobId}\0`;
 
-const jobIdIn = (key: string): string => key.split('\0')[1] ?? '';
+export const jobIdIn = (key: string): string => key.split('\0')[1] ?? '';
 
 const interrupted = (hasStarted: boolean) =>
   hasStarted
@@ -109,38 +107,7 @@ export function restoreWorkOfDeleted(ledger: Ledger, name: JobName, nowMs: WallM
   return pieces.some(({ isFirst }) => isFirst);
 }
 
-/** Called after each command. Deletes what was kept for the deletions that can no longer be undone. */
-export function forgetFinalDeletions(ledger: Ledger): void {
-  const deletions = ledger.changes.takePossiblyFinal();
-  if (deletions.length === 0) return;
-  const canUndo = oncePerKey((ownerId: string) => ledger.changes.canUndoDeletion(ownerId));
-  for (const [jobId, name] of deletions) {
-    const canUndoThis = (): boolean => ledger.isBeingDeleted(ownerIn(name)) || canUndo(ownerIn(jobId));
-    erasePlans(ledger, name, jobId, canUndoThis);
-    // The job may have been restored since, or even deleted again.
-    if (findKeptJobs(ledger, name, jobId, 1).size === 0 || canUndoThis()) continue;
-    for (const [id, job] of findKeptJobs(ledger, name, jobId, Number.POSITIVE_INFINITY)) {
-      takePieces(ledger, job, id);
-      forgetDeliveries(ledger, id);
-    }
-  }
-}
-
-/** A job can own further jobs, whose names and IDs continue its own after `@`. They are deleted and restored with it. */
-const ownerIn = (nameOrId: string): string => nameOrId.split('@', 1)[0] ?? '';
-
-function findKeptJobs({ overlay }: Ledger, name: JobName, jobId: string, limit: number): ReadonlyMap<string, JobName> {
-  const kept = new Map<string, JobName>();
-  for (const prefix of [`${name}\0`, `${name}@`])
-    overlay.table('deletedWork').visit(prefix, (key, { job }) => {
-      const id = jobIdIn(key);
-      if (id === jobId || id.startsWith(`${jobId}@`)) kept.set(id, job);
-      return kept.size < limit;
-    });
-  return kept;
-}
-
-function takePieces({ overlay }: Ledger, name: JobName, jobId: string): readonly BackedUpWork[] {
+export function takePieces({ overlay }: Ledger, name: JobName, jobId: string): readonly BackedUpWork[] {
   const found = new Map<string, BackedUpWork>();
   overlay.table('deletedWork').visit(prefixOf(name, jobId), (key, piece) => found.set(key, piece).size > 0);
   for (const key of found.keys()) overlay.table('deletedWork').delete(key);

@@ -42,3 +42,6 @@ export const backedUpWork = record({
   ),
 });
 export type BackedUpWork = Static<typeof backedUpWork>;
+
+/** `next`: the key in `deletedWork` at which the next command continues. */
+export const finalDeletion = record({ jobId: text(), name: text<JobName>(), next: text() });

@@ -308,6 +308,7 @@ describe('log entries', () => {
       deleteJob: 2,
       setDisabled: 3,
       deleteExecutions: 4,
+      continueFinalDeletion: 242,
       launch: 5,
       run: 6,
       missed: 7,
