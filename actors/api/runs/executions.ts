@@ -18,7 +18,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
-import { instanceNames, withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { isInstanceOn, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { RecentPage } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -32,7 +32,6 @@ import { endStates, lastAttempts } from '../../../src/state/runs/results/run-res
 import { stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
 import type { Caller } from '../access/authentication.ts';
-import { inSteps, proposeSteps } from '../jobs/instance-steps.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -41,6 +40,7 @@ import { localTime, order, pageWithin, parseLenientInteger, readPastTime } from 
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
 import { findJobOrInstance, type Services, shownJob } from '../server/services.ts';
+import { deleteHistory } from './delete-history.ts';
 import { findEndedLast } from './ended-last.ts';
 import {
   datesFrom,
@@ -296,14 +296,12 @@ const deleteExecutions = route('DELETE /v1/jobs/:job/executions', {
   access: 'operator of the job',
   answers: { 200: ['The job.', jobSchema] },
   emptyErrors: ['job_not_found', ...writeCodes],
-  handle({ path, call }, services: Pick<Services, 'state' | 'writes' | 'secrets'>) {
+  handle({ path, call }, services: Pick<Services, 'state' | 'writes' | 'secrets' | 'after'>) {
     const { name } = findJobOrInstance(services, path.job);
-    const steps = inSteps(services, withInstances(services.state, name).slice(1));
     return ({ whenDone }) =>
-      proposeSteps(
+      deleteHistory(
         services,
-        steps,
-        (instances, mark) => ({ type: 'deleteExecutions', name, ...(steps.length > 1 && { instances }), ...mark }),
+        name,
         whenDone(() => {
           const job = findJobOrInstance(services, name);
           return () => call.json(200, shownJob(services, job));

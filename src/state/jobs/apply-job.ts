@@ -24,6 +24,7 @@ import type { Change, JobChange } from '../machine/changes.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { keepPlanFailures } from '../problems/plan-problems.ts';
+import { allProblems } from '../problems/records.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
 import { childrenOf, findParentCycle, hasSameParents, parentsOf } from '../runs/chains/after.ts';
 import { keepRemainingResults } from '../runs/chains/changed-parents.ts';
@@ -463,12 +464,16 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
  */
 export function applyDeleteExecutions(
   ledger: Ledger,
-  { name, instances, isContinued }: DeleteExecutions,
+  { name, instances, isContinued, problems }: DeleteExecutions,
 ): CommandResult {
   const isPerNode = ledger.job(name)?.perNode === true;
   for (const instance of instances ?? (isPerNode ? instanceNames(ledger.reads, name) : []))
     deleteHistory(ledger, instance);
-  return isContinued === true ? DONE : deleteHistory(ledger, name);
+  const result = isContinued === true ? DONE : deleteHistory(ledger, name);
+  const range = problems ?? (isContinued === true ? null : allProblems);
+  // The problems of an instance are those of its job.
+  if (range !== null && result.type !== 'refused' && !isInstanceName(name)) ledger.problems.forgetOutputs(name, range);
+  return result;
 }
 
 function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
@@ -492,8 +497,6 @@ function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
   ledger.stats.forget(name);
   ledger.runs.days.forget(name);
   ledger.runs.days.markGap(name, wallMsOf(ledger.lastStampNs));
-  // The problems of an instance are those of its job.
-  if (!isInstanceName(name)) ledger.problems.forgetOutputs(name);
   const job: JobRecord = {
     ...stored,
     successCount: 0,

@@ -2,6 +2,7 @@ import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release013Level } from '../machine/command-levels.ts';
+import { problemRange } from '../problems/records.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { submittedJob } from './job-codec.ts';
 import { hasNewerFeatures } from './newer-features.ts';
@@ -50,6 +51,8 @@ export const deleteExecutionsFields = record({
   instances: later(listOf(job)),
   /** Set after the first step, which has also deleted the history of the job itself. */
   isContinued: later(flag),
+  /** The problems from which this step removes the job's outputs. If it is undefined, the first step does so for all. */
+  problems: later(problemRange),
 });
 export type DeleteExecutions = Static<typeof deleteExecutionsFields>;
 

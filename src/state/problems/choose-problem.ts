@@ -8,7 +8,7 @@ import type { ProblemKind } from './cause-rows.ts';
 import { causeOf, groupOf, kindOf, namedValuesOf } from './causes.ts';
 import type { ProblemLedger } from './problem-ledger.ts';
 import { clearedAt, withEvent } from './problem-ledger.ts';
-import { jobsOf, openProblems, openSince, partKey, problemKeys, resolvedProblems } from './problem-reads.ts';
+import { jobsOf, openProblems, openSince, partKey, resolvedProblems } from './problem-reads.ts';
 import type { AffectedJob, Problem, ProblemCause, RunEvidence } from './records.ts';
 import type { Trouble } from './run-troubles.ts';
 
@@ -33,12 +33,8 @@ export function findDownNode(problems: ProblemLedger, job: JobRecord): Problem |
     return [bound, bound.replaceAll(' ', ':')]
       .map((node) => problems.latest(causeOf('node_down', { node })))
       .find(matches);
-  let found: Problem | undefined;
-  problems.reads.scan('problemIndex', problemKeys.down(), (_, id) => {
-    found = [problems.reads.get('problems', id)].find(matches);
-    return found === undefined;
-  });
-  return found;
+  const id = problems.downNodes.find(wanted);
+  return id === undefined ? undefined : problems.reads.get('problems', id);
 }
 
 /** Whether the node of this problem is down, or wasn't ready yet at this due time. */
@@ -115,6 +111,7 @@ export function leaveOtherError(
   { cause }: Trouble,
   nowMs: WallMs,
 ): AffectedJob['alarms'] {
+  if (kindOf(cause) !== 'failure') return [];
   const known = problems.ofJob(job.name).find(({ problem }) => kindOf(problem.cause) === 'failure');
   if (known === undefined || known.problem.jobs === 1 || !isOtherError(known.problem, cause)) return [];
   const { alarms } = known.affected;

@@ -2,6 +2,7 @@ import { assert } from '../../common/assert.ts';
 import { type JobName, stamp, type WallMs, wallMs } from '../../common/units.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import { causeOf, formerId, groupOf, hadId, kindOf, shortHash } from './causes.ts';
+import { DownNodes } from './down-nodes.ts';
 import type { JobEvent } from './job-events.ts';
 import { EVENTS_PER_COMMAND } from './job-events.ts';
 import {
@@ -22,6 +23,7 @@ import type {
   Problem,
   ProblemCause,
   ProblemEvent,
+  ProblemRange,
   RunEvidence,
   ToldRecipient,
 } from './records.ts';
@@ -152,6 +154,7 @@ const isSameAcknowledgement = (a: Acknowledgement, b: Acknowledgement): boolean 
  */
 export class ProblemLedger {
   readonly reads: ProblemReads;
+  readonly downNodes: DownNodes;
   readonly #overlay: Overlay;
   readonly #problems: OverlayTable<Problem>;
   readonly #jobs: OverlayTable<AffectedJob>;
@@ -172,6 +175,7 @@ export class ProblemLedger {
       get: (table, key) => overlay.table(table).get(key),
       scan: (table, prefix, visit, from) => overlay.table(table).visit(prefix, visit, from),
     };
+    this.downNodes = new DownNodes(this.reads);
   }
 
   /** Returns the IDs of the problems that have changed since the last call. */
@@ -352,10 +356,9 @@ export class ProblemLedger {
   }
 
   /** Removes the lines of a job's output from all its problems. Users may delete executions because these contain a password. */
-  forgetOutputs(job: JobName): void {
+  forgetOutputs(job: JobName, { from, to }: ProblemRange): void {
     const ids: string[] = [];
-    for (const prefix of [problemKeys.open(), problemKeys.allResolved])
-      this.#index.visit(prefix, (_, id) => ids.push(id) > 0);
+    this.#problems.visit('', (id) => (to === null || id < to) && ids.push(id) > 0, from);
     for (const id of ids) {
       const affected = this.#jobs.get(partKey(id, job));
       if (affected === undefined || (affected.latest ?? affected.earlierFailure) === undefined) continue;
@@ -433,6 +436,9 @@ export class ProblemLedger {
     const [former, current] = [keysOf(before), keysOf(after)];
     for (const key of former) if (!current.includes(key)) this.#index.delete(key);
     for (const key of current) if (after !== undefined && !former.includes(key)) this.#index.put(key, after.id);
+    const [formerTags, tags] = [before?.downTags ?? null, after?.downTags ?? null];
+    const id = (after ?? before)?.id;
+    if (id !== undefined && tags !== formerTags) this.downNodes.changed(id, tags);
     const causeKeyOf = (problem: Problem | undefined): string | null =>
       problem === undefined || problem.mergedInto !== null ? null : problemKeys.cause(problem.cause);
     const [formerCause, cause] = [causeKeyOf(before), causeKeyOf(after)];

@@ -388,3 +388,9 @@ export const nodeFinding = record({
   sinceMs: later(amount<WallMs>()),
 });
 export type NodeFinding = Static<typeof nodeFinding>;
+
+/** The problems with IDs from `from` to just before `to`, which is null if the range has no end. */
+export const problemRange = record({ from: text(), to: nullable(text()) });
+export type ProblemRange = Static<typeof problemRange>;
+
+export const allProblems: ProblemRange = { from: '', to: null };

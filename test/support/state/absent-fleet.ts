@@ -3,6 +3,7 @@ import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../.
 import { instanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
+import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { judgeNodesOf } from '../../../src/state/runs/verdict/judge.ts';
 import { testRules } from '../api/api-harness.ts';
@@ -46,7 +47,7 @@ export class AbsentFleet {
   }
 
   kill(host: string): void {
-    const nodes = [{ node: nodeName(host), tags: { kind: 'web', node: host } }];
+    const nodes = [{ node: nodeName(host), tags: tagsWithName(nodeName(host), { kind: 'web' }) }];
     this.state.apply({
       type: 'recordFindings',
       nowMs: this.state.nowMs,

@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { jobName } from '../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
-import { openProblems } from '../../../../src/state/problems/problem-reads.ts';
+import { limits } from '../../../../src/state/problems/missed-nodes.ts';
+import { openProblems, problemsOfJob } from '../../../../src/state/problems/problem-reads.ts';
+import { changeLimits } from '../../../support/changed-limits.ts';
 import { AbsentFleet, HOUR_MS, webHosts } from '../../../support/state/absent-fleet.ts';
 
 async function fleetOf(hosts: number, fields: Partial<SubmittedJob>): Promise<AbsentFleet> {
@@ -105,4 +108,18 @@ it('an all-clear counts the runs that the instances have not done', async () => 
   await hours(fleet, 2);
   fleet.setCordon(webHosts('', 2), false);
   expect(await hours(fleet, 1)).toEqual([expect.stringContaining('4 failed or missed runs were not done')]);
+});
+
+it('a job that misses more dead hosts than it can have problems only recovers when the last one is back', async () => {
+  changeLimits(limits, { problemsOfMissedHosts: 3 });
+  const fleet = await fleetOf(10, { perNode: true, latestOnly: false });
+  const dead = webHosts('', 8);
+  for (const host of dead) fleet.kill(host);
+  expect(await hours(fleet, 3)).toEqual([expect.stringContaining('Not started on 8 nodes')]);
+  const causes = () => problemsOfJob(fleet.state.reader, jobName('sync')).map(({ problem }) => problem.cause.key);
+  expect(causes()).toEqual(['web-0', 'web-1', 'web-2', 'nodes down']);
+  for (const host of dead.slice(0, -1)) fleet.away.delete(host);
+  expect([await hours(fleet, 1), causes().includes('nodes down')]).toEqual([[], true]);
+  fleet.away.clear();
+  expect([await hours(fleet, 1), causes()]).toEqual([[expect.stringMatching(/Resolved|succeeded again/)], []]);
 });

@@ -1,12 +1,14 @@
 import { inspect } from 'node:util';
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { jobLimits } from '../../../../../src/state/jobs/limits.ts';
 import { uploadErrorTag } from '../../../../../src/state/nodes/targets.ts';
 import { limits } from '../../../../../src/state/problems/problem-ledger.ts';
 import { jobState } from '../../../../../src/web/format/job-state.ts';
 import { effectOf, relapseOf, runbookLabel, statusOf } from '../../../../../src/web/pages/problems/words.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
+import { changeLimits } from '../../../../support/changed-limits.ts';
 import { registering } from '../../../../support/state/outbound.ts';
 import { finishItem } from '../../../../support/state/state-harness.ts';
 
@@ -471,6 +473,21 @@ it.each(['open', 'resolved'])('deleting the executions of a job removes their li
   expect(
     inspect([api.state.reader.list('problems'), api.state.reader.list('affectedJobs')], { depth: null }),
   ).not.toContain('hunter2');
+});
+
+it('deleting the executions of a job reaches more problems than one command does', () => {
+  changeLimits(jobLimits, { instancesPerStep: 3 });
+  api.state.setJob('a');
+  for (let at = 0; at < 2 * jobLimits.instancesPerStep + 1; at += 1) {
+    pass(limits.relapseMs + 1);
+    run('a', 'failed', 'ERROR wrong password hunter2');
+    run('a', 'success');
+  }
+  const stored = (): string => inspect(api.state.reader.list('affectedJobs'), { depth: null, maxArrayLength: null });
+  expect(stored().split("line: 'ERROR wrong password hunter2'").length).toBeGreaterThan(2 * jobLimits.instancesPerStep);
+  const index = api.state.reader.appliedIndex();
+  api.send('DELETE', '/v1/jobs/a/executions');
+  expect([stored().includes('hunter2'), api.state.reader.appliedIndex() - index]).toEqual([false, 3]);
 });
 
 it('a job that waits for a retry is shown as waiting, and is no problem yet', () => {
