@@ -1,6 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import { limits as matchingLimits } from '../../actors/api/nodes/node-matching.ts';
 import { oncePerKey } from '../../src/common/caches.ts';
+import { limits as changeLimits } from '../../src/state/jobs/job-changes.ts';
 import { jobLimits } from '../../src/state/jobs/limits.ts';
 import { limits as undoneLimits } from '../../src/state/runs/unrepeated/undone-plans.ts';
 import { isSample, onlyInFull } from '../support/sample.ts';
@@ -37,6 +38,13 @@ beforeAll(() => {
   const original = { ...jobLimits };
   Object.assign(jobLimits, { instancesPerStep: dimensions.instances.small / 4 });
   return () => void Object.assign(jobLimits, original);
+});
+
+beforeAll(() => {
+  // A probe can then make a deletion final.
+  const original = { ...changeLimits };
+  Object.assign(changeLimits, { deletedJobs: 1 });
+  return () => void Object.assign(changeLimits, original);
 });
 
 /** A sample has one dimension, which the seed chooses. */

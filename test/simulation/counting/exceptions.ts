@@ -69,6 +69,11 @@ const ofJobsAndInstances: readonly Exception[] = [
     bound: { perItem: 7 },
     because: 'they sum up the selected jobs, and running totals only exist for each job',
   },
+  {
+    costs: turns('wait 70 s'),
+    bound: { records: 4_000 },
+    because: 'a step of the watch can share a turn with the search for overdue jobs',
+  },
 ];
 
 const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>> = {
@@ -79,11 +84,6 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       costs: totals('POST /v1/schedule-pauses'),
       bound: { records: 1_100 },
       because: 'a slice of the jobs that the probe before it has changed can be read again while it waits',
-    },
-    {
-      costs: turns('wait 70 s'),
-      bound: { records: 4_000 },
-      because: 'a step of the watch can share a turn with that search',
     },
     {
       costs: turns('notifier'),
@@ -99,14 +99,9 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       because: 'an edit of a job reaches all its instances at once',
     },
     {
-      costs: commands('runInstances'),
-      bound: { perItem: 4 },
-      because: 'it lists the nodes of the run, so that these are fixed. Later commands start them',
-    },
-    {
-      costs: commands('deleteExecutions'),
-      bound: { perItem: 12 },
-      because: "it removes the job's outputs from all problems, and each offline host has its own problem",
+      costs: commands('startRerun', 'stopRerun'),
+      bound: { perItem: 1.1 },
+      because: 'they read the job of each step of their rerun, and the probe has selected one on each host',
     },
     {
       costs: totals('GET /v1/runs?', 'carillon runs'),
@@ -148,18 +143,26 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
     },
     { costs: totals('POST /v1/jobs/work/stop'), bound: { perItem: 25 }, because: 'it stops each instance' },
     {
-      costs: [
-        ...turns('wait 70 s', 'retag all hosts'),
-        ...both('PUT /v1/problems/', 'PUT /v1/causes/', 'DELETE /v1/causes/'),
-      ],
-      bound: { perItem: 12 },
-      because: 'the leader examines all offline hosts, also while an acknowledgement waits for the list of problems',
+      costs: totals('PUT /v1/problems/', 'PUT /v1/causes/', 'DELETE /v1/causes/'),
+      bound: { perItem: 20 },
+      because:
+        'the leader examines all offline hosts in slices, also while an acknowledgement waits for the list of problems',
     },
-    { costs: totals('wait 70 s'), bound: { perItem: 8 * 70 }, because: 'it does so again and again' },
+    { costs: totals('wait 70 s', 'wait 3 s'), bound: { perItem: 8 * 70 }, because: 'it does so again and again' },
     {
-      costs: [...commands('assign'), ...turns('notifier', 'dispatcher')],
-      bound: { perItem: 70 },
-      because: 'the runs of all offline hosts are missed together, and each host has its own problem',
+      costs: turns('notifier'),
+      bound: { records: 35_000 },
+      because: 'each offline host has its own problem, and a fixed number of problems is examined each second',
+    },
+    {
+      costs: [
+        ...turns('GET /v1/members:', 'GET /v1/runs', 'carillon runs', 'GET /v1/jobs/work/days', 'GET /v1/stats?job'),
+        ...turns('GET /v1/jobs/work/backfill', 'GET /v1/jobs/work/obstacles', 'GET /v1/executions'),
+        ...both('GET /v1/not-repeated-runs?limit=5&job'),
+      ],
+      bound: { perItem: 2.2 },
+      because:
+        "these views list the names of a job's instances, or the problems of all hosts, before they read in slices",
     },
   ],
   'queued planned runs': [

@@ -124,6 +124,7 @@ export const countedCommands: readonly Command['type'][] = [
   'setAgentTags',
   'removeAgent',
   'import',
+  'continueFinalDeletion',
 ];
 
 /** The other commands, by the reason. */

@@ -249,8 +249,14 @@ export const fleetChanges: readonly Probe[] = [
   'DELETE /v1/members/h3',
   'POST /v1/jobs/work/stop {"all":true,"waiting":true}',
   'retag all hosts as other',
+  // All its rows are idle now.
+  'DELETE /v1/members/h4',
   'retag all hosts as agent',
   'DELETE /v1/jobs/work',
   // This restores a backup from before the first probe.
   'POST /v1/restore',
+  // Only one deletion can be undone here, so the second makes the first final.
+  'DELETE /v1/jobs/work',
+  'DELETE /v1/jobs/beat',
+  'wait 3 s',
 ];

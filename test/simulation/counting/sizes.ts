@@ -83,7 +83,7 @@ const waiting = ['/v1/jobs/work/planned-counts', (body: { waiting: number }) => 
 const rows = {
   jobs: { small: 300, grow: addJobs, proof: ['/v1/jobs', lengthOf] },
   instances: {
-    small: 100,
+    small: 260,
     keys: { ...usual, per_node: true },
     grow: addHosts,
     proof: ['/v1/jobs/work/nodes', (body: { total: number }) => body.total],
