@@ -77,7 +77,7 @@ describe('outbound agents in the web interface', { ...needsBrowser, timeout: 180
     const agentAt = (at: number): ClusterMember => ({
       ...testMember,
       name: nodeName(`web-${at}`),
-      status: at === 1_500 ? 'failed' : 'alive',
+      status: at === 1_500 ? 'failed' : at === 7 ? 'left' : 'alive',
       tags: { carillon_outbound: 'n0', zone: `z${at % 100}`, ...(at === 900 && { carillon_copy: '10.0.0.9 at noon' }) },
     });
     const api = new ApiHarness();
@@ -94,11 +94,29 @@ describe('outbound agents in the web interface', { ...needsBrowser, timeout: 180
     await takePicture(page, 'many-agents');
     await page.getByRole('button', { name: 'Show more' }).click();
     await page.getByText('100 of 2,000 agents').waitFor();
+    await page.getByRole('link', { name: 'web-60', exact: true }).click();
+    await page.getByText('There is no node with this name.').waitFor();
+    await page.goBack();
+    await page.getByText('100 of 2,000 agents').waitFor();
+    await page.getByLabel('Find agents').fill('offline');
+    await page.getByText('No agents match. Search for a name').waitFor();
     await page.getByLabel('Find agents').fill('zone=z77');
     await page.getByText('20 of 20 matching agents').waitFor();
+    await page.reload();
+    await page.getByText('20 of 20 matching agents').waitFor();
+    await page.getByRole('link', { name: '1 has left' }).click();
+    await page.getByText('1 of 1 matching agent').waitFor();
+    expect(await names.allTextContents()).toEqual(['web-7']);
+    await page.goto('/ui/nodes?q=web-11&rows=100');
+    await page.getByRole('button', { name: 'Show more' }).press('Enter');
+    await page.getByText('111 of 111 matching agents').and(page.locator(':focus')).waitFor();
+    await page.route('**/v1/members/web-1999/drain', (route) =>
+      route.fulfill({ json: { total: 1, jobs: ['vacuum'] } }),
+    );
     await page.goto('/ui/nodes?node=web-1999');
     await page.getByText('51 of 2,000 agents').waitFor();
     expect(await names.first().textContent()).toBe('web-1999');
+    await page.getByText("1 job can't run on any other node: vacuum").waitFor();
     expect(complaints).toEqual([]);
     await page.close();
   });

@@ -1,5 +1,8 @@
+import { useRef } from 'react';
+import { useSearchParams } from 'wouter';
 import type { NodeList } from '../../../../dist/api-types.d.ts';
 import { SearchField } from '../../components/search-field.tsx';
+import { withParameters } from '../../format/address.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { type Cluster, columnsOf, NodeGroup } from './node-table.tsx';
 
@@ -11,7 +14,19 @@ interface Selection {
   readonly rows: number;
 }
 
-export const firstAgents: Selection = { search: '', rows: pageRows };
+/** The selection is a part of the URL, so that the list is the same after a visit to the page of a node. */
+export function useAgentSelection(): readonly [Selection, (selection: Selection) => void] {
+  const [parameters, setParameters] = useSearchParams();
+  const given = Number(parameters.get('rows'));
+  const select = ({ search, rows }: Selection): void =>
+    setParameters((before) => withParameters(before, { q: search, rows: rows === pageRows ? '' : String(rows) }), {
+      replace: true,
+    });
+  const rows = Number.isSafeInteger(given) && given > pageRows ? given : pageRows;
+  return [{ search: parameters.get('q') ?? '', rows }, select];
+}
+
+const noMatch = 'No agents match. Search for a name, a tag such as kind=web, or a state: up, down, cordoned or left.';
 
 interface Props {
   readonly list: NodeList;
@@ -24,6 +39,12 @@ interface Props {
 export function Agents({ list: { agents, total, totals }, selection: { search, rows }, onSelect, cluster }: Props) {
   const isLong = totals.agents > pageRows || search !== '';
   const shown = agents.map(({ member }) => member);
+  const count = useRef<HTMLSpanElement>(null);
+  const showMore = (): void => {
+    // The button disappears with the last page, and the keyboard would start again at the top.
+    if (rows + pageRows >= total) count.current?.focus({ preventScroll: true });
+    onSelect({ search, rows: rows + pageRows });
+  };
   const field = (
     <tr>
       <td colSpan={columnsOf(cluster)}>
@@ -31,7 +52,7 @@ export function Agents({ list: { agents, total, totals }, selection: { search, r
           label="Find agents"
           placeholder="Name, tag or state"
           value={search}
-          onChange={(typed) => onSelect({ search: typed, rows })}
+          onChange={(typed) => onSelect({ search: typed, rows: pageRows })}
         />
       </td>
     </tr>
@@ -40,11 +61,13 @@ export function Agents({ list: { agents, total, totals }, selection: { search, r
     <tr>
       <td colSpan={columnsOf(cluster)}>
         <p className="table-end">
-          <span className="quiet" role="status">
-            {shown.length.toLocaleString(locale)} of {countText(total, search === '' ? 'agent' : 'matching agent')}
+          <span className="quiet" role="status" ref={count} tabIndex={-1}>
+            {total === 0
+              ? noMatch
+              : `${shown.length.toLocaleString(locale)} of ${countText(total, search === '' ? 'agent' : 'matching agent')}`}
           </span>
           {shown.length < total && (
-            <button className="button" type="button" onClick={() => onSelect({ search, rows: rows + pageRows })}>
+            <button className="button" type="button" onClick={showMore}>
               Show more
             </button>
           )}

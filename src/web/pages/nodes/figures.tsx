@@ -1,3 +1,5 @@
+import type { ReactNode } from 'react';
+import { Link } from 'wouter';
 import type { Member, NodeList, Servers } from '../../../../dist/api-types.d.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { isLive, toleranceOf } from '../../format/member.ts';
@@ -15,11 +17,9 @@ interface Props {
 export function Figures({ servers, totals, leader, log }: Props) {
   const { running, waiting } = totals;
   const agents = totals.agents - totals.left;
-  const figures = [
+  const figures: readonly (readonly [label: string, value: string, note: ReactNode])[] = [
     ['Servers', upWords(servers.filter(isLive).length, servers.length), toleranceIn(servers, log)],
-    agents === 0
-      ? ['Agents', 'None', 'The servers run all jobs']
-      : ['Agents', upWords(totals.up, agents), agentWords(totals)],
+    ['Agents', agents === 0 ? 'None' : upWords(totals.up, agents), <AgentNote key="note" totals={totals} />],
     ['Leader', leader ?? 'None', leader === null ? 'No jobs start' : termWords(log)],
     [
       'Running now',
@@ -46,6 +46,20 @@ const termWords = (log: Servers | undefined): string =>
   log === undefined ? '' : `Term ${log.term.toLocaleString(locale)}`;
 
 const upWords = (up: number, all: number): string => `${up.toLocaleString(locale)} of ${all.toLocaleString(locale)} up`;
+
+/** Agents that were shut down are at the end of the list, which may have many pages, so the note links to them. */
+function AgentNote({ totals }: Pick<Props, 'totals'>) {
+  const words = totals.agents === totals.left ? 'The servers run all jobs' : agentWords(totals);
+  if (totals.left === 0) return words;
+  return (
+    <>
+      {words !== '' && `${words}, `}
+      <Link className="link" href="/nodes?q=left+the+cluster">
+        {countText(totals.left, 'has', 'have')} left
+      </Link>
+    </>
+  );
+}
 
 function agentWords({ down, cordoned }: Totals): string {
   const wordsOf = ({ count, name }: Totals['down'], state: string): readonly string[] => {

@@ -37,6 +37,8 @@ export interface Cluster {
   readonly newestVersion: string;
   /** Whether each row shows the number of jobs that no other node can run. */
   readonly hasSoleJobs: boolean;
+  /** Whether the user may ask which jobs these are. */
+  readonly mayOperate: boolean;
   /** Called after a node was changed. */
   readonly onDone: () => void;
 }
@@ -151,6 +153,9 @@ function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: 
       {isLive(node) && node.cordon !== undefined && <CordonedNode cordon={node.cordon} columns={columns} />}
       {node.Tags.carillon_copy !== undefined && <CopiedNode node={node} columns={columns} />}
       {isSelected && isOutbound(node) && <Connection node={node} columns={columns} />}
+      {isSelected && !cluster.hasSoleJobs && cluster.mayOperate && isLive(node) && node.cordon === undefined && (
+        <SoleJobNames name={node.Name} columns={columns} />
+      )}
       {isSelected && <NodeRuns name={node.Name} columns={columns} />}
     </>
   );
@@ -159,6 +164,19 @@ function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: 
 function SoleJobs({ node }: { readonly node: string }) {
   const lost = useLostJobs(node);
   return lost !== null && <span title={lost.names}>{countText(lost.total, 'job')}</span>;
+}
+
+/** Replaces the column "Only node for" in large clusters. */
+function SoleJobNames({ name, columns }: DetailsProps) {
+  const lost = useLostJobs(name);
+  if (lost === null) return null;
+  return (
+    <tr className="details">
+      <td colSpan={columns}>
+        {lost.title} {lost.names}
+      </td>
+    </tr>
+  );
 }
 
 /** Shows how far a server has replicated the log. */

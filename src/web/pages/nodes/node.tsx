@@ -4,6 +4,7 @@ import { useLiveQuery } from '../../api/live.ts';
 import { Crumbs } from '../../components/crumbs.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Loading } from '../../components/loading.tsx';
+import { Nothing } from '../../components/nothing.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { usePathNames } from '../../components/use-path-names.ts';
 import { useTitle } from '../../components/use-title.ts';
@@ -25,7 +26,8 @@ export default function NodePage() {
   const members = useLiveQuery('GET /v1/members', {}, { concerns: ({ topic }) => topic === 'member' });
   const all = members.answer?.body ?? [];
   const member = all.find(({ Name }) => Name === node);
-  const work = answer?.body;
+  const isUnknown = error?.code === 'node_not_found';
+  const work = isUnknown ? undefined : answer?.body;
   const renewAll = (): void => {
     renew();
     members.renew();
@@ -50,7 +52,14 @@ export default function NodePage() {
         )}
       </div>
       {member && <Vitals member={member} />}
-      {error !== null && (
+      {isUnknown && (
+        <div className="card flush">
+          <Nothing icon="nodes" title="Node not found">
+            There is no node with this name. It may have been removed.
+          </Nothing>
+        </div>
+      )}
+      {error !== null && !isUnknown && (
         <Notice isBad title="Couldn't load the node." action={{ label: 'Try again', run: renew }}>
           {error.message}
         </Notice>

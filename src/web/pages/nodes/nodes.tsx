@@ -9,7 +9,7 @@ import { Notice } from '../../components/notice.tsx';
 import { useTitle } from '../../components/use-title.ts';
 import { isLive } from '../../format/member.ts';
 import { AddNode } from './add-node.tsx';
-import { Agents, firstAgents } from './agents.tsx';
+import { Agents, useAgentSelection } from './agents.tsx';
 import { Figures } from './figures.tsx';
 import { type Cluster, NodeGroup, NodeTable } from './node-table.tsx';
 
@@ -26,7 +26,7 @@ export default function NodesPage() {
   useTitle('Nodes');
   const mayOperate = useRefusal('operator', '') === null;
   const [isAdding, setAdding] = useState(false);
-  const [selection, setSelection] = useState(firstAgents);
+  const [selection, setSelection] = useAgentSelection();
   const [parameters] = useSearchParams();
   // Other pages link to a node, which may be far down in the list.
   const query = { q: selection.search, _end: selection.rows, with: parameters.get('node') ?? '' };
@@ -73,6 +73,7 @@ export default function NodesPage() {
     liveServers: servers.filter(isLive).length,
     newestVersion: list?.newest_version ?? '',
     hasSoleJobs: mayOperate && servers.length + (list?.totals.agents ?? 0) <= maxAskedNodes,
+    mayOperate,
     onDone,
   };
   return (
