@@ -150,7 +150,11 @@ describe('the dialogs to run a job with options and to backfill it', needsBrowse
     await visit('/ui/jobs/long', async (page) => {
       await page.getByText('0 finished, 1 running, 2 waiting.').waitFor();
       await page.getByRole('button', { name: 'Cancel waiting runs' }).click();
-      await page.getByText("Backfill cancelled. 0 finished, 1 still running. The others won't start.").waitFor();
+      await page.getByText('Backfill cancelled. 0 finished, 1 running, 2 cancelled.').waitFor();
+      await page.goto('/ui/jobs/long?backfill=');
+      await page.getByRole('dialog').getByText('Backfill cancelled: 0 finished, 1 running, 2 cancelled.').waitFor();
+      await page.keyboard.press('Escape');
+      await page.getByText('Backfill cancelled. 0 finished, 1 running, 2 cancelled.').waitFor();
     });
   });
 

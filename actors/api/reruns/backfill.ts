@@ -93,9 +93,15 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
           ),
           under_way: orNull(
             objectOf({
-              total: count,
+              total: {
+                ...count,
+                description: 'Number of runs. After a cancellation, without those whose turn had not come.',
+              },
               left: { ...count, description: 'Number of runs that have not started yet.' },
               running: count,
+              finished: { ...count, description: 'Number of runs that have succeeded or failed.' },
+              cancelled: { ...count, description: 'Number of runs that will not start.' },
+              stopping: { ...flag, description: 'True if the backfill was cancelled, and its active runs continue.' },
             }),
           ),
         }),
@@ -110,7 +116,14 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
     const backfill = readBackfill(services.state, job.name);
     return {
       due_times: dueTimesJson(services, job, range),
-      under_way: backfill ? { total: backfill.total, left: backfill.left.length, running: backfill.running } : null,
+      under_way: backfill && {
+        total: backfill.total,
+        left: backfill.left.length,
+        running: backfill.running,
+        finished: backfill.finished,
+        cancelled: backfill.cancelled,
+        stopping: backfill.isStopping,
+      },
     };
   },
 });

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { describeBackfill } from '../../common/backfill-counts.ts';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { runWord } from '../../state/runs/explanations/run-words.ts';
@@ -57,8 +58,16 @@ async function showProgress(client: ApiClient, name: string, { json }: BackfillO
   const { under_way: state } = objectIn(answer);
   if (json) host.output.out(`${answer.text}\n`);
   else if (isJsonObject(state)) {
-    const [total, left, running] = (['total', 'left', 'running'] as const).map((key) => numberOf(state, key));
-    host.output.out(`Backfill of ${total} runs: ${running} running, ${left} waiting\n`);
+    const [left, running, cancelled] = [
+      numberOf(state, 'left'),
+      numberOf(state, 'running'),
+      numberOf(state, 'cancelled'),
+    ];
+    // Servers of earlier releases only return the total.
+    const finished = state.finished ?? numberOf(state, 'total') - left - running;
+    const title = state.stopping ? 'Cancelled backfill' : 'Backfill';
+    const counts = describeBackfill({ finished, running, left, cancelled, stopping: state.stopping });
+    host.output.out(`${title} of ${quantity(finished + running + left + cancelled, 'run')}: ${counts}\n`);
   } else host.output.error(`${visible(name)} has no backfill in progress. To list past runs, use --from\n`);
 }
 

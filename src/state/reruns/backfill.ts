@@ -4,10 +4,17 @@ import { isRerunActive } from './reruns.ts';
 import { stepsPrefix } from './step-keys.ts';
 
 interface BackfillProgress {
+  /** After a cancellation, this leaves out the runs whose turn had not come. */
   readonly total: number;
   /** Due times for which no run has started yet. */
   readonly left: readonly WallMs[];
   readonly running: number;
+  /** Number of runs that have succeeded or failed. */
+  readonly finished: number;
+  /** Number of runs that will never start. */
+  readonly cancelled: number;
+  /** Whether the backfill only waits for the end of its active runs, because it was cancelled. */
+  readonly isStopping: boolean;
 }
 
 /** Returns the progress of a job's backfill. Null if there is none. */
@@ -17,7 +24,10 @@ export function readBackfill(state: Pick<StateReads, 'list'>, job: JobName): Bac
     .find(({ kind, endedAtMs, jobsPrefix }) => kind === 'backfill' && endedAtMs === null && jobsPrefix === job);
   if (rerun === undefined) return null;
   const { running, total, next } = rerun;
-  const steps = isRerunActive(rerun) ? state.list('rerunSteps', stepsPrefix(rerun)) : [];
+  const isStopping = !isRerunActive(rerun);
+  const steps = isStopping ? [] : state.list('rerunSteps', stepsPrefix(rerun));
   const left = steps.filter((step) => step.state === 'waiting').map(({ planned }) => planned.scheduledAtMs);
-  return { total: steps.length === 0 ? next : total, left, running };
+  const finished = rerun.succeeded + rerun.failed;
+  const cancelled = isStopping ? total - finished - running : rerun.cancelled;
+  return { total: steps.length === 0 ? next : total, left, running, finished, cancelled, isStopping };
 }

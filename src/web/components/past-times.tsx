@@ -2,6 +2,7 @@ import { Dialog, DialogDismiss } from '@ariakit/react';
 import { useQuery } from '@tanstack/react-query';
 import { type FormEvent, useId, useState } from 'react';
 import type { Job, Operations } from '../../../dist/api-types.d.ts';
+import { describeBackfill } from '../../common/backfill-counts.ts';
 import { request } from '../api/client.ts';
 import { useLiveQuery } from '../api/live.ts';
 import { roughly } from '../format/duration.ts';
@@ -124,7 +125,7 @@ export function Backfill({ job, onClose, onStarted }: Props) {
           )}
           {underWay !== null ? (
             <p>
-              <b>Backfill in progress:</b> {underWay.running} running, {underWay.left} waiting.
+              <b>{underWay.stopping ? 'Backfill cancelled' : 'Backfill in progress'}:</b> {describeBackfill(underWay)}.
             </p>
           ) : chosen.length === 0 ? (
             <p>No runs selected</p>

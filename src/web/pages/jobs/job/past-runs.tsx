@@ -1,4 +1,5 @@
-import { useState } from 'react';
+import type { Operations } from '../../../../../dist/api-types.d.ts';
+import { describeBackfill } from '../../../../common/backfill-counts.ts';
 import { request } from '../../../api/client.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { useRefusal } from '../../../api/session.ts';
@@ -13,43 +14,30 @@ export function PastRuns({ name }: { readonly name: string }) {
     {},
     { path, concerns: ({ job }) => job === name },
   );
-  const mayStop = useRefusal('runner', name) === null;
   const underWay = answer?.body.under_way ?? null;
-  // A separate component forgets the cancellation when the backfill ends, so that it isn't shown for the next one.
-  return underWay && <Progress name={name} underWay={underWay} mayStop={mayStop} renew={renew} />;
+  // A separate component forgets an error when the backfill ends, so that it isn't shown for the next one.
+  return underWay && <Progress name={name} underWay={underWay} renew={renew} />;
 }
 
 interface Props {
   readonly name: string;
-  readonly underWay: { readonly total: number; readonly left: number; readonly running: number };
-  readonly mayStop: boolean;
+  readonly underWay: NonNullable<Operations['GET /v1/jobs/{job}/backfill']['answer']['under_way']>;
   readonly renew: () => void;
 }
 
-function Progress({ name, underWay: { total, left, running }, mayStop, renew }: Props) {
+function Progress({ name, underWay, renew }: Props) {
+  const mayStop = useRefusal('runner', name) === null;
   const { attempt, error } = useAttempt();
-  const [isCancelled, setCancelled] = useState(false);
+  if (underWay.stopping) return <Notice title="Backfill cancelled.">{describeBackfill(underWay)}.</Notice>;
   const stop = (): void =>
-    attempt(() =>
-      request('DELETE /v1/jobs/{job}/backfill', { path: { job: name } })
-        .then(() => setCancelled(true))
-        .finally(renew),
-    );
-  const finished = total - left - running;
-  if (isCancelled && left === 0) {
-    return (
-      <Notice title="Backfill cancelled.">
-        {finished} finished, {running} still running. The others won't start.
-      </Notice>
-    );
-  }
+    attempt(() => request('DELETE /v1/jobs/{job}/backfill', { path: { job: name } }).finally(renew));
   return (
     <Notice
       title="Backfill in progress."
       isBad={error !== null}
-      {...(left > 0 && mayStop ? { action: { label: 'Cancel waiting runs', run: stop } } : {})}
+      {...(underWay.left > 0 && mayStop ? { action: { label: 'Cancel waiting runs', run: stop } } : {})}
     >
-      {finished} finished, {running} running, {left} waiting.{error !== null && ` Not cancelled: ${error}`}
+      {describeBackfill(underWay)}.{error !== null && ` Not cancelled: ${error}`}
     </Notice>
   );
 }

@@ -170,9 +170,24 @@ describe('/v1/jobs/{job}/backfill', () => {
       status: 202,
       json: { total: 2 },
     });
-    expect(ask(api, 'GET').json.under_way).toEqual({ total: 2, left: 1, running: 1 });
+    expect(ask(api, 'GET').json.under_way).toEqual({
+      total: 2,
+      left: 1,
+      running: 1,
+      finished: 0,
+      cancelled: 0,
+      stopping: false,
+    });
     expect(ask(api, 'POST', '', { due_times }).error).toMatch(/^backfill_running; /);
     expect(ask(api, 'DELETE').status).toBe(200);
+    expect(ask(api, 'GET').json.under_way).toEqual({
+      total: 1,
+      left: 0,
+      running: 1,
+      finished: 0,
+      cancelled: 1,
+      stopping: true,
+    });
     expect(ask(api, 'DELETE').error).toMatch(/^backfill_not_found; /);
   });
 

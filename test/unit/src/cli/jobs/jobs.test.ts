@@ -236,9 +236,10 @@ describe('carillon jobs run and backfill', () => {
       error: expect.stringMatching(/^a has no backfill in progress/),
     });
     expect((await backfill(...range, '--run')).exitCode).toBe(0);
-    expect((await backfill()).out).toBe('Backfill of 2 runs: 1 running, 1 waiting\n');
-    expect(JSON.parse((await backfill('--json')).out).under_way).toEqual({ total: 2, left: 1, running: 1 });
+    expect((await backfill()).out).toBe('Backfill of 2 runs: 0 finished, 1 running, 1 waiting\n');
+    expect(JSON.parse((await backfill('--json')).out).under_way).toMatchObject({ total: 2, left: 1, running: 1 });
     expect((await backfill('--stop')).out).toBe('Stopped the backfill of a; its active runs continue\n');
+    expect((await backfill()).out).toBe('Cancelled backfill of 2 runs: 0 finished, 1 running, 1 cancelled\n');
     expect((await backfill('--stop')).exitCode).toBe(3);
     expect((await backfill('--from', '2024-01-14T11:00:00Z', '--to', '2024-01-14')).error).toContain(
       'a was not scheduled to run in this period',
