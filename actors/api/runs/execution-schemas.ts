@@ -18,6 +18,7 @@ import { endStates } from '../../../src/state/runs/results/run-results.ts';
 import { droppedBytes, longerOutput } from '../outputs/output-schemas.ts';
 import { cycleTimeProperties } from './cycle-time.ts';
 import { recentProperties } from './execution-properties.ts';
+import { noteRepetitions } from '../reruns/repetitions.ts';
 import { explained, noted } from './launch-schemas.ts';
 import { runListLimits } from './limits.ts';
 import { runInput } from './run-input.ts';
@@ -93,6 +94,7 @@ export const unrunLaunchSchema = named(
     key: plannedKey,
     ...noted,
     ...explained,
+    ...noteRepetitions,
   }),
 );
 

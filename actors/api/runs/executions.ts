@@ -58,6 +58,8 @@ import {
   unrunLaunchSchema,
   waitingExecutionSchema,
 } from './execution-schemas.ts';
+import { noteRepetitionsOf } from '../reruns/repetitions.ts';
+import { oncePerKey } from '../../../src/common/caches.ts';
 import { notedJson } from './launches.ts';
 import { runListLimits } from './limits.ts';
 import { runOf } from './run-members.ts';
@@ -374,11 +376,13 @@ const listAllExecutions = route('GET /v1/executions', {
         answerEach(mapLazily(records, recentExecutions(services, job)), total);
       if (state === 'missed' || state === 'skipped') {
         const { total, records } = services.state.recentNotes(state, asked);
+        const repetitionsOf = oncePerKey((name: JobName) => noteRepetitionsOf(services, name));
         answerEach(
           mapLazily(records, (note) => ({
             job_name: note.job,
             ...notedJson(note),
             key: findMissedKey(services.state, note),
+            ...(job !== null && repetitionsOf(note.job)(note)),
           })),
           total,
         );

@@ -8,7 +8,7 @@ import { askToStop, StopWaiting } from '../../../components/stop-run.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { memory } from '../../../format/bytes.ts';
 import { duration, elapsedMs } from '../../../format/duration.ts';
-import { nextAttemptWords, repetitionWords } from '../../../format/follow-up.ts';
+import { nextAttemptWords, repetitionWords, unrunRepetitionWords } from '../../../format/follow-up.ts';
 import { capital, countText } from '../../../format/formats.ts';
 import { explanationPath } from '../../../format/job-state.ts';
 import { withKey } from '../../../format/planned-run.ts';
@@ -168,7 +168,8 @@ interface NotStartedProps {
 function NotStartedRow({ run, hasMemory, hasParams }: NotStartedProps) {
   const waits = run.state === 'waiting';
   const at = waits ? run.scheduled_at : run.from;
-  const reason = withKey(run, waits ? waitingSentence(run) : reasonWords(run));
+  const sentences = waits ? [waitingSentence(run)] : [unrunRepetitionWords(run), reasonWords(run)];
+  const reason = withKey(run, sentences.filter((sentence) => sentence !== '').join('. '));
   const why = explanationPath(run.job_name, at, run.key);
   return (
     <tr>

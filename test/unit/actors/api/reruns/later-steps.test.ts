@@ -95,6 +95,24 @@ describe('a plan', () => {
     expect(plan.following_runs).toHaveLength(count);
   });
 
+  it("the child's blocked runs say which of them were repeated", () => {
+    const world = new NightWorld('2027-03-01T00:00Z');
+    world.save('a', { schedule: '0 0 1 * * *' }).save('b', { parent_job: 'a' });
+    world.behaviour = (job) => ({ fails: job === 'a' });
+    world.until('2027-03-02T12:00Z');
+    world.behaviour = () => undefined;
+    world.rerun({ runs: [{ job: 'a', scheduled_at: '2027-03-01T01:00:00Z' }] });
+    world.until('2027-03-03T12:00Z');
+    const [, [second, first]] = world.ask('GET', '/v1/executions?job=b&state=missed');
+    expect(first).toMatchObject({
+      from: '2027-03-01T01:00:00Z',
+      repeated_by: { state: 'succeeded' },
+      repeated_runs: 1,
+    });
+    expect(second).toMatchObject({ from: '2027-03-02T01:00:00Z', blocked: true });
+    expect(second.repeated_by).toBeUndefined();
+  });
+
   it("the child's history says which night each of its repeated runs was for", () => {
     const world = new NightWorld('2027-03-01T00:00Z');
     world.save('a', { schedule: '0 0 1 * * *' }).save('b', { parent_job: 'a' });
