@@ -42,15 +42,20 @@ export function titleOf({
 
 const isUtc = ({ zone }: LocalTimes): boolean => /^(?:Etc\/)?(?:UTC|UCT|Universal|Zulu)$/.test(zone.name);
 
+/** Returns the text that follows a time. The reader may be in another time zone than the job. */
+export function zoneSuffix(times: LocalTimes | null): string {
+  if (times === null) return '';
+  return isUtc(times) ? ' UTC' : ` (${times.zone.name})`;
+}
+
 /**
- * Returns one line that says what happened to which job, on which node and why, such as `backup failed on db1 at 02:14:
- * exit status 3 (disk full)`.
+ * Returns one line that says what happened to which job, on which node and why, such as `backup failed on db1 at 02:14
+ * (Europe/Berlin): exit status 3 (disk full)`. Without `hasTime`, it doesn't say when this happened.
  */
-export function headlineOf(notification: Notification, { title: jobTitle, times }: JobLabel): string {
+export function headlineOf(notification: Notification, { title: jobTitle, times }: JobLabel, hasTime = true): string {
   const title = notification.list?.title ?? jobTitle;
-  const text = notification.headline((phrase) =>
-    times === null ? '' : ` ${phrase(times)}${isUtc(times) ? ' UTC' : ''}`,
-  );
+  const zone = zoneSuffix(times);
+  const text = notification.headline((phrase) => (times === null || !hasTime ? '' : ` ${phrase(times)}${zone}`), zone);
   return toPlainText(`${title} ${text}`).replace(/\s*\n\s*/g, ' ');
 }
 
@@ -82,7 +87,7 @@ const CHATTED_CHARACTERS = 2_000;
 const SUBJECT_CHARACTERS = 200;
 
 export function subjectOf(notification: Notification, label: JobLabel): string {
-  const line = headlineOf(notification, { ...label, times: null });
+  const line = headlineOf(notification, label, false);
   return line.length > SUBJECT_CHARACTERS ? `${shorten(line, SUBJECT_CHARACTERS)}…` : line;
 }
 

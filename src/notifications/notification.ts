@@ -39,8 +39,9 @@ export interface Notification {
   /**
    * Returns the summary for emails and chats, which also says when this happened. It passes phrases with times, such as
    * `at 02:14`, to `tell`, which returns them with a space in front, or returns an empty text if no times are shown.
+   * `zone` is the suffix for times that are always shown, such as ` (Europe/Berlin)`.
    */
-  readonly headline: (tell: TellTime) => string;
+  readonly headline: (tell: TellTime, zone: string) => string;
   /** An additional sentence at the end of emails. */
   readonly hint?: string;
   /** The sentences of the hint that chats get too. */

@@ -108,7 +108,7 @@ export function failureNotification(
 export const withRemark = (notification: Notification, remark: string): Notification => ({
   ...notification,
   summary: `${notification.summary}; ${remark}`,
-  headline: (tell) => `${notification.headline(tell)}; ${remark}`,
+  headline: (tell, zone) => `${notification.headline(tell, zone)}; ${remark}`,
 });
 
 /** Adds to the notification of a failed run that it has paused the schedule of the job, and how to resume it. */
@@ -204,11 +204,17 @@ export const fastNotification = (run: NotifiedExecution, took: string, least: st
 /** `reason` says why the job has not succeeded. Empty if that isn't known. */
 export function overdueNotification(job: JobName, sinceMs: number, after: string, reason: string): Notification {
   const [what, duration] = ['has not succeeded', withReason(`for ${after}`, reason)];
-  return notice('overdue', job, `${what} ${duration}`, sinceHeadline(what, sinceMs, duration));
+  return notice('overdue', job, `${what} ${duration}`, (tell, zone) => {
+    const line = sinceHeadline(what, sinceMs, duration)(tell, zone);
+    // The subject of an email has no other time that would name the zone.
+    return /\d:\d\d/.test(reason) && !line.includes(zone) ? `${line}${zone}` : line;
+  });
 }
 
 export const deadlineNotification = (job: JobName, doneBy: string, reason: string): Notification =>
-  notice('deadline', job, withReason(`was not done by ${doneBy}`, reason));
+  notice('deadline', job, withReason(`was not done by ${doneBy}`, reason), (_, zone) =>
+    withReason(`was not done by ${doneBy}${zone}`, reason),
+  );
 
 /** `run`: the execution of a slow run. */
 export function alarmNotification(
@@ -254,13 +260,17 @@ export const lateNotification = (
   return { ...notice('late', job, withReason(summary, why), headline), cause: { key: why, title: why } };
 };
 
-/** Returns the request body for webhooks without a template. `publicUrl` is empty if it isn't configured. */
+/**
+ * Returns the request body for webhooks without a template. `publicUrl` is empty if it isn't configured.
+ * `timezone`: that of the job.
+ */
 export function notificationJson(
   notification: Pick<Notification, 'job' | 'summary' | 'run' | 'problems' | 'knownAs' | 'subject'> & {
     readonly event: string;
   },
   reportingNode: NodeName,
   publicUrl = '',
+  timezone?: string,
 ): string {
   const { event, job, summary, run, problems: [problem] = [] } = notification;
   const link = problem === undefined || publicUrl === '' ? undefined : `${publicUrl}${pageOfProblem(problem)}`;
@@ -288,6 +298,8 @@ export function notificationJson(
     problem,
     link,
     known_as: notification.knownAs,
+    // Only the texts of these events contain times of day.
+    timezone: event === 'deadline' || event === 'overdue' ? timezone : undefined,
   });
 }
 

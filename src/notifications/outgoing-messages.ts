@@ -112,6 +112,7 @@ function alertData(
     EndsWithSuccess: endsWithSuccess(notification),
     Title: isRunSummary ? text : `${words[event]}: ${about}`,
     Text: text,
+    Timezone: labelOf(job).times?.zone.name ?? '',
     Message: `${messageText(text, list === undefined ? output : shownJobs(list, CHATTED_JOBS))}${footer}`,
     Headline: summaryLine(headlineOf(notification, labelOf(job))),
     OutputEnd: `${outputEnd(shownOutput(notification, CHATTED_JOBS))}${footer}`.trim(),
@@ -127,6 +128,9 @@ const CHATTED_JOBS = 1_400;
 
 type WebhookContext = Pick<DeliveryContext, 'nodeName' | 'labelOf' | 'webhooks'>;
 
+const defaultBody = (notification: Notification, { nodeName, labelOf, webhooks }: WebhookContext): string =>
+  notificationJson(notification, nodeName, webhooks.publicUrl, labelOf(notification.job).times?.zone.name);
+
 function createWebhookRequest(
   webhook: Omit<NamedWebhook, 'name'>,
   notification: Notification,
@@ -136,9 +140,7 @@ function createWebhookRequest(
   const data = alertData(notification, context, areLinksRejected);
   const templates = { ...webhook, url: withCurrentIncidentId(webhook.url), body: withCurrentIncidentId(webhook.body) };
   const request = fillWebhook(templates, data, context.webhooks.secretOf);
-  return webhook.body === ''
-    ? { ...request, body: notificationJson(notification, context.nodeName, context.webhooks.publicUrl) }
-    : request;
+  return webhook.body === '' ? { ...request, body: defaultBody(notification, context) } : request;
 }
 
 function withSignature(message: HttpMessage, secret: string, id: string, { secretOf }: WebhookSource): HttpMessage {
@@ -254,7 +256,7 @@ export function createMessages(
     case 'webhook': {
       const { url } = recipient;
       const address = `webhook ${originOf(url)}`;
-      const body = notificationJson(notification, nodeName, webhooks.publicUrl);
+      const body = defaultBody(notification, context);
       const send = (): Promise<void> => senders.http({ method: 'POST', url, headers: jsonHeaders, body });
       return [{ address, queue: queueOfWebhook(url), ...orderOf(notification, address), send }];
     }

@@ -11,7 +11,7 @@ import {
   wallNsOf,
 } from '../../../src/common/units.ts';
 import { describeNames } from '../../../src/encoding/name-ranges.ts';
-import { headlineOf, type JobLabel } from '../../../src/notifications/message-texts.ts';
+import { headlineOf, type JobLabel, zoneSuffix } from '../../../src/notifications/message-texts.ts';
 import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
 import {
   alarmNotification,
@@ -335,9 +335,10 @@ function describeCount(items: readonly NewsItem[], times: LocalTimes | null): re
   const count = rows.reduce((sum, row) => sum + row.count, 0);
   const [first] = rows;
   if (first === undefined || count === rows.length) return [];
+  // The headline about a single job already names the time zone.
   return [
     rows.length === 1 && times !== null
-      ? `${count} runs have failed since ${times.at(first.sinceMs)}.`
+      ? `${count} runs have failed since ${times.at(first.sinceMs)}${items.length === 1 ? '' : zoneSuffix(times)}.`
       : `${count} runs have failed so far.`,
   ];
 }
@@ -379,13 +380,13 @@ function describeStarted(sources: TextSources, items: readonly NewsItem[]): read
 /** Without a job, returns the times of the cluster. */
 const timesOf = (sources: TextSources, job = jobName('')): LocalTimes | null => sources.labelOf(job).times;
 
-/** Several jobs can be in many time zones, so their title has that of the cluster, and names it. */
+/** Several jobs can be in many time zones, so their title has that of the cluster. */
 function titleForJobs(sources: TextSources, problem: Problem, jobs: readonly { readonly job: JobName }[]): string {
   const [only, other] = jobs;
   const times = timesOf(sources, other === undefined ? only?.job : undefined);
   const title = titleOfProblem(problem, times);
   const hasTime = title !== titleOfProblem(problem, null);
-  return hasTime && other !== undefined ? `${title} (${times?.zone.name})` : title;
+  return hasTime ? `${title} (${times?.zone.name})` : title;
 }
 
 function writeList(sources: TextSources, problem: Problem, items: readonly NewsItem[], sequel: Sequel): Notification {

@@ -95,7 +95,7 @@ export class WeeklySummary {
     yield* this.#addProblems(lines, beforeMs, nowMs, times);
     yield* this.#addHolds(lines, beforeMs, times);
     yield* this.#addOwedWork(lines, beforeMs, times);
-    return people.flatMap((person) => this.#letterOf(person, lines.get(person.hash) ?? [], dueMs));
+    return people.flatMap((person) => this.#letterOf(person, lines.get(person.hash) ?? [], dueMs, times));
   }
 
   /** Returns the lines of those people whom a job notifies. */
@@ -176,10 +176,15 @@ export class WeeklySummary {
     }
   }
 
-  #letterOf({ recipient, hash }: Listener, lines: readonly string[], dueMs: WallMs): readonly AddressedLetter[] {
+  #letterOf(
+    { recipient, hash }: Listener,
+    lines: readonly string[],
+    dueMs: WallMs,
+    times: LocalTimes,
+  ): readonly AddressedLetter[] {
     if (lines.length === 0) return [];
     const subject = 'Weekly summary:';
-    const summary = `${lines.length === 1 ? '1 item has' : `${lines.length} items have`} been open for over a day`;
+    const summary = `${lines.length === 1 ? '1 item has' : `${lines.length} items have`} been open for over a day (times in ${times.zone.name})`;
     const list = {
       title: subject,
       jobs: [],

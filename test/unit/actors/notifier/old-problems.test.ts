@@ -77,7 +77,9 @@ it('a summary is sent once a week while something is open, unless it is turned o
   expect(await passDays(8)).toEqual([]);
   await run('failed');
   await passDays(2);
-  expect(await passDays(14)).toEqual(Array(2).fill(expect.stringContaining('2 items have been open for over a day')));
+  expect(await passDays(14)).toEqual(
+    Array(2).fill(expect.stringContaining('2 items have been open for over a day (times in UTC)')),
+  );
   expect(world.mails.at(-1)?.text).toContain('payroll: 1 run is not done');
   world.state.apply({ type: 'setWeeklySummary', isSent: false });
   expect(await passDays(8)).toEqual([]);

@@ -9,6 +9,7 @@ import {
   lateNotification,
   memoryNotification,
   missedNotification,
+  notificationJson,
   overdueNotification,
   runNotification,
   slowNotification,
@@ -63,47 +64,52 @@ it.each<readonly [string, Notification, subject: string, line: string]>([
     'a failure',
     failureNotification(run),
     'failed on db1: exit status 3 (disk full)',
-    'failed on db1 at 02:14: exit status 3 (disk full)',
+    'failed on db1 at 02:14 (Europe/Berlin): exit status 3 (disk full)',
   ],
   [
     'a lost run',
     failureNotification(lost),
     'was lost on db1: its node stopped responding',
-    'was lost on db1 at 02:14: its node stopped responding',
+    'was lost on db1 at 02:14 (Europe/Berlin): its node stopped responding',
   ],
-  ['a start', runNotification('start', open), 'started on db1', 'started on db1 at 02:13'],
-  ['a success', runNotification('success', success), 'succeeded on db1', 'succeeded on db1 at 02:14'],
-  ['a recovery', runNotification('recovery', success), 'succeeded again on db1', 'succeeded again on db1 at 02:14'],
-  ['output', runNotification('output', success), 'succeeded on db1', 'succeeded on db1 at 02:14'],
+  ['a start', runNotification('start', open), 'started on db1', 'started on db1 at 02:13 (Europe/Berlin)'],
+  ['a success', runNotification('success', success), 'succeeded on db1', 'succeeded on db1 at 02:14 (Europe/Berlin)'],
+  [
+    'a recovery',
+    runNotification('recovery', success),
+    'succeeded again on db1',
+    'succeeded again on db1 at 02:14 (Europe/Berlin)',
+  ],
+  ['output', runNotification('output', success), 'succeeded on db1', 'succeeded on db1 at 02:14 (Europe/Berlin)'],
   [
     'output of a failed run',
     runNotification('output', run),
     'failed on db1: exit status 3 (disk full)',
-    'failed on db1 at 02:14: exit status 3 (disk full)',
+    'failed on db1 at 02:14 (Europe/Berlin): exit status 3 (disk full)',
   ],
   [
     'a skipped run',
     missedNotification(skipped),
     'did not run: the previous run was still active',
-    'did not run at 02:00: the previous run was still active',
+    'did not run at 02:00 (Europe/Berlin): the previous run was still active',
   ],
   [
     'missed runs',
     missedNotification(missed),
     'missed 3 runs: no server started it in time, for example because there was no leader',
-    'missed 3 runs from 02:00 to 04:00: no server started it in time, for example because there was no leader',
+    'missed 3 runs from 02:00 to 04:00 (Europe/Berlin): no server started it in time, for example because there was no leader',
   ],
   [
     'a late run',
     lateNotification(job, run.node, { dueAtMs: at('01:00:00'), startedAtMs: at('01:02:00') }, 'the pool db was full'),
     'started 2 min late on db1: the pool db was full',
-    'started 2 min late on db1 at 02:02: the pool db was full',
+    'started 2 min late on db1 at 02:02 (Europe/Berlin): the pool db was full',
   ],
   [
     'a slow run',
     slowNotification(open, '1h'),
     'has been running on db1 for more than 1h',
-    'has been running on db1 since 02:13, for more than 1h',
+    'has been running on db1 since 02:13 (Europe/Berlin), for more than 1h',
   ],
   [
     'high memory usage',
@@ -114,14 +120,14 @@ it.each<readonly [string, Notification, subject: string, line: string]>([
   [
     'an overdue job',
     overdueNotification(job, at('01:00:00') - 86_400_000, '26h', 'import failed at 02:14'),
-    'has not succeeded for 26h: import failed at 02:14',
-    'has not succeeded since 02:00 on Wed 23 December, for 26h: import failed at 02:14',
+    'has not succeeded for 26h: import failed at 02:14 (Europe/Berlin)',
+    'has not succeeded since 02:00 on Wed 23 December (Europe/Berlin), for 26h: import failed at 02:14',
   ],
   [
     'a missed deadline',
     deadlineNotification(job, '07:00', 'import failed at 02:14'),
-    'was not done by 07:00: import failed at 02:14',
-    'was not done by 07:00: import failed at 02:14',
+    'was not done by 07:00 (Europe/Berlin): import failed at 02:14',
+    'was not done by 07:00 (Europe/Berlin): import failed at 02:14',
   ],
 ])('messages about %s begin with the job, its node, the result and the reason', (_, notification, subject, line) => {
   const mail = mailTexts(notification, label, { prefix: '[Dkron]', publicUrl: 'https://jobs.example.com/' });
@@ -132,13 +138,17 @@ it.each<readonly [string, Notification, subject: string, line: string]>([
 });
 
 it.each([
-  ['manual', undefined, 'failed on db1 (manually) at 02:14'],
-  ['manual', { how: 'request', who: 'ann' }, 'failed on db1 (by ann) at 02:14'],
-  ['manual', { how: 'pause', who: '' }, 'failed on db1 (after the pause) at 02:14'],
-  ['manual', { how: 'rerun', who: 'ben' }, 'failed on db1 (rerun of 02:00 by ben) at 02:14'],
-  ['manual', { how: 'failed_nodes', who: 'ann' }, 'failed on db1 (rerun on failed nodes by ann) at 02:14'],
-  ['manual', { how: 'rerun', who: 'local' }, 'failed on db1 (rerun of 02:00) at 02:14'],
-  ['schedule', undefined, 'failed on db1 at 02:14'],
+  ['manual', undefined, 'failed on db1 (manually) at 02:14 (Europe/Berlin)'],
+  ['manual', { how: 'request', who: 'ann' }, 'failed on db1 (by ann) at 02:14 (Europe/Berlin)'],
+  ['manual', { how: 'pause', who: '' }, 'failed on db1 (after the pause) at 02:14 (Europe/Berlin)'],
+  ['manual', { how: 'rerun', who: 'ben' }, 'failed on db1 (rerun of 02:00 by ben) at 02:14 (Europe/Berlin)'],
+  [
+    'manual',
+    { how: 'failed_nodes', who: 'ann' },
+    'failed on db1 (rerun on failed nodes by ann) at 02:14 (Europe/Berlin)',
+  ],
+  ['manual', { how: 'rerun', who: 'local' }, 'failed on db1 (rerun of 02:00) at 02:14 (Europe/Berlin)'],
+  ['schedule', undefined, 'failed on db1 at 02:14 (Europe/Berlin)'],
 ] as const)('messages about a run (%s, %j) say what has started it', (cause, startedBy, line) => {
   const started = { ...run, cause, scheduledAtMs: at('01:00:00'), ...(startedBy === undefined ? {} : { startedBy }) };
   const notification = failureNotification(started);
@@ -173,7 +183,7 @@ it('an email shows the output before the details of the run, and ends with a lin
   const publicUrl = 'https://jobs.example.com/';
   const { text } = mailTexts(failureNotification(run), label, { prefix: '', publicUrl });
   expect(text).toBe(
-    'backup failed on db1 at 02:14: exit status 3 (disk full)\n\ncopying\ndisk full\n\n' +
+    'backup failed on db1 at 02:14 (Europe/Berlin): exit status 3 (disk full)\n\ncopying\ndisk full\n\n' +
       'Started at 02:13 (Europe/Berlin), took 1 min 2 s, attempt 3\nhttps://jobs.example.com/ui/jobs/backup/runs/1-db1\n',
   );
 });
@@ -211,7 +221,7 @@ it('a chat message has a link, and shows all texts literally', async () => {
   const messages = texts.map((text) => createChatMessage('slack', team, '', text, senders));
   for (const message of messages) await message.send();
   const [first, second] = ['rm *.log', '*&lt;b&gt;*'].map(
-    (title) => `${title} failed on db1 at 02:14: exit status 3 (disk full)`,
+    (title) => `${title} failed on db1 at 02:14 (Europe/Berlin): exit status 3 (disk full)`,
   );
   const rest = '```\ncopying\ndisk full\n```\n<https://jobs.example.com/ui/jobs/backup/runs/1-db1|Open in Carillon>';
   expect(senders.sent).toMatchObject([{ text: `${first}\n${rest}` }, { text: `${second}\n${rest}` }]);
@@ -235,4 +245,9 @@ it.each(['x', '错', '😀'])('long names and outputs of %s fit into a message o
   const message = messageText(long, `${long}end`);
   expect(message).toMatch(new RegExp(`^${character}+…\n\n${character}+end$`, 'u'));
   expect(Buffer.byteLength(message)).toBeLessThan(3_500);
+});
+
+it('the JSON of a missed deadline keeps its text, and names the time zone in a separate key', () => {
+  const json = notificationJson(deadlineNotification(job, '07:00', ''), run.node, '', zone.name);
+  expect(JSON.parse(json)).toMatchObject({ text: 'backup was not done by 07:00', timezone: 'Europe/Berlin' });
 });
