@@ -2,7 +2,7 @@ import { STATUS_CODES } from 'node:http';
 import { describeOffset } from '../state/inbound/offset-text.ts';
 import { endingRows } from '../state/runs/attempts/ending-rows.ts';
 import type { Ending, WayOfEnding } from '../state/runs/attempts/endings.ts';
-import { NO_RESPONSE_ADVICE } from '../state/runs/explanations/shown-failure.ts';
+import { isStatusName, NO_RESPONSE_ADVICE } from '../state/runs/explanations/shown-failure.ts';
 import { formatDuration } from '../state/schedules/local-time.ts';
 
 /** Says in Carillon's words how an attempt has ended. Empty if the message of the executor says more. */
@@ -26,6 +26,6 @@ export function describeFailure({
   const how = describeEnding({ code, value }) || error;
   const isOwnLine = endingRows[code].class === 'intervention';
   if (code === 'no_response' && line === '') return `${how} (${NO_RESPONSE_ADVICE})`;
-  if (isOwnLine || line === '') return how;
+  if (isOwnLine || line === '' || (code === 'http_status' && isStatusName(how, line))) return how;
   return how === '' ? line : `${how} (${line})`;
 }

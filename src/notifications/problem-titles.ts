@@ -3,6 +3,7 @@ import type { CauseCode, CauseValues } from '../state/problems/cause-rows.ts';
 import { kindOf, namedValuesOf, reasonOfCause } from '../state/problems/causes.ts';
 import type { Problem, ProblemCause, RunEvidence } from '../state/problems/records.ts';
 import { explainSkip, reasonText } from '../state/runs/explanations/reason-texts.ts';
+import { NO_RESPONSE_ADVICE, UNEXPECTED_STATUS } from '../state/runs/explanations/shown-failure.ts';
 import type { Reason } from '../state/runs/reasons/reasons.ts';
 import type { LateStartCause } from '../state/runs/records.ts';
 import type { LocalTimes } from '../state/schedules/local-time.ts';
@@ -113,6 +114,18 @@ export const titleOfCause = (cause: ProblemCause): string => titles[cause.code](
 /** A run that has only failed because it didn't start on all nodes has no error of an executor. */
 export const errorOfRun = ({ cause, error }: RunEvidence): string =>
   cause?.code === 'incomplete' ? titleOfCause(cause) : error;
+
+/**
+ * Like `errorOfRun`, but replaces the stored errors that would mislead a person: a timeout is stored as `signal: killed`,
+ * and an HTTP status as a mismatch with a code that the user has never set.
+ */
+export function explainError(evidence: RunEvidence): string {
+  const { cause, error } = evidence;
+  if (cause?.code === 'http_status' && error === UNEXPECTED_STATUS) return titleOfCause(cause);
+  if (cause?.code !== 'time_limit') return errorOfRun(evidence);
+  const title = titleOfCause(cause);
+  return namedValuesOf(cause).ending === 'no_response' ? `${title}: ${NO_RESPONSE_ADVICE}` : title;
+}
 
 /** The title of a problem on its page, in lists and in messages. Without `times`, it contains no time of day. */
 export function titleOfProblem({ cause, downTags, openedMs, lastMs }: Problem, times: LocalTimes | null): string {

@@ -66,6 +66,40 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
     return [...causes, ...nodes].map(({ id }) => `/ui/problems/${id}`);
   }
 
+  it.each([
+    [
+      'late',
+      { executor_config: { command: 'sleep 60', timeout: '1s' } },
+      'Timed out after 1 s',
+      /^Timed out after 1 s/,
+    ],
+    [
+      'homeless',
+      { executor_config: { command: 'true', cwd: '/nonexistent' } },
+      "can't use the working directory /nonexistent: no such file or directory",
+      /nonexistent/,
+    ],
+    ['lost-page', { executor: 'http' }, 'HTTP 404 Not Found', /^HTTP 404 Not Found/],
+  ])('the page of the problem of %s describes the error like the page of the job', async (name, job, title, error) => {
+    await create({
+      name,
+      executor_config: { method: 'GET', url: `${node().url}/v1/jobs/none`, expectCode: '200' },
+      ...job,
+    });
+    await post(`/v1/jobs/${name}`);
+    await visit(`/ui/jobs/${name}`, async (page) => {
+      await page.getByRole('link', { name: 'View problem' }).click();
+      await page.getByRole('heading', { level: 1, name: title }).waitFor();
+      expect(
+        await page
+          .getByRole('region', { name: `Error of ${name}` })
+          .locator('pre')
+          .textContent(),
+      ).toMatch(error);
+    });
+    await node().request({ method: 'DELETE', path: `/v1/jobs/${name}` });
+  });
+
   it('a database fails, recovers and fails again', async () => {
     const broken = `${node().dataDir}/database-is-broken`;
     const error = 'ERROR <b>db-4</b> refused connections to postgres://db-4.internal.example.com/orders_and_invoices';

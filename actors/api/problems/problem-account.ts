@@ -2,7 +2,7 @@ import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts
 import { type ExecutionId, type JobName, nodeOf, wallMs } from '../../../src/common/units.ts';
 import { listOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { toPlainText } from '../../../src/encoding/plain-text.ts';
-import { errorOfRun, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
+import { explainError, titleOfProblem } from '../../../src/notifications/problem-titles.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { SEARCHED_BYTES } from '../../../src/state/outputs/failure-line.ts';
@@ -156,7 +156,7 @@ function latestLog(state: StateReads, jobs: readonly OwnedJob[]): ValueOf<typeof
       .split('\n')
       .at(-1) ?? '';
   const excerpt = lastLine.trim().startsWith(line.replace(/…$/, '')) ? [...context, line] : [line, ...context];
-  const lines = [...new Set([errorOfRun(latest.failure), ...excerpt])].filter((one) => one !== '');
+  const lines = [...new Set([explainError(latest.failure), ...excerpt])].filter((one) => one !== '');
   return { job: latest.job, execution: run.execution, node: run.execution.replace(/^\d+-/, ''), lines };
 }
 

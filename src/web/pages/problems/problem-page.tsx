@@ -9,6 +9,7 @@ import { State } from '../../components/state.tsx';
 import { useTitle } from '../../components/use-title.ts';
 import { countText, locale } from '../../format/formats.ts';
 import { chainPath, jobPath, runPath } from '../../format/job-state.ts';
+import { plainError } from '../../format/plain-error.ts';
 import type { StateName } from '../../format/states.ts';
 import { textOf as plainText, terminalLines } from '../../format/terminal-text.ts';
 import { timeOfDay } from '../../format/time-of-day.ts';
@@ -27,7 +28,7 @@ import { detailOf, problemPath, relapseOf, runbookLabel, stateOfCause, statusOf,
 export default function ProblemPage() {
   const { id = '' } = useParams();
   const { answer, error } = useProblem(id);
-  useTitle(answer?.body.title ?? 'Problem');
+  useTitle(plainError(answer?.body.title ?? 'Problem'));
   if (answer !== undefined) return <Account problem={answer.body} />;
   return (
     error !== null && (
@@ -39,8 +40,8 @@ export default function ProblemPage() {
 }
 
 function Account({ problem }: { readonly problem: ProblemAccount }) {
+  const title = plainError(problem.title);
   const {
-    title,
     cause,
     node,
     resolved_at: resolvedAt,

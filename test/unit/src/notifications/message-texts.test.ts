@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { jobName, nodeName, stamp, wallMs, wallNsOf } from '../../../../src/common/units.ts';
+import { describeFailure } from '../../../../src/notifications/ending-texts.ts';
 import { chatText, mailTexts, slackText, titleOf } from '../../../../src/notifications/message-texts.ts';
 import { messageText, summaryLine } from '../../../../src/notifications/named-webhooks.ts';
 import type { Notification, NotifiedExecution } from '../../../../src/notifications/notification.ts';
@@ -16,6 +17,7 @@ import {
 } from '../../../../src/notifications/notifications.ts';
 import { createChatMessage } from '../../../../src/notifications/outgoing-messages.ts';
 import { noNode } from '../../../../src/state/inbound/records.ts';
+import { shownFailure, UNEXPECTED_STATUS } from '../../../../src/state/runs/explanations/shown-failure.ts';
 import { because } from '../../../../src/state/runs/reasons/reasons.ts';
 import { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
 import { RecordingSenders } from '../../../support/fakes/sending.ts';
@@ -250,4 +252,12 @@ it.each(['x', '错', '😀'])('long names and outputs of %s fit into a message o
 it('the JSON of a missed deadline keeps its text, and names the time zone in a separate key', () => {
   const json = notificationJson(deadlineNotification(job, '07:00', ''), run.node, '', zone.name);
   expect(JSON.parse(json)).toMatchObject({ text: 'backup was not done by 07:00', timezone: 'Europe/Berlin' });
+});
+
+it('a response that only contains the name of its status is not quoted', () => {
+  const ending = { code: 'http_status', value: '404', error: UNEXPECTED_STATUS, line: 'Not Found' } as const;
+  expect(describeFailure(ending)).toBe('HTTP 404 Not Found');
+  expect(describeFailure({ ...ending, line: 'no such user' })).toBe('HTTP 404 Not Found (no such user)');
+  const shown = { error: UNEXPECTED_STATUS, last_line: 'Not Found', ending: { ...ending, text: 'HTTP 404 Not Found' } };
+  expect(shownFailure(shown)).toEqual({ error: 'HTTP 404 Not Found', line: '' });
 });

@@ -11,7 +11,9 @@ import { StopButton } from '../../../components/stop-run.tsx';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { nextAttemptWords } from '../../../format/follow-up.ts';
+import { capital } from '../../../format/formats.ts';
 import { jobPath, plannedRunsPath, runPath } from '../../../format/job-state.ts';
+import { plainError } from '../../../format/plain-error.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { timeOfDay, whenWords } from '../../../format/time-of-day.ts';
 import { useJobActions } from '../../jobs/list/use-job-actions.ts';
@@ -227,7 +229,7 @@ function SameProblem({ run, runs: [latest] }: RunProps) {
   return (
     <Notice isBad title={others} action={{ label: 'View problem', run: () => navigate('/problems') }}>
       <span className="only-wide">
-        {cause.title}
+        {capital(plainError(cause.title))}
         {cause.since !== null && ` since ${timeOfDay(cause.since)}`}.
       </span>
     </Notice>
