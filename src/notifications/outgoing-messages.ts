@@ -219,7 +219,7 @@ export function createMessages(
   settings: NotificationSettings,
   context: DeliveryContext,
 ): readonly Message[] {
-  const { nodeName, senders, webhooks, labelOf } = context;
+  const { senders, webhooks, labelOf } = context;
   switch (recipient.type) {
     case 'namedWebhook': {
       const { name } = recipient;

@@ -16,9 +16,9 @@ import {
 import { causes } from '../../../src/state/runs/records.ts';
 import { endStates } from '../../../src/state/runs/results/run-results.ts';
 import { droppedBytes, longerOutput } from '../outputs/output-schemas.ts';
+import { noteRepetitions } from '../reruns/repetitions.ts';
 import { cycleTimeProperties } from './cycle-time.ts';
 import { recentProperties } from './execution-properties.ts';
-import { noteRepetitions } from '../reruns/repetitions.ts';
 import { explained, noted } from './launch-schemas.ts';
 import { runListLimits } from './limits.ts';
 import { runInput } from './run-input.ts';

@@ -1,3 +1,4 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import {
   type ExecutionId,
@@ -34,6 +35,7 @@ import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
 import type { Caller } from '../access/authentication.ts';
 import { inSteps, proposeSteps } from '../jobs/instance-steps.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
+import { noteRepetitionsOf } from '../reruns/repetitions.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { mapLazily } from '../server/long-answers.ts';
@@ -58,8 +60,6 @@ import {
   unrunLaunchSchema,
   waitingExecutionSchema,
 } from './execution-schemas.ts';
-import { noteRepetitionsOf } from '../reruns/repetitions.ts';
-import { oncePerKey } from '../../../src/common/caches.ts';
 import { notedJson } from './launches.ts';
 import { runListLimits } from './limits.ts';
 import { runOf } from './run-members.ts';
