@@ -43,6 +43,8 @@ describe('a job whose latest due run is not done', needsBrowser, () => {
       await main.waitFor({ state: 'detached' });
       await expect.poll(() => owedBy('payout-receipt')).toBe(0);
       expect((await read('payout')).success_count).toBe(1);
+      await page.goto('/ui/jobs/payout-receipt');
+      await page.getByText(/^Repeated, and succeeded at .*\. Blocked by payout$/).waitFor({ state: 'attached' });
     });
   });
 

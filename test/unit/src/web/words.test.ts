@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
 import { linesBetween } from '../../../../src/web/format/changed-lines.ts';
 import { duration, fromNow, roughly } from '../../../../src/web/format/duration.ts';
-import { nextAttemptWords, repetitionWords } from '../../../../src/web/format/follow-up.ts';
+import { nextAttemptWords, repetitionWords, unrunRepetitionWords } from '../../../../src/web/format/follow-up.ts';
 import { percent } from '../../../../src/web/format/formats.ts';
 import { historyOf, jobState, jobStateWords, nextRun, type Run } from '../../../../src/web/format/job-state.ts';
 import { endWords, lostWords, type Problem, problemSentence } from '../../../../src/web/format/problem.ts';
@@ -380,6 +380,21 @@ describe('a run with a follow-up', () => {
       text: '',
     };
     expect(repetitionWords({ scheduled_at: at, repeated_by: repetition })).toBe(words);
+  });
+
+  it('is described as marked if a person has done its work', () => {
+    const started_by = { how: 'done', who: 'ben' } as const;
+    const mark = { trigger: '', started_by, state: 'succeeded', at, run: '', execution: '', text: '' } as const;
+    expect(repetitionWords({ scheduled_at: at, repeated_by: mark })).toBe('Marked as done by ben at 14:16');
+  });
+
+  it.each([
+    [0, ''],
+    [2, '2 of 3 runs repeated successfully'],
+    [3, 'All 3 runs repeated successfully'],
+  ])('is counted in a row of several missed runs, of which %i were repeated', (repeated, words) => {
+    const row = { job_name: 'a', state: 'missed', from: at, to: at, count: 3, reason: '', explanation: '' } as const;
+    expect(unrunRepetitionWords({ ...row, repeated_runs: repeated })).toBe(words);
   });
 });
 

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { noteRepetitionsOf } from '../../../../../actors/api/reruns/repetitions.ts';
+import { jobName } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { NightWorld } from '../../../../support/api/night-world.ts';
@@ -111,6 +113,9 @@ describe('a plan', () => {
     });
     expect(second).toMatchObject({ from: '2027-03-02T01:00:00Z', blocked: true });
     expect(second.repeated_by).toBeUndefined();
+    const [one, other] = world.api.services.state.notes(jobName('b'));
+    const both = one && other && { ...one, toMs: other.toMs, count: 2 };
+    expect(both && noteRepetitionsOf(world.api.services, jobName('b'))(both)).toMatchObject({ repeated_runs: 1 });
   });
 
   it("the child's history says which night each of its repeated runs was for", () => {
