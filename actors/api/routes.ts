@@ -7,6 +7,7 @@ import { tokenRoutes } from './access/tokens.ts';
 import { backupRoutes } from './backups/backup.ts';
 import { takeOverRoutes } from './backups/take-over.ts';
 import { calendarRoutes } from './calendars/calendars.ts';
+import { importPlanRoutes } from './crontabs/import-plan.ts';
 import { crontabRoutes } from './crontabs/routes.ts';
 import { arrivalRoutes } from './inbound/arrivals.ts';
 import { hookRoutes } from './inbound/hooks.ts';
@@ -150,6 +151,7 @@ export const routes: readonly Route[] = [
   ...stopRoutes,
   ...comparisonRoutes,
   ...crontabRoutes,
+  ...importPlanRoutes,
   ...outputRoutes,
   ...outputLineRoutes,
   ...storedOutputRoutes,

@@ -25,7 +25,7 @@ describe('the Jobs page', needsBrowser, () => {
     await visit('/ui/', async (page) => {
       const buffer = Buffer.from('# m h dom mon dow\n30 2 * * 1-5 backup\n');
       await page.getByLabel('Restore a backup').setInputFiles({ name: 'mine', mimeType: 'text/plain', buffer });
-      await page.getByText('This is a crontab. To convert it to jobs, run: carillon jobs import mine').waitFor();
+      await page.getByText('This is a crontab. To convert it to jobs, choose "Import"').waitFor();
       await page.getByRole('link', { name: 'Move from cron' }).click();
       await page.getByRole('heading', { level: 1, name: 'From cron' }).waitFor();
       await page.goBack();

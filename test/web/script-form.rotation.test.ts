@@ -52,7 +52,9 @@ describe('scripts in the job form', needsBrowser, () => {
       await page.getByText('This looks like a line of a crontab.').waitFor();
       await select(page, 'YAML');
       await yamlIn(page).fill(`MAILTO=ops\n${line}`);
-      await page.getByText('This is a crontab. To convert it to jobs').first().waitFor();
+      page.on('dialog', (question) => void question.accept());
+      await page.getByRole('link', { name: 'Import this crontab' }).click();
+      expect(await page.getByRole('textbox', { name: 'Crontab' }).inputValue()).toBe(`MAILTO=ops\n${line}`);
     });
   });
 

@@ -99,11 +99,15 @@ const titles = /\bm\s+h\b.*\bdow\b|\*\s+\*\s+\*\s+\*\s+\*/;
  * Adds a comment line to the comment lines above it. Together, they describe the next job. Column titles and
  * commented-out schedules don't describe a job, so the list starts again after them.
  */
-function commentsAfter(before: readonly string[], line: string): string[] {
+function commentsAfter(before: string[], line: string): string[] {
   const text = line.replace(/^[#\s]+/, '').trimEnd();
   if (titles.test(text) || fieldsIn(text) !== null) return [];
-  return text === '' ? [...before] : [...before, text];
+  // A copy for each line would take quadratic time.
+  if (text !== '') before.push(text);
+  return before;
 }
+
+export const isVariableLine = (line: string): boolean => !/^\s*#/.test(line) && variableIn(line.trim()) !== null;
 
 function variableIn(line: string): readonly [name: string, value: string] | null {
   const match = /^(?:"([^"]*)"|'([^']*)'|([^\s="']+))\s*=\s*(.*)$/.exec(line);

@@ -17,6 +17,7 @@ import { Top } from './top.tsx';
 
 const ActivityPage = lazy(() => import('../pages/access/activity/activity.tsx'));
 const EditJob = lazy(() => import('../pages/jobs/edit/edit.tsx'));
+const ImportPage = lazy(() => import('../pages/jobs/import/import.tsx'));
 const ChainPage = lazy(() => import('../pages/runs/chain/chain.tsx'));
 const NightsPage = lazy(() => import('../pages/runs/nights/nights.tsx'));
 const ComparePage = lazy(() => import('../pages/runs/compare/compare.tsx'));
@@ -74,6 +75,7 @@ export function App() {
             <Switch>
               <Route path="/jobs" component={Jobs} />
               <Route path="/new" component={EditJob} />
+              <Route path="/import" component={ImportPage} />
               <Route path="/jobs/:name/edit" component={EditJob} />
               <Route path="/jobs/:name/runs/:execution/compare" component={ComparePage} />
               <Route path="/jobs/:name/runs/:execution" component={RunPage} />

@@ -107,6 +107,7 @@ function pagesOf(go: Go): readonly Command[] {
     setting('Backups', { needs: 'admin', also: 'restore' }),
     page('Help', 'help', '/docs/README'),
     page('New job', 'plus', '/new', { kind: 'Action', needs: 'operator', also: 'create add' }),
+    page('Import a crontab', 'plus', '/import', { kind: 'Action', needs: 'operator' }),
     { words: 'Pause schedules…', kind: 'Action', icon: 'paused', run: openPauseDialog, needs: 'operator' },
     { words: 'Light or dark theme', kind: 'Action', icon: 'theme', run: switchTheme },
   ];

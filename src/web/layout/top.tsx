@@ -22,7 +22,7 @@ const pages: readonly (readonly [path: string, label: string, icon: IconName])[]
 function sectionOf(location: string): string {
   if (/^\/jobs\/[^/]+\/runs\//.test(location)) return '/runs';
   if (/^\/jobs\/[^/]+\/why/.test(location)) return '/schedule';
-  return ['/new', '/activity'].some((path) => location.startsWith(path)) ? '/jobs' : location;
+  return ['/new', '/import', '/activity'].some((path) => location.startsWith(path)) ? '/jobs' : location;
 }
 
 const goToKeys = /Mac|iPhone|iPad/.test(navigator.userAgent) ? '⌘ K' : 'Ctrl K';

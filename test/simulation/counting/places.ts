@@ -51,6 +51,7 @@ export const uncountedRoutes: Readonly<Record<string, readonly string[]>> = {
     'GET /connect',
     'GET /v1/events',
     'GET /v1/crontabs/:node/jobs',
+    'POST /v1/crontab-files',
     'POST /v1/crontabs/:node/switch',
     'POST /v1/crontabs/:node/undo',
     'GET /v1/jobs/:job/executions/:execution/stored-output',

@@ -15,6 +15,7 @@ import {
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
 import { MachineFiles } from '../../../importers/crontab/crontab-files.ts';
 import { importCrontab, scopeDocument } from '../../../importers/crontab/crontab-jobs.ts';
+import { isSystemCrontab, isSystemPath } from '../../../importers/crontab/crontab-users.ts';
 import { findLinesIgnoredByCron, whyIgnored } from '../../../importers/crontab/ignored-crontabs.ts';
 import type { Homes } from '../../../importers/crontab/line-job.ts';
 import {
@@ -31,7 +32,6 @@ import { zoneNames } from '../../../schedule/time-zones.ts';
 import { ownNodeName } from '../../client/api-client.ts';
 import { checkTimes } from '../../crontabs/crontab-check.ts';
 import { repairCrontabs, switchBack, switchCommand, switchOver } from '../../crontabs/crontab-switch.ts';
-import { isSystemCrontab, isSystemPath } from '../../crontabs/crontab-users.ts';
 import { ownersOption, readOwnersFile } from '../../crontabs/owner-rules.ts';
 import { type ApiOptions, addApiOptions } from '../../program/shared.ts';
 import { CliError, type CliHost } from '../../program/types.ts';

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { useLiveQuery } from '../../api/live.ts';
 import { DocLink } from '../../components/doc-link.tsx';
+import { FormLink } from '../../components/form-link.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { useTitle } from '../../components/use-title.ts';
 import { locale } from '../../format/formats.ts';
@@ -32,8 +33,10 @@ export default function CrontabsPage() {
         </Notice>
       )}
       <Notice title="Have a crontab as a file?">
-        <code>carillon jobs import crontab.txt</code> converts it to jobs. This page only lists the crontabs of nodes
-        that allow it.
+        <FormLink className="link" href="/import">
+          Import it
+        </FormLink>
+        . This page only lists the crontabs of nodes that allow it.
       </Notice>
       {answer !== undefined && <Hosts report={answer.body} />}
       {answer !== undefined &&

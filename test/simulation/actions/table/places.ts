@@ -88,7 +88,10 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
 const placesOfSubjects: readonly (readonly [string, Place])[] = [
   ['members servers leave clusters keys registration-tokens pause unpause', ofNodes],
   ['pools calendars calendar-files secrets vars settings', { because: 'it changes a setting that jobs share' }],
-  ['causes problems notifications unheard-jobs webhooks summaries former-names tokens whoami login logout', noWork],
+  [
+    'causes crontab-files problems notifications unheard-jobs webhooks summaries former-names tokens whoami login logout',
+    noWork,
+  ],
 ];
 
 export function placeOf(route: string): Place | undefined {

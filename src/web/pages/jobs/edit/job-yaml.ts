@@ -11,12 +11,14 @@ import { type Draft, textAt } from './draft.ts';
 
 export const writeYaml = (draft: Draft): string => yamlOf(writeJob(draft));
 
+export const crontabProblem = 'This is a crontab, not a job in YAML';
+
 /** Reads a text with one job, as `carillon apply` does. If the text is invalid, the result has problems. */
 export function readYaml(text: string): ReadJob {
   const read = readOneJob(text);
   // A script in a valid job can contain such lines too.
   const isCrontab = Object.keys(read.job).length === 0 && !/^\s*(?:- )?name:/m.test(text) && hasCrontabLine(text);
-  return isCrontab ? invalid('This is a crontab. To convert it to jobs, run: carillon jobs import FILE') : read;
+  return isCrontab ? invalid(crontabProblem) : read;
 }
 
 /** Jobs are saved by their name, so an edited job with another name would overwrite the job that has this name. */

@@ -1,13 +1,15 @@
 import { useState } from 'react';
+import { Link } from 'wouter';
 import { scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { capital, countText } from '../../../format/formats.ts';
+import { pastedCrontab } from '../import/handover.ts';
 import { CodeEditor } from './code/code-editor.tsx';
 import type { LineMark } from './code/marks.ts';
 import type { Draft } from './draft.ts';
 import type { Warning } from './form-state.ts';
 import type { Mistake } from './gaps.ts';
-import { readEditedYaml, writeYaml } from './job-yaml.ts';
+import { crontabProblem, readEditedYaml, writeYaml } from './job-yaml.ts';
 import { yamlLineOfNote } from './note-lines.ts';
 import { Line } from './parts.tsx';
 import { NoteList, WarningList } from './warnings.tsx';
@@ -49,6 +51,9 @@ export default function YamlView({ base, draft, warnings, refused, replace, brok
     setTyped({ text: next, draft: job });
     replace(job);
   };
+  const handOver = (): void => {
+    pastedCrontab.text = text;
+  };
   const notes = scriptNotes(read.job, 'file').map(
     (note): LineMark => ({ type: 'note', line: yamlLineOfNote(note, read.job, text), text: capital(note.text) }),
   );
@@ -73,6 +78,13 @@ export default function YamlView({ base, draft, warnings, refused, replace, brok
           <p className="error lines" role="alert">
             <Icon name="failed" />
             <span>{error}</span>
+          </p>
+        )}
+        {read.problems.includes(crontabProblem) && (
+          <p>
+            <Link className="button" href="/import" onClick={handOver}>
+              Import this crontab
+            </Link>
           </p>
         )}
         <WarningList list={[...new Map(allWarnings.map((one) => [one.message, one])).values()]} />

@@ -55,8 +55,10 @@ export function Empty() {
             <h3>Move from cron or Dkron</h3>
             <div>
               <p className="quiet">
-                Have a crontab? <code>carillon jobs import crontab.txt</code> converts it to jobs.{' '}
-                <DocLink page="migrate/from-cron">Move from cron</DocLink>
+                <FormLink className="link" href="/import">
+                  Import a crontab
+                </FormLink>
+                , or read how to <DocLink page="migrate/from-cron">move from cron</DocLink>.
               </p>
               {mayImport && <ImportLink create={create} />}
             </div>

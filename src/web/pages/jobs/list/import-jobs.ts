@@ -25,7 +25,7 @@ const inspectedBytes = 65_536;
 function adviceFor(start: string, name: string): string | null {
   if (/^\s*[[{]/.test(start) || start.includes('\0')) return null;
   const file = /^[\w.-]+$/.test(name) ? name : 'FILE';
-  if (hasCrontabLine(start)) return `This is a crontab. To convert it to jobs, run: carillon jobs import ${file}`;
+  if (hasCrontabLine(start)) return 'This is a crontab. To convert it to jobs, choose "Import" on the Jobs page.';
   if (/^(?:name|jobs|- name):/m.test(start))
     return `This is a file of jobs. To create them, run: carillon apply ${file}`;
   return `This isn't a backup. To convert the jobs of another scheduler, run: carillon jobs import ${file}`;

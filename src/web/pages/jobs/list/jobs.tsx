@@ -112,6 +112,9 @@ export function Jobs() {
         )}
         <ActivityLink />
         <NotDoneLink owner={filter.owner} />
+        <FormLink className="button only-wide" href="/import">
+          Import
+        </FormLink>
         <FormLink className="button main" href="/new">
           <Icon name="plus" />
           New job

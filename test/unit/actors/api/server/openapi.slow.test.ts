@@ -282,6 +282,8 @@ const withSilentAgent = (api: ApiHarness): void => {
 const switched = '{"jobs":["tab"]}';
 
 const crontabCases: Case[] = [
+  { ask: 'POST /v1/crontab-files', body: '{"text":"@daily a\\n@reboot b","node":"n0","user":"ann"}' },
+  { ask: 'POST /v1/crontab-files', body: '{"text":"@daily a","node":"n0"}', code: 'crontab_invalid' },
   { ask: 'GET /v1/crontabs', given: withCrontabs() },
   { ask: 'GET /v1/crontabs?nodes=n9', code: 'host_not_found' },
   { ask: 'GET /v1/crontabs/web1/jobs', given: withCrontabs() },

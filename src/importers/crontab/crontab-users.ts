@@ -1,4 +1,4 @@
-import { type CronEntry, parseCrontab } from '../../importers/crontab/crontab.ts';
+import { type CronEntry, parseCrontab } from './crontab.ts';
 
 /**
  * Common first words of commands. A crontab may come from another machine, so its programs may not be installed here.
