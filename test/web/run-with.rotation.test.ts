@@ -158,6 +158,19 @@ describe('the dialogs to run a job with options and to backfill it', needsBrowse
     });
   });
 
+  it("the job's page notices that someone else has cancelled its backfill", async () => {
+    await create({ name: 'shared', schedule: '0 0 6 * * *', executor_config: { command: 'sleep 300' } });
+    const path = '/v1/jobs/shared/backfill';
+    const body = JSON.stringify({ due_times: ['2025-12-01T06:00:00Z', '2025-12-02T06:00:00Z'] });
+    await node().request({ method: 'POST', path, body });
+    await visit('/ui/jobs/shared', async (page) => {
+      await page.getByText('0 finished, 1 running, 1 waiting.').waitFor();
+      await page.getByText('Active run').waitFor();
+      await node().request({ method: 'DELETE', path });
+      await page.getByText('Backfill cancelled. 0 finished, 1 running, 1 cancelled.').waitFor();
+    });
+  });
+
   it('a dialog opens automatically when the user runs a job with a required parameter', async () => {
     await create({ name: 'declares' });
     await visit('/ui/jobs/declares/edit', async (page) => {

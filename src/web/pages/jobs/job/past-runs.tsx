@@ -1,3 +1,4 @@
+import { useEffect } from 'react';
 import type { Operations } from '../../../../../dist/api-types.d.ts';
 import { describeBackfill } from '../../../../common/backfill-counts.ts';
 import { request } from '../../../api/client.ts';
@@ -5,6 +6,8 @@ import { useLiveQuery } from '../../../api/live.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
+
+const pollMs = 3_000;
 
 /** Shows the progress of the job's backfill. */
 export function PastRuns({ name }: { readonly name: string }) {
@@ -28,6 +31,11 @@ interface Props {
 function Progress({ name, underWay, renew }: Props) {
   const mayStop = useRefusal('runner', name) === null;
   const { attempt, error } = useAttempt();
+  // No event reports that someone else has cancelled the backfill.
+  useEffect(() => {
+    const timer = setInterval(renew, pollMs);
+    return () => clearInterval(timer);
+  }, [renew]);
   if (underWay.stopping) return <Notice title="Backfill cancelled.">{describeBackfill(underWay)}.</Notice>;
   const stop = (): void =>
     attempt(() => request('DELETE /v1/jobs/{job}/backfill', { path: { job: name } }).finally(renew));

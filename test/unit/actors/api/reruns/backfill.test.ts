@@ -179,6 +179,7 @@ describe('/v1/jobs/{job}/backfill', () => {
       stopping: false,
     });
     expect(ask(api, 'POST', '', { due_times }).error).toMatch(/^backfill_running; /);
+    api.state.assignAll();
     expect(ask(api, 'DELETE').status).toBe(200);
     expect(ask(api, 'GET').json.under_way).toEqual({
       total: 1,

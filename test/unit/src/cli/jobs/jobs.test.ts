@@ -238,6 +238,7 @@ describe('carillon jobs run and backfill', () => {
     expect((await backfill(...range, '--run')).exitCode).toBe(0);
     expect((await backfill()).out).toBe('Backfill of 2 runs: 0 finished, 1 running, 1 waiting\n');
     expect(JSON.parse((await backfill('--json')).out).under_way).toMatchObject({ total: 2, left: 1, running: 1 });
+    api.harness.state.assignAll();
     expect((await backfill('--stop')).out).toBe('Stopped the backfill of a; its active runs continue\n');
     expect((await backfill()).out).toBe('Cancelled backfill of 2 runs: 0 finished, 1 running, 1 cancelled\n');
     expect((await backfill('--stop')).exitCode).toBe(3);
