@@ -41,14 +41,14 @@ describe('the plan for an uploaded crontab', () => {
 
   it('never uses the name of an existing job', () => {
     const api = new ApiHarness();
-    for (const name of ['web1-backup', 'web1-backup-3']) api.create({ name });
+    for (const name of ['web1-backup', 'web1-backup-3']) api.state.setJob(name);
     const plan = planOf(api, { text: '0 1 * * * /srv/backup.sh\n0 2 * * * /opt/backup.sh' });
     expect(statesOf(plan)).toEqual(['1 name_taken web1-backup-4', '2 new web1-backup-2']);
   });
 
   it("doesn't name jobs that the caller may not see", () => {
     const api = new ApiHarness();
-    api.create({ name: 'web1-backup' });
+    api.state.setJob('web1-backup');
     const plan = planOf(api, { text: '0 1 * * * /srv/backup.sh' }, personWithRoles(api, ['operator', 'shop-']));
     expect(statesOf(plan)).toEqual(['1 refused -']);
     expect(JSON.stringify(plan)).not.toContain('backup-2');
