@@ -52,7 +52,6 @@ describe('scripts in the job form', needsBrowser, () => {
       await page.getByText('This looks like a line of a crontab.').waitFor();
       await select(page, 'YAML');
       await yamlIn(page).fill(`MAILTO=ops\n${line}`);
-      page.on('dialog', (question) => void question.accept());
       await page.getByRole('link', { name: 'Import this crontab' }).click();
       expect(await page.getByRole('textbox', { name: 'Crontab' }).inputValue()).toBe(`MAILTO=ops\n${line}`);
     });

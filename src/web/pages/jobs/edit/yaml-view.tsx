@@ -3,6 +3,7 @@ import { Link } from 'wouter';
 import { scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { capital, countText } from '../../../format/formats.ts';
+import { allowLeaving } from '../../../layout/leave-guard.tsx';
 import { pastedCrontab } from '../import/handover.ts';
 import { CodeEditor } from './code/code-editor.tsx';
 import type { LineMark } from './code/marks.ts';
@@ -53,6 +54,8 @@ export default function YamlView({ base, draft, warnings, refused, replace, brok
   };
   const handOver = (): void => {
     pastedCrontab.text = text;
+    // The text isn't lost, so only changes of an existing job need the question.
+    if (base === null) allowLeaving();
   };
   const notes = scriptNotes(read.job, 'file').map(
     (note): LineMark => ({ type: 'note', line: yamlLineOfNote(note, read.job, text), text: capital(note.text) }),
