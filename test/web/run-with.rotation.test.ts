@@ -150,7 +150,24 @@ describe('the dialogs to run a job with options and to backfill it', needsBrowse
     await visit('/ui/jobs/long', async (page) => {
       await page.getByText('0 finished, 1 running, 2 waiting.').waitFor();
       await page.getByRole('button', { name: 'Cancel waiting runs' }).click();
-      await page.getByText("Backfill cancelled. 0 finished, 1 still running. The others won't start.").waitFor();
+      await page.getByText('Backfill cancelled. 0 finished, 1 running, 2 cancelled.').waitFor();
+      await page.goto('/ui/jobs/long?backfill=');
+      await page.getByRole('dialog').getByText('Backfill cancelled: 0 finished, 1 running, 2 cancelled.').waitFor();
+      await page.keyboard.press('Escape');
+      await page.getByText('Backfill cancelled. 0 finished, 1 running, 2 cancelled.').waitFor();
+    });
+  });
+
+  it("the job's page notices that someone else has cancelled its backfill", async () => {
+    await create({ name: 'shared', schedule: '0 0 6 * * *', executor_config: { command: 'sleep 300' } });
+    const path = '/v1/jobs/shared/backfill';
+    const body = JSON.stringify({ due_times: ['2025-12-01T06:00:00Z', '2025-12-02T06:00:00Z'] });
+    await node().request({ method: 'POST', path, body });
+    await visit('/ui/jobs/shared', async (page) => {
+      await page.getByText('0 finished, 1 running, 1 waiting.').waitFor();
+      await page.getByText('Active run').waitFor();
+      await node().request({ method: 'DELETE', path });
+      await page.getByText('Backfill cancelled. 0 finished, 1 running, 1 cancelled.').waitFor();
     });
   });
 

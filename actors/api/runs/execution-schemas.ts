@@ -16,6 +16,7 @@ import {
 import { causes } from '../../../src/state/runs/records.ts';
 import { endStates } from '../../../src/state/runs/results/run-results.ts';
 import { droppedBytes, longerOutput } from '../outputs/output-schemas.ts';
+import { noteRepetitions } from '../reruns/repetitions.ts';
 import { cycleTimeProperties } from './cycle-time.ts';
 import { recentProperties } from './execution-properties.ts';
 import { explained, noted } from './launch-schemas.ts';
@@ -93,6 +94,7 @@ export const unrunLaunchSchema = named(
     key: plannedKey,
     ...noted,
     ...explained,
+    ...noteRepetitions,
   }),
 );
 

@@ -1,3 +1,4 @@
+import { oncePerKey } from '../../../src/common/caches.ts';
 import { runInSlices } from '../../../src/common/time-slices.ts';
 import {
   type ExecutionId,
@@ -33,6 +34,7 @@ import { stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
 import type { Caller } from '../access/authentication.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
+import { noteRepetitionsOf } from '../reruns/repetitions.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { mapLazily } from '../server/long-answers.ts';
@@ -372,11 +374,13 @@ const listAllExecutions = route('GET /v1/executions', {
         answerEach(mapLazily(records, recentExecutions(services, job)), total);
       if (state === 'missed' || state === 'skipped') {
         const { total, records } = services.state.recentNotes(state, asked);
+        const repetitionsOf = oncePerKey((name: JobName) => noteRepetitionsOf(services, name));
         answerEach(
           mapLazily(records, (note) => ({
             job_name: note.job,
             ...notedJson(note),
             key: findMissedKey(services.state, note),
+            ...(job !== null && repetitionsOf(note.job)(note)),
           })),
           total,
         );

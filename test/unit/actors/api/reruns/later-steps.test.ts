@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { noteRepetitionsOf } from '../../../../../actors/api/reruns/repetitions.ts';
+import { jobName } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { personWithRoles } from '../../../../support/api/login-provider.ts';
 import { NightWorld } from '../../../../support/api/night-world.ts';
@@ -93,6 +95,27 @@ describe('a plan', () => {
     const started = world.pass(60).map((line) => line.split(' ', 2).join(' '));
     expect(shown.sort()).toEqual(started.sort());
     expect(plan.following_runs).toHaveLength(count);
+  });
+
+  it("the child's blocked runs say which of them were repeated", () => {
+    const world = new NightWorld('2027-03-01T00:00Z');
+    world.save('a', { schedule: '0 0 1 * * *' }).save('b', { parent_job: 'a' });
+    world.behaviour = (job) => ({ fails: job === 'a' });
+    world.until('2027-03-02T12:00Z');
+    world.behaviour = () => undefined;
+    world.rerun({ runs: [{ job: 'a', scheduled_at: '2027-03-01T01:00:00Z' }] });
+    world.until('2027-03-03T12:00Z');
+    const [, [second, first]] = world.ask('GET', '/v1/executions?job=b&state=missed');
+    expect(first).toMatchObject({
+      from: '2027-03-01T01:00:00Z',
+      repeated_by: { state: 'succeeded' },
+      repeated_runs: 1,
+    });
+    expect(second).toMatchObject({ from: '2027-03-02T01:00:00Z', blocked: true });
+    expect(second.repeated_by).toBeUndefined();
+    const [one, other] = world.api.services.state.notes(jobName('b'));
+    const both = one && other && { ...one, toMs: other.toMs, count: 2 };
+    expect(both && noteRepetitionsOf(world.api.services, jobName('b'))(both)).toMatchObject({ repeated_runs: 1 });
   });
 
   it("the child's history says which night each of its repeated runs was for", () => {
