@@ -13,6 +13,18 @@ export function oncePerKey<Key, Value extends NonNullable<unknown> | null>(
   };
 }
 
+/** Returns a function that calls `derive` only once for each object, which must never change. */
+export function oncePerObject<Source extends object, Value extends object>(
+  derive: (source: Source) => Value,
+): (source: Source) => Value {
+  const known = new WeakMap<Source, Value>();
+  return (source) => {
+    const value = known.get(source) ?? derive(source);
+    known.set(source, value);
+    return value;
+  };
+}
+
 /** Makes this the last entry of the cache. If there are more than `most`, deletes the least recently used one. */
 export function keepRecent<Key, Value>(cache: Map<Key, Value>, key: Key, value: Value, most: number): void {
   cache.delete(key);

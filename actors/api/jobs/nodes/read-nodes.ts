@@ -16,6 +16,7 @@ import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../../src/state/runs/node-rows/spread.ts';
 import { judgeJob, judgeNodesOf, type VerdictSources } from '../../../../src/state/runs/verdict/judge.ts';
 import type { ClusterMember, ClusterView } from '../../nodes/cluster-view.ts';
+import { membersByName } from '../../nodes/member-views.ts';
 import {
   type Absence,
   groupNodes,
@@ -33,19 +34,34 @@ export interface NodeSources extends VerdictSources {
 
 /** Returns the nodes of a job, sorted by name. Empty if the job doesn't run on all of several nodes. */
 export function readJobNodes(sources: NodeSources, job: JobRecord): readonly JobNode[] {
-  const { state, cluster } = sources;
-  const rows = rowsOf(state, job.name);
+  const rows = rowsOf(sources.state, job.name);
   if (rows.length === 0) return [];
-  const members = new Map(cluster.regionMembers().map((member) => [member.name, member]));
+  return [...rows, ...missingRows(job, rows, sources.cluster.regionMembers())]
+    .sort((a, b) => compareBytewise(a.node, b.node))
+    .map(jobNodeReader(sources, job));
+}
+
+/** Returns one of the nodes of `readJobNodes`, without judging the others. */
+export function readJobNode(sources: NodeSources, job: JobRecord, node: NodeName): JobNode | undefined {
+  const { state, cluster } = sources;
+  const member = membersByName(cluster.regionMembers()).get(node);
+  const hasRows = state.lastKeys('nodeRows', rowKey(job.name), 1).length > 0;
+  const [missing] = hasRows && member !== undefined ? missingRows(job, [], [member]) : [];
+  const row = state.get('nodeRows', rowKey(job.name, node)) ?? missing;
+  return row && jobNodeReader(sources, job)(row);
+}
+
+/** Returns a function that judges a job on the node of a row. It is only valid until the state changes. */
+export function jobNodeReader(sources: NodeSources, job: JobRecord): (row: NodeRow) => JobNode {
+  const { cluster } = sources;
+  const members = membersByName(cluster.regionMembers());
   const absenceOf = (node: NodeName): Absence | null => {
     const member = members.get(node);
     if (member?.status !== 'alive') return { state: 'away', sinceMs: member ? cluster.statusSince(node) : null };
     return member.cordon === undefined ? null : { state: 'cordoned', sinceMs: null };
   };
   const describe = nodeReaderOf(sources, job);
-  return [...rows, ...missingRows(job, rows, [...members.values()])]
-    .sort((a, b) => compareBytewise(a.node, b.node))
-    .map((row) => describe(row, absenceOf(row.node)));
+  return (row) => describe(row, absenceOf(row.node));
 }
 
 function nodeReaderOf(sources: VerdictSources, job: JobRecord, judge = judgeNodesOf(sources, job)) {

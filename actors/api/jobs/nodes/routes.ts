@@ -1,5 +1,5 @@
 import { runInSlices, type TimeSliced } from '../../../../src/common/time-slices.ts';
-import { executionId } from '../../../../src/common/units.ts';
+import { executionId, nodeName } from '../../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -39,7 +39,7 @@ import {
   troubledStates,
   troubleOf,
 } from './node-groups.ts';
-import { readJobNodes } from './read-nodes.ts';
+import { readJobNode, readJobNodes } from './read-nodes.ts';
 
 export const limits = {
   /** Number of nodes in a response without `_end`. */
@@ -135,7 +135,7 @@ const getNode = route('GET /v1/jobs/:job/nodes/:node', {
   handle({ path }, services: Reads) {
     const job = findJob(services, path.job);
     const node =
-      readJobNodes(services, job).find(({ row }) => row.node === path.node) ??
+      readJobNode(services, job, nodeName(path.node)) ??
       refuse(jobNodeNotFound, `${path.node} is not in the table of nodes of ${job.name}`);
     const name = jobOnNode(job, node.row.node);
     const attempts: ExecutionRecord[] = [];
