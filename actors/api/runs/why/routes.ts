@@ -1,4 +1,4 @@
-import { executionId, instantOfMs, type JobName, jobName, type WallMs, wallMs } from '../../../../src/common/units.ts';
+import { executionId, instantOfMs, type JobName, jobName, type WallMs } from '../../../../src/common/units.ts';
 import {
   count,
   flag,
@@ -15,12 +15,8 @@ import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
 import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
 import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
-import {
-  instanceName,
-  isInstanceName,
-  jobOfInstance,
-  nodeOfInstance,
-} from '../../../../src/state/jobs/instances/names.ts';
+import { matchedInstances } from '../../../../src/state/jobs/instances/instance-reads.ts';
+import { isInstanceName, jobOfInstance, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
 import { neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
@@ -35,8 +31,8 @@ import { describeVerdict } from '../../../../src/state/runs/verdict/verdict-word
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
-import { type JobNode, troubleOf } from '../../jobs/nodes/node-groups.ts';
-import { readJobNodes } from '../../jobs/nodes/read-nodes.ts';
+import { troubleOf } from '../../jobs/nodes/node-groups.ts';
+import { type NodeSources, readJobNodes } from '../../jobs/nodes/read-nodes.ts';
 import { unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
 import { ExpectedStarts, nextDay } from '../../schedules/expected-starts.ts';
 import { localTime } from '../../server/query.ts';
@@ -48,6 +44,7 @@ import { type TriggerSources, triggerOf } from '../run-members.ts';
 import { trigger } from '../run-schemas.ts';
 import { withRequests } from './elsewhere.ts';
 import { explain } from './explain.ts';
+import { instanceAt, mostUrgentInstance } from './instance.ts';
 import { JobTimes } from './read-situation.ts';
 import {
   type DefinitionInForce,
@@ -144,9 +141,8 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   errors: ['query_invalid', 'job_not_found'],
   handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'> & RequestSources) {
     const stored = isJobOrInstanceName(path.job) ? services.state.job(jobName(path.job)) : undefined;
-    const nodes = stored?.perNode === true ? readJobNodes(services, stored) : [];
-    const name = stored?.perNode === true ? instanceToExplain(services, stored, nodes, query.at) : jobName(path.job);
-    const trouble = query.at === undefined ? troubleOf(nodes) : undefined;
+    const { name, trouble } =
+      stored === undefined ? { name: jobName(path.job) } : chooseJob(services, stored, query.at);
     // Nothing but the results is stored of an ephemeral job that has succeeded.
     const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
@@ -165,8 +161,9 @@ const explainRun = route('GET /v1/jobs/:job/why', {
     const verdict = stored !== undefined && query.at === undefined ? judgeJob(services, stored) : undefined;
     const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
     const afterPauseOf = (one: JobName) => findNextAfterPause(services, one, situation.nowMs);
-    const runsElsewhere = nodes.some(({ row }) => afterPauseOf(instanceName(path.job, row.node)) === undefined);
-    const afterPauseMs = runsElsewhere ? undefined : afterPauseOf(name);
+    const ownMs = afterPauseOf(name);
+    const others = ownMs !== undefined && stored?.perNode === true ? matchedInstances(services.state, stored.name) : [];
+    const afterPauseMs = others.some((one) => afterPauseOf(one) === undefined) ? undefined : ownMs;
     const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
       job: name,
       at: timeOf(situation.atMs),
@@ -230,29 +227,13 @@ function verdictNote(outcome: Explanation['outcome'], verdict: Verdict | undefin
   return isMisleading ? `The verdict on the job's latest work is: ${describeVerdict(verdict)}` : '';
 }
 
-/**
- * A job with `per_node` has no runs. People usually ask because of a node that isn't fine, so that one stands for it.
- * If only some nodes are due at the given time, it is one of these.
- */
-function instanceToExplain(
-  { rules, nowMs }: Pick<Services, 'rules' | 'nowMs'>,
-  job: JobRecord,
-  all: readonly JobNode[],
-  at: string | undefined,
-): JobName {
-  const { name } = job;
-  const atMs = at === undefined ? null : readLocalTime(at, zoneOfJob(rules, job), nowMs(), 'today');
-  const due = all.filter(({ row: { node } }) => {
-    if (atMs === null) return false;
-    const [dueMs] = rules.dueTimes({ ...job, name: instanceName(name, node) }, job.anchorMs, wallMs(atMs - 1));
-    return dueMs === atMs;
-  });
-  const nodes = due.length > 0 ? due : all;
-  // One paused node says nothing about the next run of the others.
-  const isAhead = atMs !== null && atMs > nowMs();
-  const urgent = troubleOf(nodes)?.state;
-  const chosen = nodes.find(({ work }) => (isAhead ? work === 'fine' : work === urgent)) ?? nodes[0];
-  return chosen === undefined ? name : instanceName(name, chosen.row.node);
+/** Returns the job or instance that is explained and, if all nodes were judged for that, their trouble. */
+function chooseJob(sources: NodeSources & Pick<Services, 'rules'>, job: JobRecord, at: string | undefined) {
+  if (job.perNode !== true) return { name: job.name };
+  const atMs = at === undefined ? null : readLocalTime(at, zoneOfJob(sources.rules, job), sources.nowMs(), 'today');
+  if (atMs !== null) return { name: instanceAt(sources, job, atMs) };
+  const nodes = readJobNodes(sources, job);
+  return { name: mostUrgentInstance(job, nodes), trouble: troubleOf(nodes) };
 }
 
 /** If some nodes of a job have held up the others, names the key that prevents this. */
