@@ -2,8 +2,8 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { clusterWarnings, type WarningContext } from '../../../src/state/jobs/definition/job-warnings.ts';
-import { liveTags } from '../../../src/state/nodes/live-tags.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
+import { liveTagsOf } from '../nodes/member-views.ts';
 import { isSigningKey } from '../secrets/signing-keys.ts';
 import { route } from '../server/route.ts';
 import { findJob, type Services, untaggedRule } from '../server/services.ts';
@@ -13,7 +13,7 @@ export type Checking = Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'secretKey
 /** Returns the facts about the cluster on which the warnings about a job depend. */
 export function warningContext(services: Checking, hasMailServer: boolean | undefined): WarningContext {
   const { cluster, rules, nowMs, state } = services;
-  const live = liveTags(cluster.regionMembers()).all;
+  const live = liveTagsOf(cluster.regionMembers()).all;
   return {
     rules,
     nowMs: nowMs(),

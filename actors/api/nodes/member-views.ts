@@ -12,3 +12,9 @@ export const membersByName = oncePerObject(
 );
 
 export const liveTagsOf = oncePerObject((members: Members): LiveTags => liveTags(members));
+
+/** The nodes that are offline, but are expected to return. */
+export const offlineNodesOf = oncePerObject(
+  (members: Members): ReadonlySet<NodeName> =>
+    new Set(members.filter(({ status, hasLeft }) => status !== 'alive' && hasLeft !== true).map(({ name }) => name)),
+);

@@ -24,15 +24,15 @@ export const kubernetesProblem = (selector: NodeSelector, nodes: readonly String
  * Describes a node on which a job doesn't run only because a tag differs in upper and lower case. Returns null if there
  * is none. Tag names from configuration files are always in lower case, so users can easily get this wrong.
  */
-export function describeCaseMismatch({ conditions }: NodeSelector, nodes: readonly StringMap[]): string | null {
+export function describeCaseMismatch(selector: NodeSelector, nodes: readonly StringMap[]): string | null {
   const names: string[] = [];
   let difference = '';
   for (const own of nodes) {
-    const missing = conditions.filter((condition) => !holds(condition, own[condition.key]));
-    const [wanted] = missing;
-    const similar = missing.map((each) => findSimilarTag(each, own));
-    const [found] = similar;
-    if (wanted === undefined || found === undefined || similar.includes(undefined)) continue;
+    const wanted = selector.findUnmet(own);
+    const found = wanted && findSimilarTag(wanted, own);
+    if (wanted === undefined || found === undefined) continue;
+    if (selector.conditions.some((one) => !holds(one, own[one.key]) && findSimilarTag(one, own) === undefined))
+      continue;
     if (names.length === 0) difference = `the tag ${found.join('=')} instead of ${wanted.key}=${wanted.text}`;
     names.push(own[nodeTag] ?? 'a node');
   }
@@ -52,7 +52,8 @@ function findSimilarTag(
 ): readonly [string, string] | undefined {
   if (isExclusion) return undefined;
   const isWanted = (value: string): boolean => isSimilar(value, text) || values.some((one) => isSimilar(value, one));
-  return Object.entries(own).find(([name, value]) => isSimilar(name, key) && isWanted(value));
+  const name = Object.keys(own).find((one) => isSimilar(one, key) && isWanted(own[one] ?? ''));
+  return name === undefined ? undefined : [name, own[name] ?? ''];
 }
 
 /** Says why a job doesn't run on a node. Null if the node matches. */

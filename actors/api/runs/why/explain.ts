@@ -210,13 +210,12 @@ function limitFacts({ definition, poolSize, atMs }: Situation): readonly Fact[] 
 function clusterFacts({
   outcome,
   nodeProblem,
-  nodes,
-  caseMismatch,
-  exclusions,
+  matchNodes,
   leaderlessSinceMs,
   times,
   atMs,
 }: Situation): readonly Fact[] {
+  const { nodes, caseMismatch, exclusions } = matchNodes();
   const facts: Fact[] = [];
   if (nodeProblem !== null) facts.push(fact('nodes', `At the moment, ${nodeProblem}`, null));
   else if (nodes !== null) {

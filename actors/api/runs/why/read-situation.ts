@@ -16,7 +16,7 @@ import { shownPings } from '../../../../src/state/inbound/shown-pings.ts';
 import { instanceName, isInstanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
-import { liveTags, noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
+import { noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
 import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
 import { bindingTag, isReservedTag, neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
 import { describeCaseMismatch, describeExcludedNodes } from '../../../../src/state/nodes/unmatched-nodes.ts';
@@ -46,12 +46,13 @@ import { findUnrepeated } from '../../../../src/state/runs/unrepeated/unrepeated
 import { LocalTimes, type Zone, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
 import type { ShownChange } from '../../jobs/job-changes.ts';
 import type { ClusterMember } from '../../nodes/cluster-view.ts';
+import { liveTagsOf, offlineNodesOf } from '../../nodes/member-views.ts';
 import { zoneOfTexts } from '../../schedules/time-zone.ts';
 import type { Services } from '../../server/services.ts';
 import { startOf, usualMs } from '../execution-texts.ts';
 import { holdOf } from '../wait-reasons.ts';
 import { describeLateResult } from './late-result.ts';
-import type { DefinitionInForce, DueInfo, ParentSituation, RunSituation, Situation } from './situation.ts';
+import type { DefinitionInForce, DueInfo, NodeMatches, ParentSituation, RunSituation, Situation } from './situation.ts';
 
 /** A definition with the period in which it was in force. The end is exclusive, and infinite for the current one. */
 interface Version extends DefinitionInForce {
@@ -251,7 +252,7 @@ export class JobTimes {
     const inForce = isInstanceName(this.#name) ? job : (definition?.job ?? job);
     const placed = inForce?.heartbeat === null ? inForce : null;
     const tags = placed === null ? null : neededTags(placed);
-    const live = liveTags(cluster.regionMembers());
+    const live = liveTagsOf(cluster.regionMembers());
     const times = new LocalTimes(this.zone, atMs);
     const outcome = this.#outcomes.of(atMs) ?? this.#noteAt(atMs);
     const pauses = definition === null ? [] : this.#pausesAt(atMs, definition.job);
@@ -301,10 +302,12 @@ export class JobTimes {
       holdsDelivery: oldestDeliveries(state, this.#name, 'held', 1).some(({ work }) => work.forMs <= atMs),
       awaitedParents: job === undefined ? [] : (awaitedParents(job)?.jobs ?? []),
       nodeProblem: placed === null ? null : noNodeReason(placed, live),
-      offline: new Set(expectedMembers(cluster).flatMap(({ name, status }) => (status === 'alive' ? [] : [name]))),
-      caseMismatch: describeCaseMismatch(selectorOf(tags), live.all),
-      exclusions: placed?.placement === 'parent' ? [] : this.#exclusions(tags),
-      nodes: inForce?.heartbeat ? null : this.#nodesAt(atMs, tags),
+      offline: offlineNodesOf(cluster.regionMembers()),
+      matchNodes: () => ({
+        caseMismatch: describeCaseMismatch(selectorOf(tags), live.all),
+        exclusions: placed?.placement === 'parent' ? [] : this.#exclusions(tags),
+        nodes: inForce?.heartbeat ? null : this.#nodesAt(atMs, tags),
+      }),
       pings: job && shownPings(state, job),
       poolSize: state.get('pools', definition?.job.pool ?? '')?.size ?? null,
       hold: waiting[0] && holdOf(state, waiting[0], this.#nowMs),
@@ -528,7 +531,7 @@ export class JobTimes {
    * Returns null if no node has the tags, or if the status of a node at that time isn't known. Only the latest change
    * of each node's status is stored.
    */
-  #nodesAt(atMs: WallMs, tags: JobDefinition['tags']): Situation['nodes'] {
+  #nodesAt(atMs: WallMs, tags: JobDefinition['tags']): NodeMatches['nodes'] {
     const { cluster } = this.#sources;
     const wanted = selectorOf(tags);
     const nodes = expectedMembers(cluster).filter((member) => wanted.matches(tagsWithName(member.name, member.tags)));

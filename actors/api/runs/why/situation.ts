@@ -111,22 +111,10 @@ export interface Situation {
   readonly awaitedParents: readonly string[];
   /** Why no node can run the job now. Null if one can. */
   readonly nodeProblem: string | null;
-  /**
-   * The number of nodes with the tags of the job, and how many of them were live at the requested time. Null if this is
-   * no longer known.
-   */
-  readonly nodes: {
-    readonly live: number;
-    readonly all: number;
-    readonly tags: readonly string[];
-    readonly offline: readonly NodeName[];
-  } | null;
+  /** This examines all nodes, and only the facts need it. */
+  readonly matchNodes: () => NodeMatches;
   /** The nodes that are offline now, but are expected to return. */
   readonly offline: ReadonlySet<NodeName>;
-  /** Describes a node that doesn't run the job only because a tag differs in upper and lower case. Null if there is none. */
-  readonly caseMismatch: string | null;
-  /** A sentence for each exclusion in the job's tags that leaves out nodes. */
-  readonly exclusions: readonly string[];
   /** Maximum number of concurrent executions in the pool of the job. Null if there is no limit. */
   readonly poolSize: number | null;
   /** Set if runs of the job wait for a host that refuses calls. */
@@ -212,3 +200,20 @@ export const zoneOfSchedule = (
   schedule: string,
   { jobTimes, defaultZone }: Pick<Situation, 'jobTimes' | 'defaultZone'>,
 ): string => (isDueInDefaultZone(schedule) ? defaultZone : jobTimes.zone.name);
+
+export interface NodeMatches {
+  /**
+   * The number of nodes with the tags of the job, and how many of them were live at the requested time. Null if this is
+   * no longer known.
+   */
+  readonly nodes: {
+    readonly live: number;
+    readonly all: number;
+    readonly tags: readonly string[];
+    readonly offline: readonly NodeName[];
+  } | null;
+  /** Describes a node that doesn't run the job only because a tag differs in upper and lower case. Null if there is none. */
+  readonly caseMismatch: string | null;
+  /** A sentence for each exclusion in the job's tags that leaves out nodes. */
+  readonly exclusions: readonly string[];
+}
