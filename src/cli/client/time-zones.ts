@@ -16,7 +16,7 @@ export async function clusterTimezone(client: ApiClient, limit: { readonly timeo
 export async function timeFormatFor(client: ApiClient, job?: string): Promise<TimeFormat> {
   if (job === undefined) return timesIn(await clusterTimezone(client));
   // Unlike the job itself, this route also knows the time zone of a deleted job, and one that is part of a schedule.
-  const path = `v1/jobs/${encodeURIComponent(job)}/why` as const;
+  const path = `v1/jobs/${encodeURIComponent(job)}/why?brief=true` as const;
   const answer = await client.send({ method: 'GET', path, about: `job ${visible(job)}` });
   return answer.status === 200 ? timesIn(textOf(objectIn(answer), 'timezone')) : timeFormatFor(client);
 }

@@ -89,7 +89,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const nodes = await readJobNodes(client, name);
     // On many nodes, the latest attempts are an arbitrary sample, and there may be thousands.
     const executions = nodes === null ? await executionsOf(client, name) : [];
-    const latest = objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/why'), about }));
+    const latest = objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/why?brief=true'), about }));
     const timezone = textOf(latest, 'timezone');
     const time = timesIn(timezone);
     const isActive = nodes === null ? executions.some(isRunning) : latest.outcome === 'running';

@@ -123,7 +123,7 @@ export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat)
   const last = job.next_until === undefined ? '' : ` on the first node, ${time(job.next_until)} on the last`;
   const next = time(shownNext(job)) + last;
   if (isPausedAnywhere(job)) return `Next run: ${next}. Paused ${pausedText(job)}`;
-  const query = new URLSearchParams({ at: nextDue(job) });
+  const query = new URLSearchParams({ at: nextDue(job), brief: 'true' });
   const answer = await client.ask({
     method: 'GET',
     path: jobPath(name, `/why?${query}`),

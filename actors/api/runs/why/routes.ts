@@ -136,13 +136,17 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       ...text,
       description: 'Time zone for `at` and the texts, such as `Europe/Berlin`. Default: the time zone of the job.',
     },
+    brief: {
+      ...flag,
+      description:
+        'Leave `detail`, `facts` and `around` empty, which is faster on many nodes. Without `at`, a job with `per_node` is then explained for its first node.',
+    },
   },
   answers: { 200: ['The answer, and the facts that led to it.', explanation] },
   errors: ['query_invalid', 'job_not_found'],
   handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'> & RequestSources) {
     const stored = isJobOrInstanceName(path.job) ? services.state.job(jobName(path.job)) : undefined;
-    const { name, trouble } =
-      stored === undefined ? { name: jobName(path.job) } : chooseJob(services, stored, query.at);
+    const { name, trouble } = stored === undefined ? { name: jobName(path.job) } : chooseJob(services, stored, query);
     // Nothing but the results is stored of an ephemeral job that has succeeded.
     const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
     const changes =
@@ -155,21 +159,35 @@ const explainRun = route('GET /v1/jobs/:job/why', {
         "at must include a time of day, such as 2026-12-24T03:00:00Z or, in the time zone of the job, 03:00, 'yesterday 03:00' or '2026-12-24 03:00'",
       );
     const situation = query.id ? job.ofWork(atMs, query.id) : job.at(atMs);
-    const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));
     const problem = problemOf(services, name, situation);
-    const explained = explain({ ...situation, outage: problem?.outage }, earlier[0], later[0]);
+    const withOutage = { ...situation, outage: problem?.outage };
     const verdict = stored !== undefined && query.at === undefined ? judgeJob(services, stored) : undefined;
     const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
     const afterPauseOf = (one: JobName) => findNextAfterPause(services, one, situation.nowMs);
     const ownMs = afterPauseOf(name);
     const others = ownMs !== undefined && stored?.perNode === true ? matchedInstances(services.state, stored.name) : [];
     const afterPauseMs = others.some((one) => afterPauseOf(one) === undefined) ? undefined : ownMs;
-    const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
+    const answerJson = ({ outcome, answer, decidedBy }: Pick<Explanation, 'outcome' | 'answer' | 'decidedBy'>) => ({
       job: name,
       at: timeOf(situation.atMs),
       key: planKeyOf(situation.record ?? situation.unrepeated ?? {}),
       timezone: job.zone.name,
       answer: name === path.job ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
+      detail: '',
+      verdict: verdict?.state,
+      outcome,
+      decided_by: decidedBy,
+      not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
+      problem: problem && { id: problem.id, title: problem.title },
+      after_pause_at: afterPauseMs === undefined ? undefined : timeOf(afterPauseMs),
+      facts: [],
+      around: [],
+    });
+    if (query.brief === true) return answerJson(reachVerdict(withOutage));
+    const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));
+    const explained = explain(withOutage, earlier[0], later[0]);
+    const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
+      ...answerJson({ outcome, answer, decidedBy }),
       detail: [
         detail,
         stored === undefined ? leftOutNote(services, name) : '',
@@ -180,12 +198,6 @@ const explainRun = route('GET /v1/jobs/:job/why', {
       ]
         .filter((part) => part !== '')
         .join('. '),
-      verdict: verdict?.state,
-      outcome,
-      decided_by: decidedBy,
-      not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
-      problem: problem && { id: problem.id, title: problem.title },
-      after_pause_at: afterPauseMs === undefined ? undefined : timeOf(afterPauseMs),
       facts: facts.map((fact) => ({
         kind: fact.kind,
         text: fact.text,
@@ -228,10 +240,15 @@ function verdictNote(outcome: Explanation['outcome'], verdict: Verdict | undefin
 }
 
 /** Returns the job or instance that is explained and, if all nodes were judged for that, their trouble. */
-function chooseJob(sources: NodeSources & Pick<Services, 'rules'>, job: JobRecord, at: string | undefined) {
+function chooseJob(
+  sources: NodeSources & Pick<Services, 'rules'>,
+  job: JobRecord,
+  { at, brief }: { readonly at?: string | undefined; readonly brief?: boolean | undefined },
+) {
   if (job.perNode !== true) return { name: job.name };
   const atMs = at === undefined ? null : readLocalTime(at, zoneOfJob(sources.rules, job), sources.nowMs(), 'today');
   if (atMs !== null) return { name: instanceAt(sources, job, atMs) };
+  if (brief === true) return { name: matchedInstances(sources.state, job.name, 1)[0] ?? job.name };
   const nodes = readJobNodes(sources, job);
   return { name: mostUrgentInstance(job, nodes), trouble: troubleOf(nodes) };
 }
