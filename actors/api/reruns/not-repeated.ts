@@ -17,7 +17,6 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
-import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobSelector } from '../../../src/state/jobs/job-selector.ts';
 import { everyJob, selectsJob } from '../../../src/state/jobs/job-selector.ts';
@@ -42,6 +41,7 @@ import { firstUndonePlans, lastUndonePlans } from '../../../src/state/runs/unrep
 import { type UnreadCounts, UnreadPlans } from '../../../src/state/runs/unrepeated/unread-plans.ts';
 import { countUnrepeated, findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { local } from '../access/authentication.ts';
+import { withUndoneInstances } from '../jobs/nodes/undone-instances.ts';
 import { cycleTimeJson, cycleTimeProperties } from '../runs/cycle-time.ts';
 import { listedMarks, listedMarksJson } from '../runs/launch-schemas.ts';
 import { timeOf } from '../server/answers.ts';
@@ -198,7 +198,7 @@ export const earlierFlag = {
 };
 
 const namesToRead = (state: Reads, names: readonly JobName[]): ReadonlySet<JobName> =>
-  new Set(names.filter(isJobOrInstanceName).flatMap((name) => withInstances(state, name)));
+  new Set(names.filter(isJobOrInstanceName).flatMap((name) => withUndoneInstances(state, name)));
 
 /** Returns the selected runs, in the parts of `unrepeatedParts`. They are only read while the result is iterated. */
 export function selectUnrepeated(

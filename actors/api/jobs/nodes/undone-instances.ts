@@ -1,5 +1,6 @@
-import type { JobName } from '../../../../src/common/units.ts';
-import { isInstanceName, jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
+import { type JobName, jobName } from '../../../../src/common/units.ts';
+import { compareBytewise } from '../../../../src/encoding/bytes.ts';
+import { instanceName, isInstanceName, jobOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import type { TableReader } from '../../../../src/state/machine/overlay.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import { allUndoneTotals } from '../../../../src/state/runs/unrepeated/undone-plans.ts';
@@ -19,4 +20,24 @@ export function jobsWithUndoneInstances(reads: Pick<TableReader, 'get' | 'scan'>
   });
   for (const name of perNode) reads.scan('unrepeated', `${name}@`, addFirst);
   return [...jobs];
+}
+
+/** Returns the name of a job and, with `per_node`, those of its instances that have listed work, sorted. */
+export function withUndoneInstances(reads: Pick<TableReader, 'get' | 'scan'>, job: JobName): readonly JobName[] {
+  if (reads.get('perNodeJobs', job) === undefined) return [job];
+  const prefix = instanceName(job, '');
+  const names = new Set(allUndoneTotals(reads).flatMap((totals) => (totals.job.startsWith(prefix) ? totals.job : [])));
+  for (let from: string | null = prefix; from !== null; ) {
+    const first: string = from;
+    from = null;
+    const addFirst = (key: string): boolean => {
+      const name = jobName(key.slice(0, key.indexOf('\0')));
+      names.add(name);
+      // The keys of an instance continue with NUL, so this skips its other records.
+      from = `${name}\x01`;
+      return false;
+    };
+    reads.scan('unrepeated', prefix, addFirst, first);
+  }
+  return [job, ...[...names].sort(compareBytewise)];
 }
