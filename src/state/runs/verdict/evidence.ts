@@ -42,6 +42,7 @@ export interface Evidence {
 
 export function evidenceOfJob(reads: VerdictReads, job: JobRecord): Evidence {
   const due = findDueWork(reads, job);
+  const isWaiting = (): boolean => waitsWithoutRun(reads.state, job);
   return {
     due,
     success: job.lastDone,
@@ -49,7 +50,7 @@ export function evidenceOfJob(reads: VerdictReads, job: JobRecord): Evidence {
     stateOf: stateOfListed,
     failure: failureOfJob(reads.state, job),
     decision: findDecision(reads, job),
-    findOpenWork: () => findOpenWork(reads, job, oldestOpenRun(reads.state, job), job.lastDone),
+    findOpenWork: () => findOpenWork(reads, job, oldestOpenRun(reads.state, job), job.lastDone, isWaiting),
   };
 }
 
@@ -59,6 +60,8 @@ export function evidenceOfNodes(reads: VerdictReads, job: JobRecord): (row: Node
   const due = findDueWork(reads, job);
   const all = readListed(state, job, 0).map((run) => ({ run, nodes: run.nodes && new Set(run.nodes) }));
   const open = oldestOpenRun(state, job);
+  const waits = waitsWithoutRun(state, job);
+  const isWaiting = (): boolean => waits;
   const inherited = findDecision(reads, { ...job, lastDecision: null });
   const decidedNodes = job.lastDecision?.nodes && new Set(job.lastDecision.nodes);
   // Work that a person has marked as done has run on no node.
@@ -86,7 +89,7 @@ export function evidenceOfNodes(reads: VerdictReads, job: JobRecord): (row: Node
       stateOf,
       failure,
       decision: decision !== undefined && decision.forMs > doneMs ? decision : undefined,
-      findOpenWork: () => findOpenWork(reads, job, open, success),
+      findOpenWork: () => findOpenWork(reads, job, open, success, isWaiting),
     };
   };
 }
@@ -193,20 +196,21 @@ const SEARCHED_ANCESTORS = 100;
 const oldestOpenRun = (state: StateReads, job: JobRecord): Run | undefined =>
   job.openRuns === 0 ? undefined : state.get('runs', keyOfRun(job.name, job.oldestOpenRun));
 
+function waitsWithoutRun(state: StateReads, job: JobRecord): boolean {
+  const awaitsPing = job.heartbeat !== null && (state.get('pings', job.name)?.waiting.length ?? 0) > 0;
+  return awaitsPing || job.heldDeliveries > 0 || (job.errorCount > 0 && countSleepers(state, job.name) > 0);
+}
+
 function findOpenWork(
-  { state, nowMs }: VerdictReads,
+  { nowMs }: VerdictReads,
   job: JobRecord,
   oldest: Run | undefined,
   success: Evidence['success'],
+  isWaiting: () => boolean,
 ): Verdict | undefined {
   const forMs = oldest && purposeOf(oldest)?.forMs;
   const isDone = job.openRuns === 1 && success !== null && forMs === success.forMs;
-  if (job.openRuns === 0 || isDone) {
-    const awaitsPing = job.heartbeat !== null && (state.get('pings', job.name)?.waiting.length ?? 0) > 0;
-    const isWaiting =
-      awaitsPing || job.heldDeliveries > 0 || (job.errorCount > 0 && countSleepers(state, job.name) > 0);
-    return isWaiting ? { state: 'open', forMs: job.highWaterMs } : undefined;
-  }
+  if (job.openRuns === 0 || isDone) return isWaiting() ? { state: 'open', forMs: job.highWaterMs } : undefined;
   // A run has time until its job is due again. If runs overlap and keep succeeding, none of them hangs.
   const sinceMs = oldest === undefined ? nowMs : (oldest.heldUntilMs ?? wallMsOf(wallNs(oldest.runStamp)));
   const gapMs = oldest?.cause === 'parent' ? (oldest.purpose?.gapMs ?? 0) : 0;
