@@ -68,11 +68,11 @@ function storedStateOf(state: AttemptState): StoredState {
   }
 }
 
-const runningAtOf = ({ runningAtMs }: Pick<StoredState, 'runningAtMs'>) =>
+const runningAtOf = ({ runningAtMs }: Pick<StateTail, 'runningAtMs'>) =>
   runningAtMs === undefined ? {} : { runningAtMs };
 
 /** In the record of a run, `late` is absent instead of null. */
-type StateTail = Partial<Omit<StoredState, 'outcome'>>;
+type StateTail = { readonly [Key in Exclude<keyof StoredState, 'outcome'>]?: StoredState[Key] | undefined };
 
 function stateOfStored(outcome: StoredState['outcome'], stored: StateTail): AttemptState {
   const { late, awaitsUntilMs: untilMs, isReported = false, runningAtMs } = stored;
@@ -92,8 +92,9 @@ function withoutStoredState<Stored extends StateTail>(stored: Stored): Omit<Stor
 const attemptShape: Shape<ExecutionRecord> = {
   write: (attempt, here) => storedAttempt.write({ ...attempt, ...storedStateOf(attempt.state) }, here),
   read(plain, here) {
-    const { outcome, ...stored } = storedAttempt.read(plain, here);
-    return { ...withoutStoredState(stored), state: stateOfStored(outcome, stored) };
+    // Each copy of the fields takes about as long as decoding them.
+    const { outcome, late, awaitsUntilMs, isReported, runningAtMs, ...attempt } = storedAttempt.read(plain, here);
+    return Object.assign(attempt, { state: stateOfStored(outcome, { late, awaitsUntilMs, isReported, runningAtMs }) });
   },
 };
 
