@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../src/common/caches.ts';
 import { firstInOrder } from '../../../src/common/first-in-order.ts';
 import { count, listOf, named, objectOf, optional, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { isRestarting } from '../../../src/state/nodes/handovers.ts';
@@ -90,6 +91,35 @@ function newestVersionOf(members: readonly ClusterMember[]): string {
   return [...versions].sort(naturalOrder.compare).at(-1) ?? '';
 }
 
+function overviewOf(members: readonly ClusterMember[], restarting: ReadonlySet<ClusterMember>) {
+  const servers: Node[] = [];
+  const agents: Node[] = [];
+  for (const member of members) {
+    const status = restarting.has(member) ? 'restarting' : member.status;
+    (member.tags.server === 'true' ? servers : agents).push({ member, status, urgency: urgencyOf(member, status) });
+  }
+  const withCrontabs = members.filter(({ tags }) => tags.carillon_crontabs === 'on');
+  return {
+    servers: servers.sort(compareNodes),
+    agents,
+    firstPage: firstInOrder(agents, limits.agentsPerPage, compareNodes),
+    totals: { ...countAgents(agents), with_crontabs: withCrontabs.length },
+    newestVersion: newestVersionOf(members),
+  };
+}
+
+/** While no node restarts, the overview only depends on the list of members, which each change replaces. */
+const usualOverviewOf = oncePerObject((members: readonly ClusterMember[]) => overviewOf(members, new Set()));
+
+function readOverview({ cluster, state, nowMs }: Pick<Services, 'cluster' | 'state' | 'nowMs'>) {
+  const members = cluster.members();
+  // Reading the few handovers at once is cheaper than asking for each of thousands of offline hosts.
+  const announced = new Set(state.list('handovers').map(({ node }) => node));
+  const restarting =
+    announced.size === 0 ? [] : members.filter((one) => announced.has(one.name) && isRestarting(state, one, nowMs()));
+  return restarting.length === 0 ? usualOverviewOf(members) : overviewOf(members, new Set(restarting));
+}
+
 const listNodes = route('GET /v1/nodes', {
   id: 'listNodes',
   tag: 'members',
@@ -108,39 +138,21 @@ const listNodes = route('GET /v1/nodes', {
     const { q = '', _start: start = 0, _end: end = start + limits.agentsPerPage } = query;
     return ({ answer }) =>
       readLoads(services, caller, query.recent === true, (loads) => {
-        const members = services.cluster.members();
-        const nowMs = services.nowMs();
-        // Reading the few handovers at once is cheaper than asking for each of thousands of offline hosts.
-        const announced = new Set(services.state.list('handovers').map(({ node }) => node));
-        const servers: Node[] = [];
-        const agents: Node[] = [];
-        for (const member of members) {
-          const isExpectedBack = announced.has(member.name) && isRestarting(services.state, member, nowMs);
-          const status = isExpectedBack ? 'restarting' : member.status;
-          (member.tags.server === 'true' ? servers : agents).push({
-            member,
-            status,
-            urgency: urgencyOf(member, status),
-          });
-        }
+        const { servers, agents, firstPage, totals, newestVersion } = readOverview(services);
         const found = findNodes(agents, q);
-        const onPage = firstInOrder(found, end, compareNodes).slice(start);
+        const isFirstPage = found === agents && end <= limits.agentsPerPage;
+        const onPage = (isFirstPage ? firstPage : firstInOrder(found, end, compareNodes)).slice(start, end);
         const added = found.filter((node) => node.member.name === query.with && !onPage.includes(node));
         const toJson = ({ member }: Node) => ({
           member: listedMemberJson(services, member),
           load: loads.ofNode(member.name, member),
         });
         answer({
-          servers: servers.sort(compareNodes).map(toJson),
+          servers: servers.map(toJson),
           agents: [...added, ...onPage].map(toJson),
           total: found.length,
-          totals: {
-            ...countAgents(agents),
-            running: loads.running,
-            waiting: loads.waiting,
-            with_crontabs: members.filter(({ tags }) => tags.carillon_crontabs === 'on').length,
-          },
-          newest_version: newestVersionOf(members),
+          totals: { ...totals, running: loads.running, waiting: loads.waiting },
+          newest_version: newestVersion,
         });
       });
   },
