@@ -29,6 +29,7 @@ import { encryptionKeyRoutes } from './nodes/encryption-keys.ts';
 import { nodeLoadRoutes } from './nodes/load.ts';
 import { memberRoutes } from './nodes/members.ts';
 import { nodeListRoutes } from './nodes/node-list.ts';
+import { nodeMatchRoutes } from './nodes/node-matches.ts';
 import { nodeWorkRoutes } from './nodes/node-work.ts';
 import { outboundAgentRoutes } from './nodes/outbound-agents.ts';
 import { registrationTokenRoutes } from './nodes/registration-tokens.ts';
@@ -124,6 +125,7 @@ export const routes: readonly Route[] = [
   ...serverRoutes,
   ...nodeLoadRoutes,
   ...nodeListRoutes,
+  ...nodeMatchRoutes,
   ...cordonRoutes,
   ...nodeWorkRoutes,
   ...jobRoutes,

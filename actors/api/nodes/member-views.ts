@@ -1,6 +1,8 @@
 import { oncePerObject } from '../../../src/common/caches.ts';
+import type { StringMap } from '../../../src/common/string-map.ts';
 import type { NodeName } from '../../../src/common/units.ts';
 import { type LiveTags, liveTags } from '../../../src/state/nodes/live-tags.ts';
+import { tagsWithName } from '../../../src/state/nodes/targets.ts';
 import type { ClusterMember } from './cluster-view.ts';
 
 /* Each change of a member or a cordon replaces the list of members, so what is derived from a list is never outdated. */
@@ -9,6 +11,16 @@ type Members = readonly ClusterMember[];
 
 export const membersByName = oncePerObject(
   (members: Members): ReadonlyMap<NodeName, ClusterMember> => new Map(members.map((member) => [member.name, member])),
+);
+
+export interface TaggedMember {
+  readonly member: ClusterMember;
+  /** The result of `tagsWithName`. */
+  readonly own: StringMap;
+}
+
+export const taggedMembersOf = oncePerObject((members: Members): readonly TaggedMember[] =>
+  members.map((member) => ({ member, own: tagsWithName(member.name, member.tags) })),
 );
 
 export const liveTagsOf = oncePerObject((members: Members): LiveTags => liveTags(members));

@@ -1087,6 +1087,8 @@ const executionCases: Case[] = [
   { ask: 'GET /v1/load' },
   { ask: 'GET /v1/nodes?recent' },
   { ask: 'GET /v1/nodes?_end=x', code: 'query_invalid' },
+  { ask: 'POST /v1/nodes/match', body: '{"tags":[{}],"names":1}' },
+  { ask: 'POST /v1/nodes/match', body: '{"tags":{}}', code: 'node_match_invalid' },
   { ask: 'GET /v1/forecast' },
   { ask: 'GET /v1/forecast/load' },
   { ask: 'GET /v1/forecast/load?from=soon', code: 'query_invalid' },
