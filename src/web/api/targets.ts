@@ -1,21 +1,52 @@
 import { useQuery } from '@tanstack/react-query';
-import type { Member } from '../../../dist/api-types.d.ts';
-import { type Placement, type Tags, targetsOf } from '../format/run-on.ts';
+import type { Member, NodeMatches } from '../../../dist/api-types.d.ts';
+import { type Executed, mostNames, type Placement, type Tags, tagsFor, targetsOf } from '../format/run-on.ts';
 import { request } from './client.ts';
-import { useLiveQuery } from './live.ts';
+import { useEvents, useLiveQuery, useRenewal } from './live.ts';
 
-/**
- * Returns a function that finds the online nodes with all given tags. If a tag ends with a number of nodes, as in
- * `web:2`, the number is ignored. Null while loading.
- */
-export function useTargetsOf(): ((tags: Tags) => readonly Member[]) | null {
-  const members = useMembers();
-  return members === null ? null : (tags) => targetsOf(tags, members);
+const limits = {
+  /** The server accepts no more sets of tags in a request. */
+  tagSets: 200,
+  /** Minimum time between a response and the next request, in ms. */
+  restMs: 1_000,
+} as const;
+
+type Job = Executed & { readonly tags: Tags | null };
+
+const keyOf = (job: Job): string => JSON.stringify(tagsFor(job, job.tags));
+
+/** Returns a function with the numbers of the nodes that match one of these jobs. Its result is undefined while loading. */
+export function useNodeMatchesOf(jobs: readonly Job[], names: number): (job: Job) => NodeMatches | undefined {
+  const tagsByKey = new Map(jobs.map((job) => [keyOf(job), tagsFor(job, job.tags)]));
+  const keys = [...tagsByKey.keys()].sort().slice(0, limits.tagSets);
+  const { data } = useQuery({
+    queryKey: ['node matches', names, keys],
+    queryFn: async ({ signal }) => {
+      const tags = keys.map((key) => tagsByKey.get(key) ?? {});
+      const { body } = await request('POST /v1/nodes/match', { body: { tags, names }, signal });
+      return Object.fromEntries(keys.map((key, at) => [key, body[at]]));
+    },
+    enabled: keys.length > 0,
+    // Events only renew data while it is displayed.
+    staleTime: 0,
+    placeholderData: (before) => before,
+  });
+  const renewal = useRenewal({ queryKey: ['node matches', names] });
+  useEvents(({ events, missed }) => {
+    if (missed || events.some(({ topic }) => topic === 'member')) renewal.dataChanged(limits.restMs);
+  });
+  return (job) => data?.[keyOf(job)];
 }
 
-export const useTargets = (tags: Tags): readonly Member[] | null => useTargetsOf()?.(tags) ?? null;
+export const useNodeMatches = (job: Job): NodeMatches | undefined => useNodeMatchesOf([job], mostNames)(job);
 
-/** Returns all nodes that the cluster knows. Null while loading. */
+/** Returns the online nodes with all given tags. A number of nodes, as in `web:2`, is ignored. Null while loading. */
+export function useTargets(tags: Tags): readonly Member[] | null {
+  const members = useMembers();
+  return members === null ? null : targetsOf(tags, members);
+}
+
+/** Returns all nodes that the cluster knows, which can be thousands. Null while loading. */
 export function useMembers(): readonly Member[] | null {
   const { answer } = useLiveQuery('GET /v1/members', {}, { concerns: ({ topic }) => topic === 'member' });
   return answer?.body ?? null;

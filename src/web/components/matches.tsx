@@ -1,19 +1,10 @@
-import type { Member } from '../../../dist/api-types.d.ts';
-import { matchesOf, type Placement, type Tags } from '../format/run-on.ts';
+import type { NodeMatches } from '../../../dist/api-types.d.ts';
+import { countOnline, describeMatches, mostNames } from '../format/run-on.ts';
 import { Icon } from './icon.tsx';
 
-interface Props {
-  readonly tags: Tags;
-  readonly members: readonly Member[];
-  readonly placement: Placement;
-}
-
-/** Maximum number of nodes whose names are listed. */
-const mostNames = 50;
-
 /** Shows how many nodes have the tags of a job. The user can expand this to see the names of the nodes. */
-export function Matches({ tags, members, placement }: Props) {
-  const { words, nodes, isBad } = matchesOf(tags, members, placement);
+export function Matches({ matches }: { readonly matches: NodeMatches }) {
+  const { words, nodes, isBad } = describeMatches(matches);
   const count = isBad ? (
     <span className="state late">
       <Icon name="warning" />
@@ -23,7 +14,7 @@ export function Matches({ tags, members, placement }: Props) {
     words
   );
   if (nodes.length === 0) return count;
-  const others = nodes.length - mostNames;
+  const others = countOnline(matches) + matches.draining.count - mostNames;
   return (
     <details className="matches">
       <summary>

@@ -1,12 +1,12 @@
-import { useMembers, usePlacement } from '../api/targets.ts';
-import { countWords, type Executed, readRunOn, type Tags, tagsFor } from '../format/run-on.ts';
+import { useNodeMatches, usePlacement } from '../api/targets.ts';
+import { countWords, type Executed, readRunOn, type Tags } from '../format/run-on.ts';
 import { Matches } from './matches.tsx';
 
 /** Shows on which nodes a job runs, in the same words as its form. */
 export function RunsOn({ job }: { readonly job: Executed & { readonly tags: Tags | null } }) {
   const placement = usePlacement();
-  const members = useMembers();
-  if (placement === null || members === null) return null;
+  const matches = useNodeMatches(job);
+  if (placement === null || matches === undefined) return null;
   const runOn = readRunOn(job.tags, placement);
   return (
     <>
@@ -17,7 +17,7 @@ export function RunsOn({ job }: { readonly job: Executed & { readonly tags: Tags
         </span>
       ))}
       <br />
-      <Matches tags={tagsFor(job, runOn.tags)} members={members} placement={placement} />
+      <Matches matches={matches} />
     </>
   );
 }

@@ -1,4 +1,4 @@
-import type { Member } from '../../../dist/api-types.d.ts';
+import type { Member, NodeMatches } from '../../../dist/api-types.d.ts';
 import { type NodeSelector, selectorOf } from '../../state/nodes/node-selector.ts';
 import { UNLIMITED, withCount } from '../../state/nodes/tag-conditions.ts';
 import { neededTags, tagsWithName } from '../../state/nodes/targets.ts';
@@ -66,6 +66,9 @@ export interface Matches {
   readonly isBad: boolean;
 }
 
+/** Maximum number of matching nodes whose names are listed. */
+export const mostNames = 50;
+
 const [alive, leaving] = [1, 2];
 
 /** The keys of a job, other than its tags, that limit its nodes. */
@@ -87,12 +90,6 @@ export function targetsOf<Found extends Node>(tags: Tags, members: readonly Foun
   return members.filter((member) => member.Status === alive && isSelected(member, selector));
 }
 
-/** Finds the nodes that have the tags, but aren't online. */
-export function offlineTargetsOf<Found extends Node>(tags: Tags, members: readonly Found[]): readonly Found[] {
-  const selector = selectorOf(tags);
-  return members.filter((member) => member.Status !== alive && isSelected(member, selector));
-}
-
 /** Finds the nodes that have the tags, including those that are draining. */
 export function matchingMembers(tags: Tags, members: readonly Node[], { region }: Placement): readonly Node[] {
   const selector = selectorOf(tags);
@@ -111,16 +108,33 @@ export function labelOf(member: Node): string {
 /** Finds the nodes that have the tags, and describes how many there are, as in "1 node matches, draining". */
 export function matchesOf(tags: Tags, members: readonly Node[], placement: Placement): Matches {
   const matching = matchingMembers(tags, members, placement);
-  const unavailable = matching.flatMap((member) => obstacleOf(member) ?? []);
-  const nodes = matching.map(labelOf);
-  const count = matching.length;
-  const words = count === 0 ? 'No node matches' : count === 1 ? '1 node matches' : `${count} nodes match`;
-  const reasons = [...new Set(unavailable)].map((obstacle) => {
-    const affected = unavailable.filter((one) => one === obstacle).length;
-    return affected === count ? obstacle : `${affected} ${obstacle}`;
+  const withObstacle = (obstacle: string | null) => {
+    const names = matching.filter((member) => obstacleOf(member) === obstacle).map(({ Name }) => Name);
+    return { count: names.length, names };
+  };
+  return describeMatches({
+    ready: withObstacle(null),
+    cordoned: withObstacle('cordoned'),
+    draining: withObstacle('draining'),
   });
-  return { words: [words, ...reasons].join(', '), nodes: nodes.sort(), isBad: unavailable.length === count };
 }
+
+/** Like `matchesOf`, for nodes that the server has counted. */
+export function describeMatches(groups: Omit<NodeMatches, 'offline'>): Matches {
+  const { ready, cordoned, draining } = groups;
+  const count = ready.count + cordoned.count + draining.count;
+  const words = count === 0 ? 'No node matches' : count === 1 ? '1 node matches' : `${count} nodes match`;
+  const obstacles = (['cordoned', 'draining'] as const).filter((obstacle) => groups[obstacle].count > 0);
+  const reasons = obstacles.map((one) => (groups[one].count === count ? one : `${groups[one].count} ${one}`));
+  const labelled = obstacles.flatMap((one) => groups[one].names.map((name) => `${name} (${one})`));
+  return {
+    words: [words, ...reasons].join(', '),
+    nodes: [...ready.names, ...labelled].sort(),
+    isBad: ready.count === 0,
+  };
+}
+
+export const countOnline = ({ ready, cordoned }: NodeMatches): number => ready.count + cordoned.count;
 
 /** Why a node that is online starts no new runs. Null if it does. */
 export function obstacleOf({ Status, cordon }: Node): string | null {

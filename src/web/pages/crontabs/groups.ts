@@ -46,9 +46,9 @@ export function groupHosts(hosts: readonly Host[]): readonly HostGroup[] {
   return [...groups.values()];
 }
 
-/** Names the first hosts of a list, and the number of the others. */
-export function hostNames(names: readonly string[], most = 3): string {
-  const more = names.length - most;
+/** Names the first hosts of a list, and the number of the others. `count`: that of all, if `names` only has the first. */
+export function hostNames(names: readonly string[], most = 3, count = names.length): string {
+  const more = count - most;
   return more > 1 ? `${names.slice(0, most).join(', ')} and ${more} more` : names.join(', ');
 }
 

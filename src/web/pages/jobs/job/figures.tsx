@@ -2,7 +2,7 @@ import type { ReactNode } from 'react';
 import type { ListedJob, RecentExecution } from '../../../../../dist/api-types.d.ts';
 import { useStartInHours } from '../../../api/next-start.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
-import { usePlacement, useTargets } from '../../../api/targets.ts';
+import { useNodeMatches, usePlacement } from '../../../api/targets.ts';
 import { FromNow } from '../../../components/times.tsx';
 import { useNow } from '../../../components/use-now.ts';
 import { duration, elapsedMs, roughly } from '../../../format/duration.ts';
@@ -10,7 +10,7 @@ import { placeWords } from '../../../format/elsewhere.ts';
 import { countText } from '../../../format/formats.ts';
 import { nextRun } from '../../../format/job-state.ts';
 import { placeOf } from '../../../format/place.ts';
-import { tagsFor } from '../../../format/run-on.ts';
+import { countOnline } from '../../../format/run-on.ts';
 import { shownRun } from '../../../format/shown-run.ts';
 import { minuteWords, timeOfDay } from '../../../format/time-of-day.ts';
 
@@ -110,12 +110,12 @@ function UsualDuration({ runs }: Pick<Props, 'runs'>) {
 
 function Place({ job }: Pick<Props, 'job'>) {
   const placement = usePlacement();
-  const targets = useTargets(tagsFor(job, job.tags));
-  if (placement === null || targets === null) return <Figure label="Runs on" value="–" />;
-  const hasChoice = targets.length > 1 && job.heartbeat === undefined && job.placement !== 'parent';
+  const matches = useNodeMatches(job);
+  if (placement === null || matches === undefined) return <Figure label="Runs on" value="–" />;
+  const hasChoice = countOnline(matches) > 1 && job.heartbeat === undefined && job.placement !== 'parent';
   return (
-    <Figure label="Runs on" value={placeOf(job, targets, placement)}>
-      {hasChoice && `${countText(targets.length, 'node')} online`}
+    <Figure label="Runs on" value={placeOf(job, matches, placement)}>
+      {hasChoice && `${countText(countOnline(matches), 'node')} online`}
     </Figure>
   );
 }

@@ -9,7 +9,7 @@ import { allows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { executionsPerJob } from '../../../api/server-limits.ts';
 import { useRefusal } from '../../../api/session.ts';
-import { useMembers, useTargets } from '../../../api/targets.ts';
+import { useNodeMatches } from '../../../api/targets.ts';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Loading } from '../../../components/loading.tsx';
 import { Nothing } from '../../../components/nothing.tsx';
@@ -23,7 +23,7 @@ import { useTitle } from '../../../components/use-title.ts';
 import { withParameters } from '../../../format/address.ts';
 import { countText, pairTexts } from '../../../format/formats.ts';
 import { definingJob, historyOf, jobPath, jobState, stateCounts } from '../../../format/job-state.ts';
-import { offlineTargetsOf, tagsFor } from '../../../format/run-on.ts';
+import { countOnline } from '../../../format/run-on.ts';
 import { useKeys } from '../../../layout/keys.ts';
 import { hostNames } from '../../crontabs/groups.ts';
 import { runOrAsk } from '../../reruns/run-now.tsx';
@@ -385,16 +385,16 @@ function Paused({ job, renew }: { readonly job: ListedJob; readonly renew: () =>
 function NoNode({ job }: { readonly job: ListedJob }) {
   const { tags, disabled } = job;
   const [, navigate] = useLocation();
-  const nodes = useTargets(tagsFor(job, tags));
-  const members = useMembers() ?? [];
-  if (nodes === null || nodes.length > 0 || disabled || tags === null) return null;
-  const offline = offlineTargetsOf(tagsFor(job, tags), members).map(({ Name: name }) => name);
+  const matches = useNodeMatches(job);
+  if (matches === undefined || countOnline(matches) > 0 || disabled || tags === null) return null;
+  const offline = [...matches.draining.names, ...matches.offline.names].sort();
+  const count = matches.draining.count + matches.offline.count;
   // The stored tags can end with a number of nodes, which would look like a part of the value.
   const { [bindingTag]: node, ...wanted } = selectorOf(tags).tags;
   return (
     <Notice title="No node for the next run." action={{ label: 'Show nodes', run: () => navigate('/nodes') }}>
       {offline.length === 1 && `${offline[0]}, the only matching node, is offline.`}
-      {offline.length > 1 && `All matching nodes are offline: ${hostNames(offline)}.`}
+      {offline.length > 1 && `All matching nodes are offline: ${hostNames(offline, 3, count)}.`}
       {offline.length === 0 && (
         <>
           {node === undefined ? 'No running node has' : `${node} is not running, or doesn't have`} the tags{' '}

@@ -9,10 +9,9 @@ import {
 } from 'react';
 import type { ListedJob } from '../../../../../dist/api-types.d.ts';
 import { pauseOf, usePauses } from '../../../api/pauses.ts';
-import { usePlacement, useTargetsOf } from '../../../api/targets.ts';
+import { useNodeMatchesOf, usePlacement } from '../../../api/targets.ts';
 import { countText } from '../../../format/formats.ts';
 import { placeOf } from '../../../format/place.ts';
-import { tagsFor } from '../../../format/run-on.ts';
 import { scheduleWords } from '../../../format/schedule.ts';
 import { isTyping } from '../../../layout/keys.ts';
 import { type Band, bandsOf } from './bands.ts';
@@ -57,11 +56,18 @@ interface Props {
   readonly handle: RefObject<ListHandle | null>;
 }
 
+/** The nodes are counted for whole blocks of this many rows, so that scrolling doesn't cause a request for each row. */
+const blockRows = 25;
+
+function blocksAround(rows: readonly { readonly index: number }[]): readonly number[] {
+  const blocks = new Set(rows.map(({ index }) => index - (index % blockRows)));
+  return [...blocks].flatMap((first) => Array.from({ length: blockRows }, (_, at) => first + at));
+}
+
 /** A table of jobs that only renders the visible rows, so that it can have any length. */
 export function JobList(props: Props) {
   const { total, groups, jobAt, onSeen, selected, isSelectable, actions, handle } = props;
   const box = useRef<HTMLElement>(null);
-  const targetsOf = useTargetsOf();
   const pauses = usePauses();
   const isNarrow = useSyncExternalStore(watchWidth, () => narrow.matches);
   const placement = usePlacement();
@@ -116,6 +122,10 @@ export function JobList(props: Props) {
   }));
   const items = rows.getVirtualItems();
   const longest = useLongest(items.flatMap(({ index }) => jobAt(index) ?? []));
+  const matchesOf = useNodeMatchesOf(
+    blocksAround(items).flatMap((index) => jobAt(index) ?? []),
+    1,
+  );
   const before = items[0]?.start ?? 0;
   const after = rows.getTotalSize() - (items.at(-1)?.end ?? 0);
   return (
@@ -138,7 +148,7 @@ export function JobList(props: Props) {
             const band = bands.get(index);
             const heading = band && <BandRow key={band.label} band={band} />;
             if (job === undefined) return [heading, <SkeletonRow key={`place ${index}`} index={index} />];
-            const targets = targetsOf?.(tagsFor(job, job.tags));
+            const matches = matchesOf(job);
             return [
               heading,
               <JobRow
@@ -147,8 +157,8 @@ export function JobList(props: Props) {
                 index={index}
                 isSelected={selected.has(job.name)}
                 isSelectable={isSelectable}
-                hasNoNode={job.tags !== null && targets?.every(({ cordon }) => cordon !== undefined) === true}
-                place={placement === null || targets === undefined ? '' : placeOf(job, targets, placement)}
+                hasNoNode={job.tags !== null && matches?.ready.count === 0}
+                place={placement === null || matches === undefined ? '' : placeOf(job, matches, placement)}
                 pausedUntil={pauseOf(pauses, job)?.until ?? null}
                 actions={actions}
               />,
