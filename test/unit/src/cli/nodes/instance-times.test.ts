@@ -50,6 +50,32 @@ describe('with per_node and H', () => {
     }
   });
 
+  it('why explains a node that is due at the given time, and for a future one prefers a node that is fine', async () => {
+    const { get, launch, dueTimes } = await start(settings);
+    const explained = (atMs: number): string => get(`/v1/jobs/dump/why?at=${textOfTime(atMs)}`).job;
+    const inOrder = dueTimes.toSorted((a, b) => a.dueMs - b.dueMs);
+    const [failing = '', fine] = hosts;
+    for (const { node, dueMs } of inOrder) launch(dueMs, [node], [failing]);
+    for (const { node, dueMs } of dueTimes) {
+      expect(explained(dueMs)).toBe(`dump@${node}`);
+      expect(explained(dueMs + DAY_MS)).toBe(`dump@${node}`);
+    }
+    expect(explained(at('01:00'))).toBe(`dump@${failing}`);
+    expect(explained(at('12:00'))).toBe(`dump@${fine}`);
+  });
+
+  it('a brief explanation has the same answer and, without a time, is about the first node', async () => {
+    const { get, launch, dueTimes } = await start(settings);
+    for (const { node, dueMs } of dueTimes.toSorted((a, b) => a.dueMs - b.dueMs)) launch(dueMs, [node], ['h-0006']);
+    for (const target of ['dump@h-0006/why?', `dump/why?at=${dueTimes[3]?.time}&`]) {
+      const whole = get(`/v1/jobs/${target}`);
+      expect(get(`/v1/jobs/${target}brief=true`)).toEqual({ ...whole, detail: '', facts: [], around: [] });
+    }
+    const { verdict, job } = get('/v1/jobs/dump/why');
+    expect(job).toBe('dump@h-0006');
+    expect(get('/v1/jobs/dump/why?brief=true')).toMatchObject({ job: `dump@${hosts[0]}`, verdict });
+  });
+
   it('the job shows the range of these times', async () => {
     const { get, cli, dueTimes } = await start(settings);
     const times = dueTimes.map(({ time }) => time).sort();
