@@ -103,7 +103,8 @@ function overviewOf(members: readonly ClusterMember[], restarting: ReadonlySet<C
     servers: servers.sort(compareNodes),
     agents,
     firstPage: firstInOrder(agents, limits.agentsPerPage, compareNodes),
-    totals: { ...countAgents(agents), with_crontabs: withCrontabs.length },
+    totals: countAgents(agents),
+    withCrontabs: withCrontabs.length,
     newestVersion: newestVersionOf(members),
   };
 }
@@ -138,7 +139,7 @@ const listNodes = route('GET /v1/nodes', {
     const { q = '', _start: start = 0, _end: end = start + limits.agentsPerPage } = query;
     return ({ answer }) =>
       readLoads(services, caller, query.recent === true, (loads) => {
-        const { servers, agents, firstPage, totals, newestVersion } = readOverview(services);
+        const { servers, agents, firstPage, totals, withCrontabs, newestVersion } = readOverview(services);
         const found = findNodes(agents, q);
         const isFirstPage = found === agents && end <= limits.agentsPerPage;
         const onPage = (isFirstPage ? firstPage : firstInOrder(found, end, compareNodes)).slice(start, end);
@@ -151,7 +152,7 @@ const listNodes = route('GET /v1/nodes', {
           servers: servers.map(toJson),
           agents: [...added, ...onPage].map(toJson),
           total: found.length,
-          totals: { ...totals, running: loads.running, waiting: loads.waiting },
+          totals: { ...totals, running: loads.running, waiting: loads.waiting, with_crontabs: withCrontabs },
           newest_version: newestVersion,
         });
       });
