@@ -1,4 +1,4 @@
-import type { Page } from 'playwright-core';
+import type { Page, Request } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { isNarrow, isPhone, needsBrowser, showAs } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
@@ -257,11 +257,12 @@ describe('the Jobs page', needsBrowser, () => {
     const existing = async (): Promise<number> => (await Promise.all(names.map(jobOf))).filter((job) => job).length;
     await visit('/ui/jobs?q=closed', async (page) => {
       const sent: string[] = [];
-      page.on('request', (request) => void (request.method() !== 'GET' && sent.push(request.url())));
+      const isChange = (request: Request): boolean => request.method() !== 'GET' && !request.url().endsWith('/match');
+      page.on('request', (request) => void (isChange(request) && sent.push(request.url())));
       await page.getByRole('link', { name: 'closed-a' }).waitFor();
       for (const key of ['j', 'x', 'j', 'j', 'Shift+X']) await page.keyboard.press(key);
       await actOnSelected(page, 'Delete…');
-      const accepted = page.waitForResponse((response) => response.request().method() === 'POST');
+      const accepted = page.waitForResponse((response) => isChange(response.request()));
       await page.getByRole('button', { name: 'Delete 3 jobs' }).press('Enter');
       expect((await accepted).status()).toBe(202);
       await page.close();

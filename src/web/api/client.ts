@@ -71,7 +71,7 @@ export function askAgain(): void {
 }
 
 /** Whether a request only reads data. Other requests may already have been processed, so they must not be repeated. */
-const isRead = (operation: Operation): boolean => operation.startsWith('GET ');
+const isRead = (operation: Operation): boolean => operation.startsWith('GET ') || operation === 'POST /v1/nodes/match';
 
 /** Sends an API request. The operation is a method and path from the OpenAPI document. Throws `ApiError`. */
 export async function request<Name extends Operation>(
