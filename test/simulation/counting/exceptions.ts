@@ -115,7 +115,7 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
     },
     {
       costs: [
-        ...both('GET /v1/jobs/work/why', 'GET /v1/jobs/work/nodes', 'GET /v1/jobs/work/executions:', 'carillon why'),
+        ...both('GET /v1/jobs/work/why', 'GET /v1/jobs/work/nodes?', 'GET /v1/jobs/work/executions:', 'carillon why'),
         ...both('GET /metrics'),
         ...turns('GET /v1/backup'),
         ...totals('GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill', 'GET /v1/stats?job'),

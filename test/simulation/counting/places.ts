@@ -9,6 +9,7 @@ export const uncountedRoutes: Readonly<Record<string, readonly string[]>> = {
     'GET /v1/webhook-recipes',
     'GET /v1/openapi.json',
     'POST /v1/calendar-files',
+    'POST /v1/nodes/match',
   ],
   'they are about access, and use no jobs or runs': [
     'GET /v1/registration-tokens',

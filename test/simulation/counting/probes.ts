@@ -47,7 +47,6 @@ export const reads: readonly Probe[] = [
   'GET /v1/servers',
   'GET /v1/load',
   'GET /v1/nodes?recent=10',
-  'POST /v1/nodes/match {"tags":[{"kind":"agent"}],"names":5}',
   'GET /v1/jobs',
   'GET /v1/jobs?_end=6&runs=10&health',
   'GET /v1/jobs?_end=6&not_repeated=true',

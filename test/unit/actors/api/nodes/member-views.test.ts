@@ -24,8 +24,9 @@ it('what is kept for a list of members equals a fresh result after each change o
   api.send('POST', '/v1/jobs', { body: JSON.stringify(job) });
   matchNodes(api.state, 'dump', { matched: ['a', 'b'] });
   let cordons: readonly Cordon[] = [];
-  const log = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined };
-  const context = { wallNow: () => api.state.nowMs, count: () => undefined, log };
+  const ignore = (): void => undefined;
+  const log = { debug: ignore, info: ignore, warn: ignore, error: ignore, fatal: ignore };
+  const context = { wallNow: () => api.state.nowMs, count: ignore, log };
   const cluster = new KnownCluster(
     context,
     'global',
