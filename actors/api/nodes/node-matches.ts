@@ -12,6 +12,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
+import { TagIndex } from '../../../src/state/nodes/tag-index.ts';
 import { describeError } from '../server/errors.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
@@ -20,7 +21,7 @@ import type { ClusterMember } from './cluster-view.ts';
 import { type TaggedMember, taggedMembersOf } from './member-views.ts';
 
 const limits = {
-  /** Maximum number of sets of tags in a request. Each is compared with all nodes. */
+  /** Maximum number of sets of tags in a request. Each may match all nodes. */
   matchedTagSets: 200,
   /** Maximum number of names in each group of a response. */
   matchedNames: 50,
@@ -50,10 +51,11 @@ function groupOf({ status, cordon }: ClusterMember): keyof Matches {
   return status === 'leaving' ? 'draining' : 'offline';
 }
 
-function matchesJson(nodes: readonly TaggedMember[], tags: StringMap, names: number): Matches {
+function matchesJson(nodes: TagIndex<TaggedMember>, tags: StringMap, names: number): Matches {
   const selector = selectorOf(tags);
   const groups: Record<keyof Matches, ClusterMember[]> = { ready: [], cordoned: [], draining: [], offline: [] };
-  for (const { member, own } of nodes) if (selector.matches(own)) groups[groupOf(member)].push(member);
+  for (const { member, own } of nodes.candidates(selector.indexKeys))
+    if (selector.matches(own)) groups[groupOf(member)].push(member);
   const toJson = (members: readonly ClusterMember[]): ValueOf<typeof someNodes> => ({
     count: members.length,
     names: firstInOrder(members, names, (a, b) => compareBytewise(a.name, b.name)).map(({ name }) => name),
@@ -81,7 +83,10 @@ const matchNodes = route('POST /v1/nodes/match', {
   handle({ body: { tags, names } }, { cluster }: Pick<Services, 'cluster'>) {
     if (tags.length > limits.matchedTagSets)
       refuse(matchInvalid, `tags can have at most ${limits.matchedTagSets} sets of tags`);
-    const nodes = taggedMembersOf(cluster.regionMembers());
+    const nodes = new TagIndex(
+      () => taggedMembersOf(cluster.regionMembers()),
+      ({ own }) => [own],
+    );
     return tags.map((one) => matchesJson(nodes, one, names));
   },
 });
