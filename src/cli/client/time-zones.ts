@@ -1,7 +1,7 @@
 import { textOf } from '../../encoding/json-object.ts';
-import { visible } from '../../encoding/visible-text.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { type ApiClient, objectIn } from './api-client.ts';
+import { sendBriefWhy } from './brief-explanation.ts';
 
 /** Returns the default time zone of the cluster. UTC if the server doesn't report it, like Dkron. */
 export async function clusterTimezone(client: ApiClient, limit: { readonly timeoutMs?: number } = {}): Promise<string> {
@@ -16,7 +16,6 @@ export async function clusterTimezone(client: ApiClient, limit: { readonly timeo
 export async function timeFormatFor(client: ApiClient, job?: string): Promise<TimeFormat> {
   if (job === undefined) return timesIn(await clusterTimezone(client));
   // Unlike the job itself, this route also knows the time zone of a deleted job, and one that is part of a schedule.
-  const path = `v1/jobs/${encodeURIComponent(job)}/why?brief=true` as const;
-  const answer = await client.send({ method: 'GET', path, about: `job ${visible(job)}` });
+  const answer = await sendBriefWhy(client, job);
   return answer.status === 200 ? timesIn(textOf(objectIn(answer), 'timezone')) : timeFormatFor(client);
 }

@@ -6,6 +6,7 @@ import { shortSchedule } from '../../schedule/foreign-schedules.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import type { AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, codeOf, objectIn, parentsIn, refusalOf, withApi } from '../client/api-client.ts';
+import { askBriefWhy } from '../client/brief-explanation.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
@@ -123,13 +124,7 @@ export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat)
   const last = job.next_until === undefined ? '' : ` on the first node, ${time(job.next_until)} on the last`;
   const next = time(shownNext(job)) + last;
   if (isPausedAnywhere(job)) return `Next run: ${next}. Paused ${pausedText(job)}`;
-  const query = new URLSearchParams({ at: nextDue(job), brief: 'true' });
-  const answer = await client.ask({
-    method: 'GET',
-    path: jobPath(name, `/why?${query}`),
-    about: `job ${visible(name)}`,
-  });
-  const explanation = objectIn(answer);
+  const explanation = objectIn(await askBriefWhy(client, name, { at: nextDue(job) }));
   // The job is due, but can't run, for example because of a pause.
   const isPrevented = ['leader', 'nodes', 'pause'].includes(textOf(explanation, 'decided_by'));
   return `Next run: ${isPrevented ? textOf(explanation, 'answer') : next}`;
