@@ -10,10 +10,12 @@ export class DiskImage {
   readonly directory: string;
   readonly #folder: string;
   readonly #image: string;
+  readonly #sizeBytes: number;
   #isMounted = false;
 
-  private constructor(folder: string) {
+  private constructor(folder: string, sizeBytes: number) {
     this.#folder = folder;
+    this.#sizeBytes = sizeBytes;
     this.#image = path.join(folder, 'image');
     this.directory = path.join(folder, 'disk');
   }
@@ -22,14 +24,13 @@ export class DiskImage {
   static make(sizeBytes: number): DiskImage | string {
     if (process.platform !== 'linux') return 'disk images can only be mounted on Linux';
     const folder = mkdtempSync(path.join(tmpdir(), 'carillon-disk-'));
-    const disk = new DiskImage(folder);
+    const disk = new DiskImage(folder, sizeBytes);
     try {
       // Nodes in network namespaces also have separate mount namespaces. The mount is shared with them, so that the
       // disk is unmounted there, too. Otherwise, the old file system would remain in use.
       run('mount', '--bind', folder, folder);
       run('mount', '--make-shared', folder);
       mkdirSync(disk.directory);
-      run('truncate', `--size=${sizeBytes}`, disk.#image);
       disk.format();
       return disk;
     } catch (error) {
@@ -41,7 +42,8 @@ export class DiskImage {
 
   /** Replaces the file system with an empty one. */
   format(): void {
-    if (this.#isMounted) this.unmount();
+    this.#removeImage();
+    run('truncate', `--size=${this.#sizeBytes}`, this.#image);
     run('mkfs.ext4', '-q', '-F', this.#image);
     this.mount();
     const left = readdirSync(this.directory).filter((name) => name !== 'lost+found');
@@ -66,15 +68,19 @@ export class DiskImage {
   /** Saves the current state of the disk. Nothing may be written to it in the meantime. */
   save(): void {
     writeFileSync(this.#mark, '');
-    this.unmount();
-    run('cp', '--sparse=always', this.#image, this.#savedImage);
-    this.mount();
+    // Unmounting only writes everything to the image if no other mount namespace has the disk.
+    run('fsfreeze', '--freeze', this.directory);
+    try {
+      run('cp', '--sparse=always', this.#image, this.#savedImage);
+    } finally {
+      run('fsfreeze', '--unfreeze', this.directory);
+    }
     rmSync(this.#mark);
   }
 
   /** Restores the saved state of the disk. */
   putBack(): void {
-    this.unmount();
+    this.#removeImage();
     run('cp', '--sparse=always', this.#savedImage, this.#image);
     this.mount();
     if (!existsSync(this.#mark)) throw new Error("the saved state of the disk wasn't restored");
@@ -85,6 +91,15 @@ export class DiskImage {
     // Only the disk must be released at once. Another process may still be using the folder around it.
     run('umount', '--lazy', this.#folder);
     rmSync(this.#folder, { recursive: true });
+  }
+
+  /**
+   * A process that has called `unshare --mount`, for example in another test, keeps the old file system in use. Mounting
+   * the same file would return that file system, whatever the file contains. So new contents need a new file.
+   */
+  #removeImage(): void {
+    if (this.#isMounted) this.unmount();
+    rmSync(this.#image, { force: true });
   }
 
   /** A file that only exists in the saved state, which shows whether that was restored. */
