@@ -20,6 +20,10 @@ fi
 
 rm -rf root/build root/usr/local/lib/npm
 install "$2" root/usr/local/bin/node
+if ! chroot root /usr/local/bin/node --eval ''; then
+  echo "error: $2 needs libraries that the image lacks. Use a build from nodejs.org, in PATH or with --node" >&2
+  exit 1
+fi
 cp -RL "$(dirname "$(readlink -f "$(command -v npm)")")/.." root/usr/local/lib/npm
 ln -sf ../lib/npm/bin/npm-cli.js root/usr/local/bin/npm
 echo offline=true >root/root/.npmrc
