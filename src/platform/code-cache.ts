@@ -23,6 +23,18 @@ function readCache(filename: string): Buffer | undefined {
 }
 
 /**
+ * `lmdb` loads these packages in each thread, where they take more than half a megabyte. It only uses them to encode
+ * and cache values, which our stores don't ask for.
+ */
+const unusedByLmdb: ReadonlySet<string> = new Set(['msgpackr', 'weak-lru-cache']);
+
+function requireOf(filename: string): (id: string) => unknown {
+  const load = createRequire(filename);
+  if (!filename.endsWith(join('lmdb', 'dist', 'index.cjs'))) return load;
+  return (id) => (unusedByLmdb.has(id) ? {} : load(id));
+}
+
+/**
  * Makes `require` use code that `src/packaging/build/compile-code.mjs` has compiled in advance. If it was compiled for a different
  * version of Node.js or with other flags, V8 ignores it and compiles the script again.
  */
@@ -32,7 +44,7 @@ function useCompiledCode(extensions: NodeJS.RequireExtensions): void {
     const source = `(function (exports, require, module, __filename, __dirname) {${readFileSync(filename, 'utf8')}\n})`;
     const script = new Script(source, { filename, ...(cachedData === undefined ? {} : { cachedData }) });
     const run: (this: unknown, ...given: readonly unknown[]) => void = script.runInThisContext();
-    run.call(module.exports, module.exports, createRequire(filename), module, filename, dirname(filename));
+    run.call(module.exports, module.exports, requireOf(filename), module, filename, dirname(filename));
   };
 }
 

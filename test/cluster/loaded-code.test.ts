@@ -30,6 +30,7 @@ const reporter = `const vm = require('node:vm');
 
 const folder = new TemporaryFolder();
 const codeByThread = new Map<string, string>();
+const packages = new Set<string>();
 let node: NodeProcess;
 
 beforeAll(async () => {
@@ -37,6 +38,7 @@ beforeAll(async () => {
   node = await NodeProcess.start({ env: { NODE_OPTIONS: `--require=${join(folder.path, 'reporter.cjs')}` } });
   const lines = readFileSync(join(folder.path, 'scripts'), 'utf8').trim().split('\n');
   const loads = lines.map((line): readonly [thread: string, file: string] => JSON.parse(line));
+  for (const [, file] of loads) packages.add(/.*\/node_modules\/([^/]+)/.exec(file)?.[1] ?? '');
   for (const id of new Set(loads.map(([thread]) => thread))) {
     const files = loads.flatMap(([thread, file]) => (thread === id && file.includes('/dist/bundle/') ? file : []));
     const [, name = id] = /\/bundle\/actors\/(\w+)/.exec(files.join()) ?? [];
@@ -63,6 +65,10 @@ it.each([
 ])('%s is only loaded by the threads that run it', (_, declaration, expected) => {
   const threads = [...codeByThread].flatMap(([thread, code]) => (code.includes(declaration) ? thread : []));
   expect(threads.sort()).toEqual(expected);
+});
+
+it('lmdb is loaded without its encoder and its cache', () => {
+  expect(['lmdb', 'msgpackr', 'weak-lru-cache'].filter((name) => packages.has(name))).toEqual(['lmdb']);
 });
 
 it.each([
