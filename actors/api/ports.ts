@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { gunzipSync } from 'node:zlib';
 import {
   type Instant,
   instantOfNs,
@@ -166,12 +167,22 @@ function readWebFiles(moduleUrl: string): ReadonlyMap<string, WebFile> {
   const paths = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && !entry.name.startsWith('.') && !/\.(?:br|gz)$/.test(entry.name))
     .map((entry) => join(entry.parentPath ?? entry.path, entry.name));
-  return new Map(
-    paths.map((path) => [
-      path.slice(folder.length + 1).replaceAll('\\', '/'),
-      { plain: readFileSync(path), encoded: readEncoded(path) },
-    ]),
-  );
+  return new Map(paths.map((path) => [path.slice(folder.length + 1).replaceAll('\\', '/'), readWebFile(path)]));
+}
+
+/** Browsers accept compression, so the uncompressed files, which take 3 MB, are only made when a client needs them. */
+function readWebFile(path: string): WebFile {
+  const encoded = readEncoded(path);
+  const zipped = encoded.get('gzip');
+  if (zipped === undefined) return { plain: readFileSync(path), encoded };
+  let plain: Uint8Array | undefined;
+  return {
+    get plain() {
+      plain ??= gunzipSync(zipped);
+      return plain;
+    },
+    encoded,
+  };
 }
 
 function readEncoded(path: string): WebFile['encoded'] {

@@ -1,7 +1,8 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { NodeProcess } from '../support/processes/node-process.ts';
+import { repository } from '../support/repository/source-tree.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
 /** The most kilobytes of the bundle that a thread may load, by its first actor. Each is about a tenth above the need. */
@@ -69,6 +70,17 @@ it.each([
 
 it('lmdb is loaded without its encoder and its cache', () => {
   expect(['lmdb', 'msgpackr', 'weak-lru-cache'].filter((name) => packages.has(name))).toEqual(['lmdb']);
+});
+
+it('a client without compression gets the files of the web interface, which the node only keeps compressed', async () => {
+  const assets = join(repository, 'dist/web/assets');
+  const names = readdirSync(assets).filter((name) => !/\.(?:br|gz)$/.test(name));
+  expect(names).not.toEqual([]);
+  for (const name of names) {
+    const response = await fetch(`${node.url}/ui/assets/${name}`, { headers: { 'accept-encoding': 'identity' } });
+    expect(response.headers.get('content-encoding')).toBeNull();
+    expect(Buffer.from(await response.arrayBuffer()).equals(readFileSync(join(assets, name))), name).toBe(true);
+  }
 });
 
 it.each([
