@@ -512,6 +512,10 @@ export class SnapshotSender {
     this.#context.reply(token, part);
     if (this.#open.progress.add(token.to.node, records)) this.#progressed(this.#open, token.to.node);
     this.#used();
+    // Usually, the next server waits until this one has had time to install its copy. But with unknown rules, no job
+    // starts until all servers have theirs.
+    const endsTurn = records.length === 0 && this.#turn !== null && token.to.node === this.#turn;
+    if (endsTurn && new StateReader(this.#store).hasUnknownRules()) this.close();
   }
 
   #progressed(open: OpenSnapshot, server: string | null): void {

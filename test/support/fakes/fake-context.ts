@@ -82,8 +82,8 @@ export class ActorHarness<Message> {
   }
 
   /** Delivers a request that expects a reply. The reply is added to `replies` with the returned token. */
-  deliverAsk(message: Message): ReplyToken {
-    const token: ReplyToken = { to: { actor: 'asker', node: null }, askId: this.#nextAskId++ };
+  deliverAsk(message: Message, node: ReplyToken['to']['node'] = null): ReplyToken {
+    const token: ReplyToken = { to: { actor: 'asker', node }, askId: this.#nextAskId++ };
     this.#turn(() => this.#running().receive(message, token));
     return token;
   }

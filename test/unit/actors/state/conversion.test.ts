@@ -1,11 +1,13 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import type { SnapshotOpening } from '../../../../actors/log/protocol.ts';
 import { definition } from '../../../../actors/state/actor.ts';
 import type { StateCommand } from '../../../../actors/state/protocol.ts';
-import { jobName, wallMs } from '../../../../src/common/units.ts';
+import { jobName, logIndex, nodeName, term, wallMs } from '../../../../src/common/units.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { limits } from '../../../../src/state/conversion/conversion-step.ts';
 import { previousTables } from '../../../../src/state/conversion/previous-records.ts';
 import { needsConversion, singleKey } from '../../../../src/state/machine/keys.ts';
+import { STATE_FORMAT } from '../../../../src/state/machine/state-meta.ts';
 import { StateReader } from '../../../../src/state/machine/state-reader.ts';
 import { reasonText } from '../../../../src/state/runs/explanations/reason-texts.ts';
 import { readOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
@@ -129,6 +131,28 @@ describe('the conversion of a state of release 0.6', () => {
       }
     },
   );
+
+  it.each([
+    ['as soon as one has received it, because no job starts until then', false, 'opened'],
+    ['only after a pause if jobs already start', true, 'unavailable'],
+  ])('is sent to the next server %s', (_, hasRules, expected) => {
+    const store = released();
+    const state = new StateHarness(store);
+    if (hasRules) state.adoptRules();
+    const { actor } = boot(store);
+    const askForTurn = (server: string) => {
+      actor.asks.length = 0;
+      const token = actor.deliverAsk({ type: 'openSnapshot', format: STATE_FORMAT, needsTurn: true }, nodeName(server));
+      actor.asks.pop()?.answer({ ok: true, reply: { index: logIndex(1), term: term(1), servers: [] } });
+      return actor.replies.find((one) => one.token.askId === token.askId)?.reply as SnapshotOpening;
+    };
+    const first = askForTurn('s1');
+    const id = first.type === 'opened' ? first.id : expect.fail('the first server must wait');
+    actor.deliverAsk({ type: 'readSnapshot', id, after: Uint8Array.of(0) }, nodeName('s1'));
+    expect(askForTurn('s2').type).toBe('unavailable');
+    actor.deliverAsk({ type: 'readSnapshot', id, after: Uint8Array.of(255, 255) }, nodeName('s1'));
+    expect(askForTurn('s2').type).toBe(expected);
+  });
 
   it('continues when the disk has room again', () => {
     const [whole, store] = [released(), released()];
