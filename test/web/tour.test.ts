@@ -11,7 +11,7 @@ import { barriersOf } from './support/axe.ts';
 import { askedLook, isPhone, needsBrowser } from './support/browser.ts';
 import { restoreDemoWeek } from './support/demo-week.ts';
 import { startInterface } from './support/interface.ts';
-import { select } from './support/job-form.ts';
+import { addRow, select } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
 import { chooseInMenu, openSettings } from './support/rows.ts';
 
@@ -138,7 +138,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
     await dialogs.waitFor({ state: 'detached' });
   };
   const open = (page: Page, name: string): Promise<void> =>
-    page.getByRole('navigation').getByRole('link', { name }).click();
+    page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name }).click();
   /** Selects an item of the menu that each row of the job list and each job page has. */
   const choose = async (page: Page, name: string, item: string): Promise<void> => {
     await page.getByRole('button', { name: `More for ${name}` }).click();
@@ -276,8 +276,8 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
       await look(`new ${kind}`);
     }
     await page.getByLabel('Backoff factor').fill('2');
-    await page.getByLabel('Headers, name 1').fill('Accept');
-    await page.getByLabel('Headers, name 2').waitFor();
+    await addRow(page, 'Add header', 'Accept', 'text/plain');
+    await page.getByLabel('Headers, value 1').waitFor();
     await page.getByLabel('Name', { exact: true }).fill('???');
     await page.getByRole('button', { name: 'Create job' }).click();
     await page
@@ -384,6 +384,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
 
   walk('the Settings page', 'jobs', async (page, look) => {
     await page.getByRole('link', { name: 'Settings' }).click();
+    await page.getByRole('heading', { name: 'Settings', level: 1 }).waitFor();
     await look('cluster');
     const make = async (button: string, values: Readonly<Record<string, string>>): Promise<void> => {
       await openSettings(page, `${button.replace('New ', '')}s`);
