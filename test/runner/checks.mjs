@@ -10,7 +10,7 @@ const tool = (...path) => join(root, 'node_modules', ...path);
 const env = { ...process.env };
 
 /** Parallel checkers repeat much of each other's work, and the tests already use all cores. */
-const typeOptions = ['--noEmit', '--checkers', '2'];
+const typeOptions = ['--noEmit', '--checkers', '1'];
 
 /** The type checker stores its results in this folder, so that it only has to check changed files again. */
 const typeResults = (name) => ['--incremental', '--tsBuildInfoFile', tool('.cache', 'carillon', `${name}.tsbuildinfo`)];
