@@ -6,7 +6,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { moduleCacheFolder } from './test/runner/module-cache.mjs';
 import { chooseSeed } from './test/runner/seed.mjs';
 import { testFiles } from './test/runner/test-files.mjs';
-import { stemOf } from './test/runner/tiers.mjs';
+import { hasMark, stemOf } from './test/runner/tiers.mjs';
 import { isSample } from './test/support/sample.ts';
 
 /**
@@ -37,7 +37,7 @@ const files = testFiles().map((file) => path.posix.relative('test', file));
  * starting a process takes longer the more memory its parent uses.
  */
 const projectOf = (file: string): string => {
-  if (file.startsWith('simulation/')) return 'simulations';
+  if (file.startsWith('simulation/')) return isSample && hasMark(file, 'smoke') ? 'functions' : 'simulations';
   if (readFileSync(path.join(folder, file), 'utf8').includes('vi.mock(')) return 'mocked';
   // This test measures the heap, so it also needs a process without the objects of other tests.
   if (stemOf(file) === 'unit/src/runtime/heap') return 'mocked';
@@ -49,15 +49,23 @@ const projectOf = (file: string): string => {
 };
 /** Simulations and unit tests create many short-lived objects. With more space for these, V8 collects garbage less often. */
 const largeYoungGeneration = ['--max-semi-space-size=64'];
+/**
+ * V8's helper threads would take a quarter of the processor time: they wait for each other while they collect garbage,
+ * and they optimise functions that only one test uses. Later versions of Node.js lack the second flag.
+ */
+const lessBackgroundWork = [
+  '--no-parallel-scavenge',
+  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=350000'] : []),
+];
 /** In the order in which they start. */
 const projects: Readonly<Record<string, TestProjectInlineConfiguration['test']>> = {
-  simulations: { isolate: !isSample, execArgv: largeYoungGeneration },
+  simulations: { isolate: !isSample, execArgv: [...largeYoungGeneration, ...lessBackgroundWork] },
   // On a busy machine, a single step in a browser may take seconds.
   web: { isolate: false, testTimeout: 300_000, hookTimeout: 120_000 },
   nodes: { isolate: false },
   programs: { isolate: false },
   mocked: {},
-  functions: { isolate: false, execArgv: largeYoungGeneration },
+  functions: { isolate: false, execArgv: [...largeYoungGeneration, ...lessBackgroundWork] },
 };
 
 /** Runs the files of each project in one block, so that they can share processes, and the longest ones first. */
