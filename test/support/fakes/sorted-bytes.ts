@@ -2,10 +2,12 @@ import type { RangeOptions, StoreWrite } from '../../../src/store/port.ts';
 
 /**
  * Returns a string with one character per byte. Such strings are sorted in the same order as the bytes, and can be keys
- * of a map.
+ * of a map. V8 keeps arrays of up to 64 bytes in its heap, and reading `buffer` would move them out, which is slow.
  */
-const textOf = ({ buffer, byteOffset, length }: Uint8Array): string =>
-  Buffer.from(buffer, byteOffset, length).toString('latin1');
+const textOf = (key: Uint8Array): string =>
+  key.length <= 64
+    ? Reflect.apply(String.fromCharCode, null, key)
+    : Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 
 /** Key and value must not be modified, because readers share them. */
 interface Entry {

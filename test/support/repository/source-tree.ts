@@ -39,7 +39,16 @@ export function readSources(...folders: readonly string[]): readonly SourceFile[
     .flatMap((folder) => listFiles(folder, '.ts', '.tsx', '.mjs'))
     .map((path) => {
       const text = readText(path);
-      return { path, text, imports: importsOf(path, text) };
+      let imports: readonly Import[] | undefined;
+      return {
+        path,
+        text,
+        // Most callers only search the text.
+        get imports() {
+          imports ??= importsOf(path, text);
+          return imports;
+        },
+      };
     });
 }
 
@@ -66,12 +75,17 @@ export function withoutComments(text: string): string {
   return text.replace(commentsAndTexts, (piece) => (piece.startsWith('/') ? blank(piece) : piece));
 }
 
+/** Many checks look at the code of the same files. */
+const codeByText = new Map<string, string>();
+
 /** Replaces comments and string literals with spaces, but keeps line breaks. This includes template literals. */
 export function codeOnly(text: string): string {
-  return text.replace(commentsAndTexts, blank);
+  const code = codeByText.get(text) ?? text.replace(commentsAndTexts, blank);
+  codeByText.set(text, code);
+  return code;
 }
 
-const blank = (piece: string): string => piece.replace(/[^\n]/g, ' ');
+const blank = (piece: string): string => piece.replace(/[^\n]+/g, (line) => ' '.repeat(line.length));
 
 /** Returns the first cycle, as a path that ends where it begins. Null if there is none. */
 export function findCycle(edges: ReadonlyMap<string, readonly string[]>): readonly string[] | null {
