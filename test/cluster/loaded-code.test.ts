@@ -1,7 +1,8 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { NodeProcess } from '../support/processes/node-process.ts';
+import { repository } from '../support/repository/source-tree.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
 /** The most kilobytes of the bundle that a thread may load, by its first actor. Each is about a tenth above the need. */
@@ -30,6 +31,7 @@ const reporter = `const vm = require('node:vm');
 
 const folder = new TemporaryFolder();
 const codeByThread = new Map<string, string>();
+const packages = new Set<string>();
 let node: NodeProcess;
 
 beforeAll(async () => {
@@ -37,6 +39,7 @@ beforeAll(async () => {
   node = await NodeProcess.start({ env: { NODE_OPTIONS: `--require=${join(folder.path, 'reporter.cjs')}` } });
   const lines = readFileSync(join(folder.path, 'scripts'), 'utf8').trim().split('\n');
   const loads = lines.map((line): readonly [thread: string, file: string] => JSON.parse(line));
+  for (const [, file] of loads) packages.add(/.*\/node_modules\/([^/]+)/.exec(file)?.[1] ?? '');
   for (const id of new Set(loads.map(([thread]) => thread))) {
     const files = loads.flatMap(([thread, file]) => (thread === id && file.includes('/dist/bundle/') ? file : []));
     const [, name = id] = /\/bundle\/actors\/(\w+)/.exec(files.join()) ?? [];
@@ -63,6 +66,21 @@ it.each([
 ])('%s is only loaded by the threads that run it', (_, declaration, expected) => {
   const threads = [...codeByThread].flatMap(([thread, code]) => (code.includes(declaration) ? thread : []));
   expect(threads.sort()).toEqual(expected);
+});
+
+it('lmdb is loaded without its encoder and its cache', () => {
+  expect(['lmdb', 'msgpackr', 'weak-lru-cache'].filter((name) => packages.has(name))).toEqual(['lmdb']);
+});
+
+it('a client without compression gets the files of the web interface, which the node only keeps compressed', async () => {
+  const assets = join(repository, 'dist/web/assets');
+  const names = readdirSync(assets).filter((name) => !/\.(?:br|gz)$/.test(name));
+  expect(names).not.toEqual([]);
+  for (const name of names) {
+    const response = await fetch(`${node.url}/ui/assets/${name}`, { headers: { 'accept-encoding': 'identity' } });
+    expect(response.headers.get('content-encoding')).toBeNull();
+    expect(Buffer.from(await response.arrayBuffer()).equals(readFileSync(join(assets, name))), name).toBe(true);
+  }
 });
 
 it.each([
