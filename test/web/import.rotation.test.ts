@@ -51,11 +51,22 @@ describe('importing a crontab in the web interface', { ...needsBrowser, timeout:
       await page.getByLabel('Create them disabled').check();
       await page.getByRole('button', { name: 'Create 2 jobs' }).click();
       await page.getByText('Created 1 job. 1 job could not be created.').waitFor();
+      await page.getByText("Disabled jobs don't run.").waitFor();
     });
     for (const name of ['n0-backup', 'n0-report']) expect((await jobOf(name)).executor_config.command).toBe('true');
     expect(await jobOf('n0-tidy')).toMatchObject({
       disabled: true,
       executor_config: { command: 'cd; /nonexistent/tidy.sh' },
+    });
+  });
+
+  it('on a phone, a long list of jobs does not squeeze the notices above it', async () => {
+    for (let at = 0; at < 20; at += 1) await create({ name: `more-${at}` });
+    await visit('/ui/jobs', async (page) => {
+      await page.setViewportSize({ width: 390, height: 700 });
+      await page.getByRole('link', { name: 'more-1', exact: true }).waitFor();
+      const notice = page.locator('.notice', { hasText: 'Nobody gets alerts' });
+      expect(await notice.evaluate(({ scrollHeight, clientHeight }) => scrollHeight - clientHeight)).toBe(0);
     });
   });
 });

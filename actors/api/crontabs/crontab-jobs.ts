@@ -61,6 +61,14 @@ export class CrontabJobs {
     return this.#jobs.get(lineKeyOf(`${node}:${source}`, id));
   }
 
+  /** Returns the jobs of a crontab whose lines have none of these IDs. */
+  ofOtherLines(node: string, source: string, ids: ReadonlySet<string>): readonly CrontabJob[] {
+    const prefix = lineKeyOf(`${node}:${source}`, '');
+    return [...this.#jobs].flatMap(([key, job]) =>
+      key.startsWith(prefix) && !ids.has(key.slice(prefix.length)) ? job : [],
+    );
+  }
+
   /**
    * Like `ofLine`. But if cron runs the line, and the job of another host runs it once for all hosts with the tags of
    * this one, returns that job. For example, this host was offline during the switch.

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { mapInSlices, runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { jobName } from '../../../src/common/units.ts';
 import { InputError, lenientTextOf } from '../../../src/encoding/input-text.ts';
@@ -17,7 +18,13 @@ import {
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import { cronKinds } from '../../../src/importers/crontab/cron-environment.ts';
 import { type Crontab, isVariableLine } from '../../../src/importers/crontab/crontab.ts';
-import { type ConvertedLine, convertLines, lineIds, unusedName } from '../../../src/importers/crontab/crontab-jobs.ts';
+import {
+  type ConvertedLine,
+  convertLines,
+  idsBesideJobs,
+  lineIds,
+  unusedName,
+} from '../../../src/importers/crontab/crontab-jobs.ts';
 import { type CrontabOrigin, shown } from '../../../src/importers/crontab/line-job.ts';
 import { sourceOfUpload } from '../../../src/importers/crontab/uploaded-crontab.ts';
 import { importedYaml } from '../../../src/importers/imported-yaml.ts';
@@ -25,6 +32,7 @@ import { describeHarmless } from '../../../src/importers/tracked-value.ts';
 import { zoneNames } from '../../../src/schedule/time-zones.ts';
 import { explain, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
+import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readJob } from '../../../src/state/jobs/spelling/read-job.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
 import { refuseDraft } from '../jobs/job-checks.ts';
@@ -186,19 +194,58 @@ function* planLines(
   context: Context,
   { entries, unread }: Crontab,
 ): TimeSliced<Omit<ValueOf<typeof planSchema>, 'system'>> {
-  const names = new Set<string>();
-  // The ID of a line depends on the other lines.
-  const ids = lineIds(entries);
-  const slices = yield* mapInSlices(entries.entries(), 1, ([at, entry]) =>
-    convertLines({ entries: [{ ...entry, markedId: ids[at] ?? null }], unread: [] }, context.origin, names),
-  );
-  const converted = slices.flat();
+  const { origin, known, caller } = context;
+  const scheduleOfJob = (id: string): string | undefined => {
+    const imported = known.ofLine(origin.host, { source: origin.source, id });
+    return imported && services.state.job(imported.name)?.schedule;
+  };
+  const usualIds = lineIds(entries);
+  const usual = yield* convertEach(entries, usualIds, origin);
+  const ids = idsBesideJobs(usual.converted, scheduleOfJob);
+  const { converted, names } = isDeepStrictEqual(ids, usualIds) ? usual : yield* convertEach(entries, ids, origin);
+  const withoutLine = known.ofOtherLines(origin.host, origin.source, new Set(ids)).map(({ name }) => name);
   const planner = new ImportPlanner(services, context, names);
   const planned = yield* mapInSlices(converted, 1, (line) => planner.plan(line));
   return {
     lines: [...planned, ...unread.map((line) => refusedLine(line, line.reason))].sort((a, b) => a.line - b.line),
-    notes: [...planner.notes, ...describeHarmless(converted.flatMap(({ harmless }) => harmless))],
+    notes: [
+      ...describeJobsWithoutLine(withoutLine.filter((name) => mayAccessJob(caller, name))),
+      ...planner.notes,
+      ...describeHarmless(converted.flatMap(({ harmless }) => harmless)),
+    ],
   };
+}
+
+/** The ID of a line depends on the other lines, so it is given. */
+function* convertEach(entries: Crontab['entries'], ids: readonly string[], origin: CrontabOrigin) {
+  const names = new Set<string>();
+  const slices = yield* mapInSlices(entries.entries(), 1, ([at, entry]) =>
+    convertLines({ entries: [{ ...entry, markedId: ids[at] ?? null }], unread: [] }, origin, names),
+  );
+  return { converted: slices.flat(), names };
+}
+
+/** A line whose command was edited counts as new, and its former job would run beside the new one. */
+const describeJobsWithoutLine = (names: readonly string[]): readonly string[] =>
+  names.length === 0
+    ? []
+    : [
+        `An earlier import has created jobs for commands that are not in this text: ${names.join(', ')}. If you have edited these commands, delete their old jobs`,
+      ];
+
+/** Says in what the job of a line differs from the one that the line would get now. Undefined if they agree. */
+function describeDifferences(stored: JobRecord, converted: JsonObject): string | undefined {
+  const decoded = decodeBody(Buffer.from(JSON.stringify(readJob(converted).job)));
+  if (!decoded.ok) return undefined;
+  const fresh = submittedJob(decoded.value);
+  const differences = [
+    ...(stored.schedule === fresh.schedule ? [] : ['another schedule']),
+    ...(stored.timezone === fresh.timezone ? [] : ['another time zone']),
+    ...(isDeepStrictEqual({ ...stored.executorConfig }, { ...fresh.executorConfig })
+      ? []
+      : ['other variables or settings']),
+  ];
+  return differences.length === 0 ? undefined : `its job has ${differences.join(' and ')}`;
 }
 
 type Line = Pick<PlannedLine, 'line' | 'text'>;
@@ -237,8 +284,7 @@ class ImportPlanner {
     const imported = known.ofLine(origin.host, { source: origin.source, id });
     if (imported !== undefined) {
       const stored = mayAccessJob(caller, imported.name) ? this.#services.state.job(imported.name) : undefined;
-      const isChanged = stored !== undefined && job !== null && stored.schedule !== job.schedule;
-      const explanation = isChanged ? 'its job has another schedule' : undefined;
+      const explanation = stored === undefined || job === null ? undefined : describeDifferences(stored, job);
       return { ...placeOf(entry), state: 'imported', existing_job: stored?.name, explanation };
     }
     if (job === null)

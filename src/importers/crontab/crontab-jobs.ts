@@ -46,6 +46,38 @@ export function lineIds(entries: readonly CronEntry[]): readonly string[] {
   return entries.map((entry) => ids.get(entry) ?? '');
 }
 
+/**
+ * Returns the IDs for an import that leaves existing jobs unchanged. `lineIds` numbers equal commands in their order, so a
+ * line that is inserted above would get the job of the old one. Here, a line keeps the job that has its schedule.
+ */
+export function idsBesideJobs(
+  lines: readonly ConvertedLine[],
+  scheduleOfJob: (id: string) => string | undefined,
+): readonly string[] {
+  const ids = new Map<ConvertedLine, string>();
+  const unmarked = lines.filter(({ entry }) => !entry.isSwitched);
+  const marked = new Set(lines.flatMap(({ entry, id }) => (entry.isSwitched ? id : [])));
+  for (const command of new Set(unmarked.map(({ entry }) => entry.command))) {
+    const equal = unmarked.filter(({ entry }) => entry.command === command);
+    const free: string[] = [];
+    for (
+      let number = 1;
+      free.length < equal.length || scheduleOfJob(lineId(command, number)) !== undefined;
+      number += 1
+    )
+      if (!marked.has(lineId(command, number))) free.push(lineId(command, number));
+    const assign = (isSuitable: (id: string, line: ConvertedLine) => boolean): void => {
+      for (const line of equal.filter((one) => !ids.has(one))) {
+        const at = free.findIndex((id) => isSuitable(id, line));
+        for (const id of at < 0 ? [] : free.splice(at, 1)) ids.set(line, id);
+      }
+    };
+    assign((id, { job }) => job !== null && scheduleOfJob(id) === job.schedule);
+    assign(() => true);
+  }
+  return lines.map((line) => ids.get(line) ?? line.id);
+}
+
 /** The releases that wrote marks without IDs couldn't require both day fields to match. */
 function wasImportable({ schedule }: CronEntry): boolean {
   const translated = sixFields(schedule);

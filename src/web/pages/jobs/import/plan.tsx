@@ -40,6 +40,7 @@ export function Plan({ upload, plan }: { readonly upload: Upload; readonly plan:
     () => new Set(lines.filter(({ state }) => state === 'new').map(({ line }) => line)),
   );
   const [isDisabled, setDisabled] = useState(false);
+  const [hasDisabledJobs, setHasDisabledJobs] = useState(false);
   const [results, setResults] = useState<Results>(new Map());
   const { attempt, isBusy } = useAttempt();
   const open = lines.flatMap(({ line, job }) => (job === undefined || results.get(line) === null ? [] : { line, job }));
@@ -49,6 +50,7 @@ export function Plan({ upload, plan }: { readonly upload: Upload; readonly plan:
       for (const { line, job } of chosen) {
         const result = await createJob(job, isDisabled).then(() => null, messageOf);
         setResults((before) => new Map(before).set(line, result));
+        if (result === null && isDisabled) setHasDisabledJobs(true);
       }
       await client.invalidateQueries();
     });
@@ -115,7 +117,9 @@ export function Plan({ upload, plan }: { readonly upload: Upload; readonly plan:
           </p>
         </>
       )}
-      <p role="status">{!isBusy && results.size > 0 && <Outcome results={results} />}</p>
+      <p role="status">
+        {!isBusy && results.size > 0 && <Outcome results={results} hasDisabledJobs={hasDisabledJobs} />}
+      </p>
     </section>
   );
 }
@@ -132,7 +136,7 @@ function summaryOf(lines: readonly Line[]): string {
   ].join(', ');
 }
 
-function Outcome({ results }: { readonly results: Results }) {
+function Outcome({ results, hasDisabledJobs }: { readonly results: Results; readonly hasDisabledJobs: boolean }) {
   const created = [...results.values()].filter((result) => result === null).length;
   const failed = results.size - created;
   return (
@@ -140,7 +144,8 @@ function Outcome({ results }: { readonly results: Results }) {
       <b>
         Created {countText(created, 'job')}.{failed > 0 && ` ${countText(failed, 'job')} could not be created.`}
       </b>{' '}
-      {created > 0 && 'Remove the lines of enabled jobs from the crontab now. '}
+      {hasDisabledJobs && "Disabled jobs don't run. Enable each one when you remove its line from the crontab. "}
+      {created > 0 && !hasDisabledJobs && 'Remove their lines from the crontab now. '}
       <Link className="link" href="/jobs">
         View jobs
       </Link>
@@ -162,9 +167,11 @@ function LineDetails({ line, result }: { readonly line: Line; readonly result: s
         <p className="import-row">
           <b>{result === null ? <JobLink name={job.name} /> : job.name}</b>
           <span>{specWords(job.schedule) ?? job.schedule}</span>
-          <span className="quiet">
-            {job.next === undefined ? 'Never due' : `Next: ${minuteWords(job.next)} your time`}
-          </span>
+          {result !== null && (
+            <span className="quiet">
+              {job.next === undefined ? 'Never due' : `Next: ${minuteWords(job.next)} your time`}
+            </span>
+          )}
           {result === null && <State state="succeeded" label="Created" />}
         </p>
       )}
@@ -179,7 +186,7 @@ function LineDetails({ line, result }: { readonly line: Line; readonly result: s
         <p>
           Already imported{existing !== undefined && ' as '}
           {existing !== undefined && <JobLink name={existing} />}
-          {explanation !== undefined && `, but ${explanation}`}
+          {explanation !== undefined && `, but ${explanation}. To change it, edit the job.`}
         </p>
       )}
       <p className="code quiet">

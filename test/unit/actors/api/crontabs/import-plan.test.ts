@@ -39,6 +39,30 @@ describe('the plan for an uploaded crontab', () => {
     ]);
   });
 
+  it('gives no second job to a line if one with the same command is inserted above it', () => {
+    const api = new ApiHarness();
+    const old = '* * * * * /srv/report.sh';
+    save(api, planOf(api, { text: old }));
+    const text = `0 5 * * * /srv/report.sh\n${old}`;
+    const plan = planOf(api, { text });
+    expect(plan.lines).toMatchObject([{ job: { schedule: '0 0 5 * * *' } }, { state: 'imported' }]);
+    save(api, plan);
+    expect(planOf(api, { text }).lines.map(({ state, explanation }) => [state, explanation])).toEqual([
+      ['imported', undefined],
+      ['imported', undefined],
+    ]);
+  });
+
+  it('names changed variables and time zones, and the job of a command that was edited', () => {
+    const api = new ApiHarness();
+    const textWith = (value: string, option: string) =>
+      `A=${value}\n0 1 * * * /srv/a.sh\n0 2 * * * /srv/b.sh ${option}`;
+    save(api, planOf(api, { text: textWith('1', '-x') }));
+    const { lines, notes } = planOf(api, { text: textWith('2', '-y'), timezone: 'Asia/Tokyo' });
+    expect(lines[0]?.explanation).toBe('its job has another time zone and other variables or settings');
+    expect(notes[0]).toContain('not in this text: web1-b.');
+  });
+
   it('never uses the name of an existing job', () => {
     const api = new ApiHarness();
     for (const name of ['web1-backup', 'web1-backup-3']) api.state.setJob(name);
