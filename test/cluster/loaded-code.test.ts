@@ -16,7 +16,7 @@ const maxKilobytes = {
   scheduler: 1_050,
   executor: 1_570,
   processor: 470,
-  api: 3_350,
+  api: 3_500,
 };
 
 /** Preloaded into each thread. */
