@@ -66,7 +66,9 @@ describe('importing a crontab in the web interface', { ...needsBrowser, timeout:
       await page.setViewportSize({ width: 390, height: 700 });
       await page.getByRole('link', { name: 'more-1', exact: true }).waitFor();
       const notice = page.locator('.notice', { hasText: 'Nobody gets alerts' });
-      expect(await notice.evaluate(({ scrollHeight, clientHeight }) => scrollHeight - clientHeight)).toBe(0);
+      const [frame, button] = [await notice.boundingBox(), await notice.getByRole('button').boundingBox()];
+      const bottomOf = (box: typeof frame): number => (box === null ? expect.fail('not shown') : box.y + box.height);
+      expect(bottomOf(button)).toBeLessThan(bottomOf(frame));
     });
   });
 });
