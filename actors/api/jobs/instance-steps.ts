@@ -74,7 +74,7 @@ export function startRemaining(services: Stepping, id: number, done: () => void)
   );
 }
 
-/** Finishes the deletions and runs whose requests have ended early, or that no request waits for. */
+/** Lets the leader propose the remaining commands of deletions and runs, for example if the server that began them has failed. */
 export class UnfinishedSteps {
   readonly #services: Stepping & Pick<Services, 'cluster'>;
   readonly #deleting = new Set<JobName>();

@@ -358,7 +358,12 @@ export class ProblemLedger {
   /** Removes the lines of a job's output from all its problems. Users may delete executions because these contain a password. */
   forgetOutputs(job: JobName, { from, to }: ProblemRange): void {
     const ids: string[] = [];
-    this.#problems.visit('', (id) => (to === null || id < to) && ids.push(id) > 0, from);
+    const addIfInRange = (id: string): boolean => {
+      const isInRange = to === null || id < to;
+      if (isInRange) ids.push(id);
+      return isInRange;
+    };
+    this.#problems.visit('', addIfInRange, from);
     for (const id of ids) {
       const affected = this.#jobs.get(partKey(id, job));
       if (affected === undefined || (affected.latest ?? affected.earlierFailure) === undefined) continue;
@@ -436,7 +441,8 @@ export class ProblemLedger {
     const [former, current] = [keysOf(before), keysOf(after)];
     for (const key of former) if (!current.includes(key)) this.#index.delete(key);
     for (const key of current) if (after !== undefined && !former.includes(key)) this.#index.put(key, after.id);
-    const [formerTags, tags] = [before?.downTags ?? null, after?.downTags ?? null];
+    const formerTags = before?.downTags ?? null;
+    const tags = after?.downTags ?? null;
     const id = (after ?? before)?.id;
     if (id !== undefined && tags !== formerTags) this.downNodes.changed(id, tags);
     const causeKeyOf = (problem: Problem | undefined): string | null =>

@@ -23,8 +23,10 @@ export interface ListedNodes {
 export function listNextNodes(ledger: Ledger, job: JobName, after: NodeName | null): ListedNodes {
   const limit = LISTED_PER_START * instancesPerCommand(ledger);
   const nodes: NodeName[] = [];
-  const add = (_: string, { node }: { readonly node: NodeName }): boolean =>
-    node === after || nodes.push(node) <= limit;
+  const add = (_: string, { node }: { readonly node: NodeName }): boolean => {
+    if (node !== after) nodes.push(node);
+    return nodes.length <= limit;
+  };
   ledger.overlay.table('nodeRows').visit(rowKey(job), add, after === null ? null : rowKey(job, after));
   return { nodes: nodes.slice(0, limit), hasMore: nodes.length > limit };
 }

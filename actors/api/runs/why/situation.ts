@@ -111,7 +111,7 @@ export interface Situation {
   readonly awaitedParents: readonly string[];
   /** Why no node can run the job now. Null if one can. */
   readonly nodeProblem: string | null;
-  /** This examines all nodes, and only the facts need it. */
+  /** Compares the job's tags with all nodes. This is slow in a large fleet, so a brief explanation doesn't call it. */
   readonly matchNodes: () => NodeMatches;
   /** The nodes that are offline now, but are expected to return. */
   readonly offline: ReadonlySet<NodeName>;
