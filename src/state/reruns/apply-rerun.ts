@@ -33,7 +33,7 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
   const { nowNs, plan, who, request, atOnce, steps, kind = 'rerun' } = command;
   const draft = command.draft && ledger.reruns.large.draftOf(plan);
   if (draft?.steps !== command.draft?.steps) return draftReplaced;
-  const jobs = [...(draft === undefined ? [] : ledger.reruns.jobsOf(draft)), ...steps.map(({ job }) => job)];
+  const jobs = [...(draft === undefined ? [] : ledger.reruns.large.jobsOf(draft)), ...steps.map(({ job }) => job)];
   const refusal =
     kind === 'rerun' ? refuseOverlap(ledger, jobs, draft === undefined ? steps : null) : refuseSamePlan(ledger, plan);
   if (refusal !== null) return refusal;

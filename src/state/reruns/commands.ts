@@ -14,13 +14,14 @@ import {
 } from './apply-rerun.ts';
 import { backfillFields, draftRerunFields, startRerunFields, stopRerunFields } from './command-fields.ts';
 import type { PlannedStep } from './records.ts';
+import { isRerunActive } from './reruns.ts';
 
 export const jobsOfSteps = (steps: readonly PlannedStep[]): string => nameJobs(steps.map(({ job }) => job));
 
 export function jobsOfRerun(ledger: Ledger, id: number): AuditedJobs {
   const rerun = ledger.reruns.get(id);
-  if (rerun === undefined) return {};
-  return auditedJobs(nameJobs(ledger.reruns.jobsOf(rerun)));
+  if (rerun === undefined || !isRerunActive(rerun)) return {};
+  return auditedJobs(nameJobs(ledger.reruns.jobsOfActive(rerun)));
 }
 
 export const rerunCommands = {

@@ -1,7 +1,8 @@
+import type { JobName } from '../../common/units.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import { rerunLimits } from './limits.ts';
 import type { LargeReruns, PlannedStep, RerunStep } from './records.ts';
-import { stepKey } from './step-keys.ts';
+import { stepKey, stepsPrefix } from './step-keys.ts';
 
 /** This many steps of a former rerun are deleted after each command, which takes about a millisecond. */
 const DELETED_PER_COMMAND = 100;
@@ -14,6 +15,8 @@ export class LargeRerunLedger {
   readonly #steps: OverlayTable<RerunStep>;
   /** Cached, because it is needed after each command. */
   #stored: LargeReruns | null = null;
+  /** The job of each step of the draft. Null if this process hasn't stored all of them itself. */
+  #draftedJobs: JobName[] | null = null;
 
   constructor(overlay: Overlay, steps: OverlayTable<RerunStep>) {
     this.#overlay = overlay;
@@ -46,6 +49,7 @@ export class LargeRerunLedger {
     if (former !== null) this.deleteSteps(former.id, former.steps);
     const draft = { id, plan, steps: 0 };
     this.#change({ draft, lastId: id });
+    this.#draftedJobs = [];
     return draft;
   }
 
@@ -53,11 +57,21 @@ export class LargeRerunLedger {
     for (const [at, planned] of steps.entries())
       this.#steps.add(stepKey(draft, draft.steps + at), { planned, state: 'waiting', runStamp: null, endedAtMs: null });
     this.#change({ draft: { ...draft, steps: draft.steps + steps.length } });
+    this.#draftedJobs?.push(...steps.map(({ job }) => job));
+  }
+
+  /** Returns the job of each step that the draft has so far. */
+  jobsOf(draft: Draft): readonly JobName[] {
+    if (this.#draftedJobs !== null) return this.#draftedJobs;
+    const jobs: JobName[] = [];
+    this.#steps.visit(stepsPrefix(draft), (_, { planned }) => jobs.push(planned.job) > 0);
+    return jobs;
   }
 
   /** Called when the draft has become a rerun. */
   endDraft(): void {
     this.#change({ draft: null });
+    this.#draftedJobs = null;
   }
 
   deleteSteps(id: number, steps: number): void {

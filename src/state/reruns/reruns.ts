@@ -139,10 +139,15 @@ export class RerunLedger {
     }
   }
 
-  /** Returns the job of each stored step. */
-  jobsOf(rerun: Pick<Rerun, 'id'>): readonly JobName[] {
-    const jobs: JobName[] = [];
-    this.#steps.visit(stepsPrefix(rerun), (_, { planned }) => jobs.push(planned.job) > 0);
+  /** Returns the jobs of an active rerun, beginning with that of its first step. */
+  jobsOfActive(rerun: Rerun): ReadonlySet<JobName> {
+    const jobs = new Set<JobName>();
+    const addFirst = (_: string, { planned }: RerunStep): boolean => {
+      jobs.add(planned.job);
+      return false;
+    };
+    this.#steps.visit(stepsPrefix(rerun), addFirst);
+    for (const [job, ids] of this.#active) if (ids.includes(rerun.id)) jobs.add(job);
     return jobs;
   }
 
