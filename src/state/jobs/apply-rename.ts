@@ -100,6 +100,7 @@ class Renaming {
     this.#move(overlay.table('runs'), (run) => ({ ...run, job: to, attempts: run.attempts.map(moved) }));
     this.#move(overlay.table('attempts'), moved);
     this.#move(overlay.table('work'), (work) => ({ ...work, job: to }));
+    this.#ledger.partsByNode.forget();
     this.#move(overlay.table('history'));
     this.#move(overlay.table('jobDays'));
     this.#move(overlay.table('unrepeated'), (run) => ({ ...run, job: to }));

@@ -28,6 +28,7 @@ import { PauseLedger } from '../pauses/schedule-pauses.ts';
 import { PoolLedger } from '../pools/pools.ts';
 import { ProblemLedger } from '../problems/problem-ledger.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
+import { PartsByNode } from '../runs/absences/parts-by-node.ts';
 import { StatsLedger } from '../runs/history/minute-stats.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
@@ -149,6 +150,7 @@ export class Ledger {
   readonly stats: StatsLedger;
   readonly runs: RunLedger;
   readonly nodeRows: RowLedger;
+  readonly partsByNode: PartsByNode;
   readonly problems: ProblemLedger;
   readonly pools: PoolLedger;
   readonly calendars: CalendarLedger;
@@ -207,6 +209,7 @@ export class Ledger {
     this.#settings = overlay.table('jobs', () => false);
     this.#progress = overlay.table('progress', () => false);
     this.#work = overlay.table('work');
+    this.partsByNode = new PartsByNode(this.#work);
     this.#remembered = overlay.table('remembered');
     this.#meta = reader.single('counters') ?? EMPTY_META;
     const { lastStamp, untagged, timezone, rollback, followers } = this.#meta;
@@ -427,14 +430,20 @@ export class Ledger {
    * call.
    */
   putWork(work: UnplacedWork): void {
-    this.#countWork(work.job, this.work(work.job, work.stamp), work);
-    this.#work.put(workKey(work.job, work.stamp), work);
+    const key = workKey(work.job, work.stamp);
+    const before = this.#work.get(key);
+    this.#countWork(work.job, before, work);
+    this.#work.put(key, work);
+    this.partsByNode.changed(key, before, work);
   }
 
   /** Deletes waiting work and updates the counters of its job. */
   deleteWork(work: UnplacedWork): void {
-    this.#countWork(work.job, this.work(work.job, work.stamp), undefined);
-    this.#work.delete(workKey(work.job, work.stamp));
+    const key = workKey(work.job, work.stamp);
+    const before = this.#work.get(key);
+    this.#countWork(work.job, before, undefined);
+    this.#work.delete(key);
+    this.partsByNode.changed(key, before, undefined);
   }
 
   visitWork(job: JobName, visit: (work: UnplacedWork) => boolean): void {

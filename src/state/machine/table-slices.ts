@@ -13,6 +13,13 @@ export const scanInSlices = <Name extends Table>(
   length: number,
 ): Generator<readonly RecordOf<Name>[], void> => convertedSlices(reads, table, prefix, length, (_, record) => record);
 
+/** Like `scanInSlices`, for the keys. */
+export const scanKeysInSlices = (
+  reads: Pick<TableReader, 'scan'>,
+  table: Table,
+  prefix: string,
+): Generator<readonly string[], void> => convertedSlices(reads, table, prefix, SMALL_RECORDS_PER_SLICE, (key) => key);
+
 /** Returns a value for each record with this prefix. A short table takes a single slice. */
 export function* mapTableInSlices<Name extends Table, Value>(
   reads: Pick<TableReader, 'scan'>,

@@ -11,6 +11,8 @@ import { isPausedByFailures, type Progress } from '../records.ts';
 import { instanceName, isInstanceName, jobOfInstance, keyAfterInstances, nodeOfInstance } from './names.ts';
 import { sumOf } from './summed-progress.ts';
 
+type Tables = Pick<TableReader, 'get' | 'scan'>;
+
 interface Jobs {
   job(name: JobName): JobRecord | undefined;
 }
@@ -31,29 +33,33 @@ export function instanceNames(
 export const withInstances = (reads: Pick<TableReader, 'scan'> & Jobs, job: JobName): readonly JobName[] =>
   reads.job(job)?.perNode === true ? [job, ...instanceNames(reads, job)] : [job];
 
-/** Like `withInstances`, for readers that must not block their actor. */
+/** Like `instanceNames`, for readers that must not block their actor. */
+export const readInstanceNames = (reads: Pick<TableReader, 'scan'>, job: JobName): TimeSliced<readonly JobName[]> =>
+  mapTableInSlices(reads, 'jobIds', instanceName(job, ''), jobName);
+
+/** Like `withInstances`, for such readers. */
 export function* readWithInstances(
   reads: Pick<TableReader, 'scan'> & Jobs,
   job: JobName,
 ): TimeSliced<readonly JobName[]> {
-  if (reads.job(job)?.perNode !== true) return [job];
-  return [job, ...(yield* mapTableInSlices(reads, 'jobIds', instanceName(job, ''), jobName))];
+  return reads.job(job)?.perNode === true ? [job, ...(yield* readInstanceNames(reads, job))] : [job];
 }
 
-/**
- * Visits the records of a table whose keys begin with the name of a job, and passes over the instances on other nodes. An
- * instance only has work on its own node.
- */
-export function scanJobsOfNode<Name extends 'work' | 'unrepeated'>(
+/** Returns the instances of a job with `per_node`, because they have its runs. Any other job has its own. */
+export function* readJobsWithRuns(reads: Tables, job: JobName): TimeSliced<readonly JobName[]> {
+  return reads.get('perNodeJobs', job) === undefined ? [job] : yield* readInstanceNames(reads, job);
+}
+
+/** Visits the work that is not done, and passes over the instances on other nodes. An instance only has work on its own node. */
+export function scanUnrepeatedOfNode(
   reads: Pick<TableReader, 'scan'>,
-  table: Name,
   node: NodeName,
-  visit: (record: RecordOf<Name>) => void,
+  visit: (record: RecordOf<'unrepeated'>) => void,
 ): void {
   for (let from: string | null = ''; from !== null; ) {
     const first: string = from;
     from = null;
-    const visitOrSkip = (key: string, record: RecordOf<Name>): boolean => {
+    const visitOrSkip = (key: string, record: RecordOf<'unrepeated'>): boolean => {
       const job = jobName(key.slice(0, key.indexOf('\0')));
       if (!isInstanceName(job) || nodeOfInstance(job) === node) {
         visit(record);
@@ -63,7 +69,7 @@ export function scanJobsOfNode<Name extends 'work' | 'unrepeated'>(
       from = compareBytewise(key, own) < 0 ? own : keyAfterInstances(jobOfInstance(job));
       return false;
     };
-    reads.scan(table, '', visitOrSkip, first);
+    reads.scan('unrepeated', '', visitOrSkip, first);
   }
 }
 
@@ -92,8 +98,6 @@ export const chainFrom = (jobs: Jobs, job: JobRecord): readonly JobRecord[] => [
   ...childrenOf(jobs, job).flatMap((child) => chainFrom(jobs, child)),
 ];
 
-type Tables = Pick<TableReader, 'get' | 'scan'>;
-
 /** Returns the names of the instances whose nodes match. The others are never due. */
 export function matchedInstances(reads: Tables, job: JobName, limit = Number.POSITIVE_INFINITY): readonly JobName[] {
   const names: JobName[] = [];
@@ -103,6 +107,10 @@ export function matchedInstances(reads: Tables, job: JobName, limit = Number.POS
   });
   return names;
 }
+
+/** Like `matchedInstances`, for readers that must not block their actor. */
+export const readMatchedInstances = (reads: Tables, job: JobName): TimeSliced<readonly JobName[]> =>
+  mapTableInSlices(reads, 'nodeRows', rowKey(job), (_, { node }) => instanceName(job, node));
 
 /** Returns the latest time at which a job was due, with `per_node` on any of its nodes. 0 if it never was. */
 export function lastDueMs(reads: Tables, job: JobRecord): WallMs {

@@ -1,5 +1,5 @@
 import { type JobName, type LogIndex, type NodeName, type WallNs, wallMsOf } from '../../../common/units.ts';
-import { scanJobsOfNode } from '../../jobs/instances/instance-reads.ts';
+import { scanUnrepeatedOfNode } from '../../jobs/instances/instance-reads.ts';
 import { removeInstancesOn } from '../../jobs/instances/instances.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
@@ -7,24 +7,20 @@ import { applyNodeFinding, endMissesOf } from '../../problems/apply-findings.ts'
 import { dropRows } from '../../problems/spreading-failures.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { because } from '../reasons/reasons.ts';
-import type { UnplacedWork } from '../records.ts';
 import { settlePartsOfNode } from '../unrepeated/settle-work.ts';
 import { withdrawPart } from './absent-parts.ts';
 
 /** Called when a user has removed a node. Nothing waits for its parts any longer, and they are no longer owed. */
 export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: Change[], index: LogIndex): void {
   removeInstancesOn(ledger, node, { nowMs: wallMsOf(nowNs), index, out });
-  const parts: UnplacedWork[] = [];
-  scanJobsOfNode(ledger.runs.reads, 'work', node, (work) => {
-    if (work.node === node && work.isPart === true) parts.push(work);
-  });
+  const parts = ledger.partsByNode.of(node);
   for (const part of parts) withdrawPart(ledger, part, because('node_removed', node), nowNs, out);
   for (const part of parts) settleRun(ledger, part, nowNs, out);
   for (const job of ledger.nodeRows.jobsOn(node)) dropRows(ledger, job, [node], wallMsOf(nowNs));
   ledger.nodeRows.forgetIdleOn(node);
   applyNodeFinding(ledger, { node, tags: null, end: 'removed' }, wallMsOf(nowNs));
   const listing: JobName[] = [];
-  scanJobsOfNode(ledger.runs.reads, 'unrepeated', node, ({ job, nodes, onlyNode }) => {
+  scanUnrepeatedOfNode(ledger.runs.reads, node, ({ job, nodes, onlyNode }) => {
     if (nodes?.includes(node) || onlyNode?.node === node) listing.push(job);
   });
   for (const job of settlePartsOfNode(ledger, node, listing))

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { jobName, nodeName, wallNsOf } from '../../../../../src/common/units.ts';
-import { scanJobsOfNode } from '../../../../../src/state/jobs/instances/instance-reads.ts';
+import { scanUnrepeatedOfNode } from '../../../../../src/state/jobs/instances/instance-reads.ts';
 import { instanceName } from '../../../../../src/state/jobs/instances/names.ts';
 import { limits as historyLimits } from '../../../../../src/state/jobs/job-changes.ts';
 import { jobLimits } from '../../../../../src/state/jobs/limits.ts';
@@ -106,7 +106,7 @@ it('the search for the work of a node finds that of its instances and of all oth
   expect(all).toHaveLength(18);
   for (const host of [...hosts, '0', 'bb', 'zz']) {
     const found: string[] = [];
-    scanJobsOfNode(state.reader, 'unrepeated', nodeName(host), ({ job }) => found.push(job));
+    scanUnrepeatedOfNode(state.reader, nodeName(host), ({ job }) => found.push(job));
     expect(found, host).toEqual(all.filter((job) => !job.includes('@') || job.slice(job.indexOf('@') + 1) === host));
   }
 });

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { jobName, nodeName } from '../../../../../src/common/units.ts';
 import { Fleet } from '../../../../support/api/fleet-of-parts.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
+import { hostNames } from '../../../../support/state/fleet-jobs.ts';
 import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 describe('a run for all nodes, of which some are away', () => {
@@ -104,5 +106,42 @@ describe('a run for all nodes, of which some are away', () => {
     fleet.finish();
     fleet.assign();
     expect(fleet.notDone('p')).toEqual(['missed c', 'missed c']);
+  });
+});
+
+describe('removing a node whose part waits', () => {
+  const remove = ({ state }: Fleet, node: string): unknown =>
+    state.apply({ type: 'releaseNode', node: nodeName(node), nowMs: state.nowMs });
+
+  it('reads no more records if more nodes are away', () => {
+    const [few, many] = [100, 1_000].map((count) => {
+      const fleet = new Fleet();
+      const { store, reader } = fleet.state;
+      fleet.due(['a'], hostNames(count));
+      const before = store.reads + store.visits;
+      remove(fleet, 'h-0050');
+      const records = store.reads + store.visits - before;
+      expect(reader.list('work')).toHaveLength(count - 1);
+      return records;
+    });
+    expect(many).toBe(few);
+  });
+
+  it.each([
+    ['a restart', ({ state }: Fleet) => state.restart()],
+    [
+      'a rename',
+      ({ state }: Fleet) =>
+        state.apply({ type: 'renameJob', name: jobName('p'), to: jobName('q'), nowMs: state.nowMs }),
+    ],
+  ])('only withdraws its own parts, also after %s', (_, change) => {
+    const fleet = new Fleet();
+    fleet.due(['a'], ['b', 'c']);
+    fleet.due(['a'], ['b', 'c']);
+    const waiting = () => fleet.state.reader.list('work').map(({ node }) => node);
+    const others = waiting().filter((node) => node !== 'b');
+    change(fleet);
+    remove(fleet, 'b');
+    expect([waiting(), others.includes(nodeName('c'))]).toEqual([others, true]);
   });
 });
