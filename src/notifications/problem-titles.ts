@@ -51,6 +51,7 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
   incomplete: (_, cause) => textOfReason(cause, reasonText),
   node_down: ({ node }) => `Node ${node} went down`,
   no_contact: ({ node }) => `Node ${node} lost contact with the leader`,
+  further_nodes: () => 'Further nodes went down or lost contact with the leader',
   no_server: ({ effect }) =>
     effect === undefined ? 'Runs started late, after an outage or under high load' : 'No server was available',
   disk_full: ({ server, effect }) =>

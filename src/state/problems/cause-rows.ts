@@ -46,6 +46,8 @@ export const causeRows = {
   silence: { kind: 'failure', values: ['ending', 'value'] },
   node_down: { kind: 'node', values: ['node'] },
   no_contact: { kind: 'node', values: ['node'] },
+  /** A job with `per_node` has lost attempts on more hosts than it can have problems. */
+  further_nodes: { kind: 'node', values: [] },
   /** `effect` is `missed`, or absent if runs only started late. */
   no_server: { kind: 'outage', values: ['effect'] },
   /** An outage during which the leader, `server`, could store no starts. `effect`: as for `no_server`. */

@@ -1,6 +1,7 @@
 import { executionId, type JobName, type NodeName, stamp, type WallMs, wallMsOfInstant } from '../../common/units.ts';
 import { instanceName, isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withResult } from '../runs/node-rows/node-results.ts';
 import type { NodeRow } from '../runs/node-rows/records.ts';
@@ -18,8 +19,9 @@ import { isFailedResult, lastAttempts } from '../runs/results/run-results.ts';
 import { isTrialRun } from '../runs/runs.ts';
 import { isBesideUndoneWork } from '../runs/unrepeated/overridden-params.ts';
 import { endsAlarm, isOutdatedAlarm } from './alarm-ends.ts';
-import { kindOf, nodeOfCause } from './causes.ts';
+import { causeOf, kindOf, nodeOfCause } from './causes.ts';
 import { recoveryIn } from './job-events.ts';
+import { mayJoinProblemOfHost } from './many-hosts.ts';
 import { clearedAt, type JobEnd } from './problem-ledger.ts';
 import type { JobInProblem } from './problem-reads.ts';
 import { recordTrouble } from './record-trouble.ts';
@@ -87,15 +89,30 @@ export function recordEndOfInstance(ledger: Ledger, run: Run, isNewFailure: bool
       ? attempts.some((one) => alarm.execution === executionId(one.stamp, node))
       : hasWorked && endsAlarm(instance, alarm, run, nowMs);
   const alarms = counted.alarms.filter((alarm) => !isOver(alarm));
-  const row = { ...counted, alarms, counts: countsByItself({ ...counted, alarms }, instance, run, nowMs) };
+  const { sharesProblem: _shared, ...recovered } = counted;
+  const row = {
+    ...(hasWorked ? recovered : counted),
+    alarms,
+    counts: countsByItself({ ...counted, alarms }, instance, run, nowMs),
+  };
   ledger.nodeRows.put(name, row);
   reviewRows(ledger, name, nowMs);
   relieveJob(ledger, name, { ended: { node, run, hasWorked } }, nowMs);
   if (!isNewFailure || !isFailedResult(run.result) || isTrialRun(run)) return;
   const trouble = troubleOnNodes(ledger, name, run);
   const totals = ledger.nodeRows.totals(name);
-  const isOfNode = kindOf(trouble.cause) !== 'failure';
-  if (isOfNode || (totals !== undefined && isCounting(row, totals))) recordTroubleOf(ledger, instance, trouble, nowMs);
+  if (kindOf(trouble.cause) !== 'failure')
+    recordTroubleOf(ledger, instance, fileLoss(ledger, name, row, trouble), nowMs);
+  else if (totals !== undefined && isCounting(row, totals)) recordTroubleOf(ledger, instance, trouble, nowMs);
+}
+
+/** Returns the trouble of an attempt that its node has interrupted. If the job has too many problems, the row joins a shared one. */
+function fileLoss(ledger: Ledger, job: JobName, row: NodeRow, loss: Trouble): Trouble {
+  const { problems, nodeRows } = ledger;
+  const hasOwnProblem = mayJoinProblemOfHost(problems, job, problems.latest(loss.cause));
+  if (hasOwnProblem || !ledger.hasRules(release013Level)) return loss;
+  nodeRows.put(job, { ...row, sharesProblem: true });
+  return { ...loss, cause: causeOf('further_nodes') };
 }
 
 /** With a thousand nodes, some fail at each due time and work again at the next. Nobody has to hear of those. */
@@ -156,6 +173,7 @@ function endsTroubleOfNode(
   { problem, affected }: JobInProblem,
   { ended, goneNodes }: Relief,
 ): boolean {
+  if (problem.cause.code === 'further_nodes') return (nodeRows.totals(affected.job)?.sharing ?? 0) === 0;
   const { counting, group } = affected.latest?.absent ?? {};
   if (group != null) {
     const totals = nodeRows.totals(affected.job) ?? emptyTotals;

@@ -1,4 +1,4 @@
-import { type JobName, type NodeName, type WallMs, wallMsOfInstant } from '../../common/units.ts';
+import { type NodeName, type WallMs, wallMsOfInstant } from '../../common/units.ts';
 import { noNode } from '../inbound/records.ts';
 import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -11,18 +11,11 @@ import { countingAbsences } from '../runs/node-rows/spread.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import { causeOf, causeOfReason } from './causes.ts';
 import { isWorthAlert } from './instance-problems.ts';
+import { mayJoinProblemOfHost } from './many-hosts.ts';
 import type { AbsenceKind, ProblemCause } from './records.ts';
 import { NAMED_NODES, type Trouble } from './run-troubles.ts';
 
 /* If a job for several nodes misses runs because some of them are absent, these are counted like failing nodes. */
-
-export const limits = {
-  /**
-   * A job with this many open problems joins no further one of a host that is down, because each of its runs reads them all.
-   * Its misses on further hosts belong to one shared problem.
-   */
-  problemsOfMissedHosts: 200,
-} as const;
 
 /** All jobs share this problem, because a node that is away misses all of them. */
 const causeOfAway = (nodes: number, first: NodeName, kind: AbsenceKind = 'away'): ProblemCause =>
@@ -78,18 +71,12 @@ function missOfInstance(ledger: Ledger, instance: JobRecord, miss: Trouble, nowM
   const isBystander = weight !== 'counting' && counting === totals[kind]?.counting;
   const absent = { counting, named: [], group: { kind, worseOrder } } as const;
   const evidence = { ...miss.evidence, absent };
-  if (kind === 'down' && mayJoinProblemOfHost(ledger, name, node)) return { ...miss, evidence };
+  const ofHost = problems.latest(causeOf('node_down', { node }));
+  if (kind === 'down' && mayJoinProblemOfHost(problems, name, ofHost)) return { ...miss, evidence };
   // The title of the problem goes on naming a node that counts.
   const own = causeOfAway(Math.max(1, counting), node, kind);
   const cause = (isBystander && counting > 0 ? problems.latest(own)?.cause : undefined) ?? own;
   return { ...miss, cause, evidence };
-}
-
-function mayJoinProblemOfHost({ problems }: Ledger, job: JobName, node: NodeName): boolean {
-  const joined = problems.reads.get('jobProblems', job) ?? [];
-  if (joined.length < limits.problemsOfMissedHosts) return true;
-  const ofHost = problems.latest(causeOf('node_down', { node }));
-  return ofHost !== undefined && joined.includes(ofHost.id);
 }
 
 /** Whoever has asked for each miss also gets its recovery, and that needs a problem. */

@@ -6,6 +6,7 @@ import type { Run } from '../runs/records.ts';
 import { formerId, kindOf } from './causes.ts';
 import { chooseProblem, leaveOtherError, takeOverInterrupted } from './choose-problem.ts';
 import { runEventOf } from './job-events.ts';
+import { mayJoinProblemOfHost } from './many-hosts.ts';
 import type { Occurrence } from './problem-ledger.ts';
 import { limits, type ProblemLedger } from './problem-ledger.ts';
 import { lastFailureOf, partKey } from './problem-reads.ts';
@@ -24,6 +25,7 @@ export function recordTrouble(problems: ProblemLedger, job: JobRecord, given: Tr
   const problem = chooseProblem(problems, job, trouble, nowMs);
   const occurrence = occurrenceOf(job, problem, trouble, nowMs);
   if (run.state === 'late' && isLateStartKnown(problems, problem, job.name, trouble)) return;
+  if (run.state === 'late' && !mayJoinProblemOfHost(problems, job.name, problem)) return;
   if (occurrence.isAftermath && problems.countIfRecovered(problem, job.name, run)) return;
   problems.affect(problem, occurrence, (before, revision) =>
     withRun({ ...before, alarms: [...before.alarms, ...alarms] }, job, problem, trouble, revision),

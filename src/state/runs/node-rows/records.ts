@@ -54,6 +54,8 @@ export const nodeRow = record({
   alarms: listOf(jobAlarm),
   /** Set if that instance has missed its latest runs, because the node wasn't available. */
   absence: later(record({ kind: absenceKind, weight: absenceWeight, missesInRow: count() })),
+  /** Set from a lost attempt in the problem `further_nodes` until the instance works again. */
+  sharesProblem: later(flag),
 });
 export type NodeRow = Static<typeof nodeRow>;
 
@@ -86,6 +88,8 @@ export const nodeTotals = record({
   filed: nullable(record({ cause: problemCause, nodes: count() })),
   down: later(absenceTotals),
   away: later(absenceTotals),
+  /** Number of rows with `sharesProblem`. */
+  sharing: later(count()),
 });
 export type NodeTotals = Static<typeof nodeTotals>;
 

@@ -230,6 +230,7 @@ function withRow(totals: NodeTotals, row: NodeRow | undefined, by: 1 | -1): Node
   const hasFiledError = filed !== null && error !== undefined && groupOf(error) === groupOf(filed.cause);
   return {
     ...withAbsence(totals, row, by),
+    ...(row.sharesProblem === true && { sharing: (totals.sharing ?? 0) + by }),
     nodes: totals.nodes + by,
     failing: totals.failing + countIf(isFailing(row)),
     counted: totals.counted + countIf(isFailing(row) && row.counts),
@@ -247,4 +248,5 @@ const hasSameCounts = (a: NodeTotals, b: NodeTotals): boolean =>
   a.alarmed === b.alarmed &&
   a.down === b.down &&
   a.away === b.away &&
+  a.sharing === b.sharing &&
   a.filed === b.filed;

@@ -1,10 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { jobName } from '../../../../src/common/units.ts';
+import { epoch, jobName, wallNsOf } from '../../../../src/common/units.ts';
+import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
+import { instanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
-import { limits } from '../../../../src/state/problems/missed-nodes.ts';
+import { limits } from '../../../../src/state/problems/many-hosts.ts';
 import { openProblems, problemsOfJob } from '../../../../src/state/problems/problem-reads.ts';
 import { changeLimits } from '../../../support/changed-limits.ts';
 import { AbsentFleet, HOUR_MS, webHosts } from '../../../support/state/absent-fleet.ts';
+import { launchEach, matchNodes, runInstances } from '../../../support/state/fleet-jobs.ts';
 
 async function fleetOf(hosts: number, fields: Partial<SubmittedJob>): Promise<AbsentFleet> {
   const fleet = new AbsentFleet();
@@ -111,7 +114,7 @@ it('an all-clear counts the runs that the instances have not done', async () => 
 });
 
 it('a job that misses more dead hosts than it can have problems only recovers when the last one is back', async () => {
-  changeLimits(limits, { problemsOfMissedHosts: 3 });
+  changeLimits(limits, { problemsOfHosts: 3 });
   const fleet = await fleetOf(10, { perNode: true, latestOnly: false });
   const dead = webHosts('', 8);
   for (const host of dead) fleet.kill(host);
@@ -122,4 +125,59 @@ it('a job that misses more dead hosts than it can have problems only recovers wh
   expect([await hours(fleet, 1), causes().includes('nodes down')]).toEqual([[], true]);
   fleet.away.clear();
   expect([await hours(fleet, 1), causes()]).toEqual([[expect.stringMatching(/Resolved|succeeded again/)], []]);
+});
+
+it('a job that loses attempts on more hosts than it can have problems only recovers when it has worked on all', async () => {
+  changeLimits(limits, { problemsOfHosts: 3 });
+  const fleet = await fleetOf(10, { perNode: true });
+  const { state } = fleet;
+  const cutOff = webHosts('', 8);
+  const instances = cutOff.map((host) => [instanceName('sync', host), host] as const);
+  launchEach(state, instances, HOUR_MS);
+  for (const [instance] of instances) for (const attempt of state.running(instance)) state.finish(attempt, 'lost');
+  const causes = () => problemsOfJob(state.reader, jobName('sync')).map(({ problem }) => titleOfProblem(problem, null));
+  const shared = 'Further nodes went down or lost contact with the leader';
+  expect(causes()).toEqual([...webHosts('', 3).map((host) => `Node ${host} went down`), shared]);
+  expect(await fleet.pass(HOUR_MS)).toEqual([expect.stringContaining('sync was lost on web-7')]);
+  state.restart();
+  // The host of the latest loss is not the last one to work again.
+  runInstances(
+    state,
+    'sync',
+    cutOff.filter((host) => host !== 'web-5'),
+    HOUR_MS,
+    () => null,
+  );
+  expect(causes()).toEqual([shared]);
+  expect(await fleet.pass(HOUR_MS)).not.toContainEqual(expect.stringContaining(shared));
+  runInstances(state, 'sync', ['web-5'], HOUR_MS, () => null);
+  expect(await fleet.pass(HOUR_MS)).toEqual([expect.stringContaining(`Resolved after 2 h:* ${shared}`)]);
+  expect(causes()).toEqual([]);
+});
+
+it('the shared problem of lost attempts ends when the last of its hosts is removed', async () => {
+  changeLimits(limits, { problemsOfHosts: 1 });
+  const { state } = await fleetOf(4, { perNode: true });
+  const instances = webHosts('', 3).map((host) => [instanceName('sync', host), host] as const);
+  launchEach(state, instances, HOUR_MS);
+  for (const [instance] of instances) for (const attempt of state.running(instance)) state.finish(attempt, 'lost');
+  const codesAfterRemoving = (host: string) => {
+    matchNodes(state, 'sync', { removed: [host] });
+    return problemsOfJob(state.reader, jobName('sync')).map(({ problem }) => problem.cause.code);
+  };
+  expect(['web-2', 'web-1'].map(codesAfterRemoving)).toEqual([['node_down', 'further_nodes'], ['node_down']]);
+});
+
+it.each([3, 6])('a job that starts late on six hosts joins as many problems as it can have: %i', async (most) => {
+  changeLimits(limits, { problemsOfHosts: most });
+  const fleet = await fleetOf(6, { perNode: true });
+  const { state } = fleet;
+  for (const host of fleet.hosts) fleet.kill(host);
+  fleet.due('sync');
+  await fleet.pass(HOUR_MS / 2);
+  const items = state.reader
+    .list('work')
+    .map(({ job, stamp }) => ({ job, stamp, targets: [{ node: nodeOfInstance(job), epoch: epoch(1) }] }));
+  state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
+  expect(problemsOfJob(state.reader, jobName('sync'))).toHaveLength(most);
 });
