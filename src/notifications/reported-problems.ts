@@ -4,9 +4,9 @@ import type { StateReads } from '../state/machine/state-reader.ts';
 import { causeOfFailure, groupOf } from '../state/problems/causes.ts';
 import {
   jobSlices,
-  openProblems,
   partKey,
   RECORDS_PER_SLICE,
+  readOpenProblems,
   resolvedProblems,
   seenWith,
 } from '../state/problems/problem-reads.ts';
@@ -80,7 +80,7 @@ function* findProblemsOf(state: Sources, jobs: readonly TroubledJob[]): TimeSlic
   const byName = new Map<JobName, readonly TroubledJob[]>();
   for (const one of jobs) byName.set(one.job, [...(byName.get(one.job) ?? []), one]);
   const sinceMs = wallMs(Math.min(...jobs.map(({ lastMs }) => lastMs)));
-  for (const problem of [...resolvedProblems(state, sinceMs), ...openProblems(state)]) {
+  for (const problem of yield* readProblemsWithJobs(state, sinceMs)) {
     const slices =
       problem.jobs > byName.size ? namedJobs(state, problem, [...byName.keys()]) : jobSlices(state, problem.id);
     for (const slice of slices) {
@@ -93,6 +93,13 @@ function* findProblemsOf(state: Sources, jobs: readonly TroubledJob[]): TimeSlic
   return found;
 }
 
+/** Returns the resolved problems since this time, and then the open ones. */
+function* readProblemsWithJobs(state: Pick<Sources, 'get' | 'scan'>, sinceMs: WallMs): TimeSliced<readonly Problem[]> {
+  // A problem that is resolved meanwhile is in both lists, instead of in neither.
+  const open = yield* readOpenProblems(state);
+  return [...resolvedProblems(state, sinceMs), ...open].filter(({ jobs }) => jobs > 0);
+}
+
 /** Like `jobSlices`, but only for these jobs. */
 function* namedJobs(state: Sources, { id }: Problem, names: readonly JobName[]): Generator<readonly AffectedJob[]> {
   for (let at = 0; at < names.length; at += RECORDS_PER_SLICE)
@@ -102,8 +109,13 @@ function* namedJobs(state: Sources, { id }: Problem, names: readonly JobName[]):
 type TroubledRun = Pick<TroubledJob, 'job' | 'status' | 'lastMs'>;
 
 /** Returns the stored problem of a single failed or missed run, as the readers of its job may see it. */
-export function findProblemOfRun(state: Pick<Sources, 'get' | 'scan'>, run: TroubledRun): Problem | undefined {
-  for (const problem of [...resolvedProblems(state, run.lastMs), ...openProblems(state)].toReversed()) {
+export function* findProblemOfRun(
+  state: Pick<Sources, 'get' | 'scan'>,
+  run: TroubledRun,
+): TimeSliced<Problem | undefined> {
+  const problems = yield* readProblemsWithJobs(state, run.lastMs);
+  for (const [at, problem] of problems.toReversed().entries()) {
+    if ((at + 1) % RECORDS_PER_SLICE === 0) yield;
     const affected = state.get('affectedJobs', partKey(problem.id, run.job));
     if (affected !== undefined && hasRun(problem, affected, run)) return seenWith(problem, [affected]);
   }

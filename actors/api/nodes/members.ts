@@ -1,4 +1,5 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
+import { mapInSlices } from '../../../src/common/time-slices.ts';
 import {
   count,
   flag,
@@ -21,7 +22,7 @@ import type { MemberStatus } from '../../membership/protocol.ts';
 import { timeOf } from '../server/answers.ts';
 import { askCodes, writeCodes } from '../server/documentation.ts';
 import { refuse } from '../server/refusals.ts';
-import { propose, type Reply, route } from '../server/route.ts';
+import { propose, type Reply, replyInSlices, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import type { ClusterMember } from './cluster-view.ts';
 import { cordonJson, cordonSchema } from './cordon-json.ts';
@@ -88,6 +89,9 @@ export const listedMemberJson = (sources: MemberSources, member: ClusterMember):
   ...(member.cordon === undefined ? {} : { cordon: cordonJson(member.cordon) }),
 });
 
+/** Number of members that are described in one slice, which takes a few milliseconds. */
+const MEMBERS_PER_SLICE = 500;
+
 const listMembers = route('GET /v1/members', {
   id: 'getMember',
   tag: 'members',
@@ -95,8 +99,10 @@ const listMembers = route('GET /v1/members', {
   access: 'viewer',
   needsCurrentState: false,
   answers: { 200: ['The nodes.', listOf(memberSchema)] },
-  handle: (_, services: MemberSources & Pick<Services, 'cluster'>) =>
-    services.cluster.members().map((member) => listedMemberJson(services, member)),
+  handle: (_, services: MemberSources & Pick<Services, 'cluster' | 'after'>) => {
+    const toJson = (member: ClusterMember) => listedMemberJson(services, member);
+    return replyInSlices(services, mapInSlices(services.cluster.members(), MEMBERS_PER_SLICE, toJson));
+  },
 });
 
 /** Undefined if the agent was never connected, or if its server has failed before it could record the end. */

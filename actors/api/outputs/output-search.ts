@@ -12,7 +12,7 @@ import {
   wallNs,
 } from '../../../src/common/units.ts';
 import { instant, integer, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
-import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { readJobsWithRuns } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { belongsToJob } from '../../../src/state/jobs/instances/names.ts';
 import { textPattern } from '../../../src/state/outputs/output-lines.ts';
 import { type Caller, isListed } from '../access/authentication.ts';
@@ -99,9 +99,9 @@ const findInOutputs = route('GET /v1/executions/matches', {
         const named = ownJobs(jobs, asked.owner, asked.since, caller);
         function* search() {
           try {
-            const own = named
-              .flatMap((name) => (state.get('perNodeJobs', name) === undefined ? [name] : instanceNames(state, name)))
-              .filter((name) => job === undefined || belongsToJob(name, job));
+            const withRuns: (readonly JobName[])[] = [];
+            for (const name of named) withRuns.push(yield* readJobsWithRuns(state, name));
+            const own = withRuns.flat().filter((name) => job === undefined || belongsToJob(name, job));
             const outputs = yield* searchOutputs(state, { ...asked, jobs: isAll ? null : own, isOver, isCancelled });
             return { outputs, incomplete: yield* findIncompleteJobs(state, isAborted ? [] : own, asked) };
           } finally {

@@ -25,7 +25,7 @@ import {
   time,
 } from '../../../src/encoding/json-schema.ts';
 import { formatInstant, readTime, type ZonedInstant } from '../../../src/encoding/json-time.ts';
-import { matchedInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { readMatchedInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
@@ -44,7 +44,7 @@ import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { localTime } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
-import { propose, type Reply, route } from '../server/route.ts';
+import { propose, replyInSlices, route } from '../server/route.ts';
 import { findJobOrInstance, findJobToStart, type Services } from '../server/services.ts';
 import { repeatedBy, repetitionsOf } from './repetitions.ts';
 
@@ -112,7 +112,7 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
   handle({ path, query }, services: Reads & Pick<Services, 'after'>) {
     const job = findJobOrInstance(services, path.job);
     const range = rangeIn(query, services, job);
-    if (job.perNode === true) return withInstanceTimes(services, matchedInstances(services.state, job.name), range);
+    if (job.perNode === true) return replyInSlices(services, readInstanceTimes(services, job.name, range));
     const backfill = readBackfill(services.state, job.name);
     return {
       due_times: dueTimesJson(services, job, range),
@@ -162,22 +162,19 @@ const worstFirst: readonly State[] = [
 ];
 const INSTANCES_PER_SLICE = 5;
 
-/** Replies with the due times of these instances, and those that were already `found`. */
-function withInstanceTimes(
-  services: Reads & Pick<Services, 'after'>,
-  names: readonly JobName[],
-  range: Range,
-  found = new Map<string, DueTime>(),
-): Reply<{ due_times: DueTime[]; under_way: null }> {
-  const instances = names.slice(0, INSTANCES_PER_SLICE).flatMap((name) => services.state.job(name) ?? []);
-  for (const due of instances.flatMap((instance) => dueTimesJson(services, instance, range))) {
-    const known = found.get(due.time) ?? due;
-    found.set(due.time, worstFirst.indexOf(due.state) < worstFirst.indexOf(known.state) ? due : known);
+/** Returns the due times of all instances of a job. */
+function* readInstanceTimes(services: Reads, job: JobName, range: Range) {
+  const found = new Map<string, DueTime>();
+  const names = yield* readMatchedInstances(services.state, job);
+  for (const [at, name] of names.entries()) {
+    if (at > 0 && at % INSTANCES_PER_SLICE === 0) yield;
+    const instance = services.state.job(name);
+    for (const due of instance === undefined ? [] : dueTimesJson(services, instance, range)) {
+      const known = found.get(due.time) ?? due;
+      found.set(due.time, worstFirst.indexOf(due.state) < worstFirst.indexOf(known.state) ? due : known);
+    }
+    if (found.size > limits.backfillDueTimes) reject('from', tooManyTimes);
   }
-  if (found.size > limits.backfillDueTimes) reject('from', tooManyTimes);
-  const rest = names.slice(INSTANCES_PER_SLICE);
-  if (rest.length > 0)
-    return ({ reply }) => services.after(0, () => reply(() => withInstanceTimes(services, rest, range, found)));
   return { due_times: [...found.values()].sort((a, b) => Date.parse(a.time) - Date.parse(b.time)), under_way: null };
 }
 

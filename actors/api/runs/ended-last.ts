@@ -1,6 +1,6 @@
 import { runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import { executionId, instantOfNs, type JobName, wallMsOf, wallNsOf } from '../../../src/common/units.ts';
-import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { readJobsWithRuns } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { RunEntry, TimeRange } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -36,12 +36,7 @@ export function findEndedLast(
   done: (executions: readonly ExecutionRecord[]) => void,
 ): void {
   const { job = null, prefix = '' } = query;
-  const withOwnInstances = ({ name, at }: EndedJob): readonly EndedJob[] =>
-    state.get('perNodeJobs', name) === undefined
-      ? [{ name, at }]
-      : instanceNames(state, name).map((one) => ({ name: one, at }));
-  const read = (jobs: readonly EndedJob[]): void =>
-    runInSlices(readJobs(state, state.hasInstances() ? jobs.flatMap(withOwnInstances) : jobs, query), after, done);
+  const read = (jobs: readonly EndedJob[]): void => runInSlices(readJobsAndInstances(state, jobs, query), after, done);
   if (job !== null) read([{ name: job, at: Number.POSITIVE_INFINITY }]);
   else if (prefix === '') runInSlices(readIndex(state, query), after, done);
   else jobIndex((index) => read(latestJobs(index, query)));
@@ -77,6 +72,18 @@ function latestJobs(index: JobIndex, { results, prefix = '' }: EndQuery): readon
   const isSuccessWanted = results.includes('succeeded');
   const by = isSuccessWanted && results.length > 1 ? 'last_run' : isSuccessWanted ? 'last_success' : 'last_error';
   return index.latestEnded(by, Number.MAX_SAFE_INTEGER, (name) => name.startsWith(prefix));
+}
+
+function* readJobsAndInstances(
+  state: Services['state'],
+  jobs: readonly EndedJob[],
+  query: EndQuery,
+): TimeSliced<readonly ExecutionRecord[]> {
+  if (!state.hasInstances()) return yield* readJobs(state, jobs, query);
+  const withRuns: EndedJob[] = [];
+  for (const { name, at } of jobs)
+    for (const one of yield* readJobsWithRuns(state, name)) withRuns.push({ name: one, at });
+  return yield* readJobs(state, withRuns, query);
 }
 
 /** `jobs` must be ordered by their last end. When enough executions are found, the remaining jobs can often be skipped. */

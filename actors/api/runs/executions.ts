@@ -1,5 +1,5 @@
 import { oncePerKey } from '../../../src/common/caches.ts';
-import { runInSlices } from '../../../src/common/time-slices.ts';
+import { mapInSlices, runInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import {
   type ExecutionId,
   type Instant,
@@ -19,7 +19,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
-import { instanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { readInstanceNames } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { isInstanceOn, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { RecentPage } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -116,7 +116,7 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
   },
   answers: { 200: ['The attempts, newest first.', listOf(listedExecutionSchema)] },
   emptyErrors: ['job_not_found'],
-  handle({ path, query }, services: Pick<Services, 'state' | 'rules'>) {
+  handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'after'>) {
     const { state, rules } = services;
     const name = jobName(path.job);
     // The running executions of a deleted job are still listed.
@@ -124,18 +124,13 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
       isJobOrInstanceName(name) && state.job(name) === undefined && state.openExecutions(name).length > 0;
     const job = hasRunning ? { name, timezone: '' } : findJobOrInstance(services, name);
     const order = orders.get(query._sort ?? '');
-    // The sort is stable, so executions with the same value remain in the order in which they are stored. The whole list
-    // is then reversed, as in Dkron.
-    const shown = order === undefined ? [] : listedAttempts(state, job.name).filter(({ wiped }) => !wiped);
-    const executions = shown.toSorted(order);
-    if ((query._order ?? 'DESC') === 'DESC') executions.reverse();
     const limit = /^\+?[0-9]+$/.test(query.output_size_limit ?? '') ? Number(query.output_size_limit) : Infinity;
     const offset = (at: Instant): number => rules.offsetSeconds(job.timezone, at);
     const withDates = datesFrom(services);
     // Dkron always returns all executions, and its web interface shows them on a single page, although it requests only
     // 25. So `_end` is ignored. A program that requests further pages gets an empty one after the last execution.
     const skipped = Math.max(0, parseLenientInteger(query._start ?? ''));
-    const items = function* () {
+    const items = function* (executions: readonly ExecutionRecord[]) {
       let leftBytes: number = limits.listedOutputBytes;
       for (const execution of executions.slice(skipped)) {
         const bytes = Math.min(execution.outputBytes, limit, leftBytes);
@@ -147,18 +142,30 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
         yield listedExecutionJson(withDates(execution), output, bytes, offset, run);
       }
     };
-    return ({ answerEach }) => answerEach(items(), executions.length);
+    if (order === undefined) return ({ answerEach }) => answerEach([], 0);
+    return ({ answerEach }) =>
+      runInSlices(readListedAttempts(state, job.name), services.after, (attempts) => {
+        // The sort is stable, so executions with the same value remain in the order in which they are stored. The whole
+        // list is then reversed, as in Dkron.
+        const executions = attempts.filter(({ wiped }) => !wiped).sort(order);
+        if ((query._order ?? 'DESC') === 'DESC') executions.reverse();
+        answerEach(items(executions), executions.length);
+      });
   },
 });
 
+/** Number of instances whose attempts are read in one slice, which takes a few milliseconds. */
+const INSTANCES_PER_SLICE = 200;
+
 /** For a job with `per_node`, these are the latest attempt on each node, and all that are running. */
-function listedAttempts(state: StateReads, job: JobName): readonly ExecutionRecord[] {
+function* readListedAttempts(state: StateReads, job: JobName): TimeSliced<readonly ExecutionRecord[]> {
   if (state.get('perNodeJobs', job) === undefined) return state.executions(job);
-  const ofInstances = instanceNames(state, job).flatMap((name) => {
+  const names = yield* readInstanceNames(state, job);
+  const ofInstances = yield* mapInSlices(names, INSTANCES_PER_SLICE, (name) => {
     const running = state.openExecutions(name);
     return running.length > 0 ? running : state.latestExecutions(name, 1);
   });
-  return ofInstances.sort((a, b) => (isEarlier(a, b) ? -1 : 1));
+  return ofInstances.flat().sort((a, b) => (isEarlier(a, b) ? -1 : 1));
 }
 
 const getExecution = route('GET /v1/jobs/:job/executions/:execution', {

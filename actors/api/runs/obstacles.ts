@@ -1,21 +1,22 @@
-import type { NodeName } from '../../../src/common/units.ts';
+import { mapInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
+import type { JobName, NodeName } from '../../../src/common/units.ts';
 import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
-import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { readWithInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import { liveTags, noNodeReason, type TaggedNode } from '../../../src/state/nodes/live-tags.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
-import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
+import { readRowNodes } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { formatInZone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { openingTimeOf } from '../schedules/opening-time.ts';
-import { route } from '../server/route.ts';
+import { replyInSlices, route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
 
 /* Lets the command line and the web interface offer `queue` before they start a manual run. */
 
-type Sources = Pick<Services, 'state' | 'cluster' | 'rules' | 'nowMs'>;
+type Sources = Pick<Services, 'state' | 'cluster' | 'rules' | 'nowMs' | 'after'>;
 
 const getObstacles = route('GET /v1/jobs/:job/obstacles', {
   id: 'getRunObstacles',
@@ -39,37 +40,48 @@ const getObstacles = route('GET /v1/jobs/:job/obstacles', {
   errors: ['job_not_found'],
   handle({ path }, services: Sources) {
     const job = findJobOrInstance(services, path.job);
-    const { away, hasOthers } = findAwayNodes(services, job);
-    return {
-      opens_at: openingTimeOf(services.rules, job, services.nowMs()),
-      overlaps: findOverlaps(services, job),
-      away_nodes: away,
-      all_nodes_away: away.length > 0 && !hasOthers,
-      can_queue: hasCurrentRules(services.state) && !job.disabled,
-    };
+    return replyInSlices(services, readObstacles(services, job));
   },
 });
 
-function findOverlaps({ state, rules }: Sources, job: JobRecord) {
+function* readObstacles(sources: Sources, job: JobRecord) {
+  const { away, hasOthers } = yield* findAwayNodes(sources, job);
+  return {
+    opens_at: openingTimeOf(sources.rules, job, sources.nowMs()),
+    overlaps: yield* findOverlaps(sources, job),
+    away_nodes: away,
+    all_nodes_away: away.length > 0 && !hasOthers,
+    can_queue: hasCurrentRules(sources.state) && !job.disabled,
+  };
+}
+
+/** Number of instances whose running attempts are read in one slice, which takes a few milliseconds. */
+const INSTANCES_PER_SLICE = 200;
+
+function* findOverlaps({ state, rules }: Sources, job: JobRecord) {
   if (!isExclusive(job)) return [];
   const zone = zoneOfJob(rules, job);
-  return withInstances(state, job.name)
-    .filter((name) => (state.get('progress', name)?.openRuns ?? 0) > 0)
-    .flatMap((name) => state.openExecutions(name))
-    .map(({ runStamp, node, startedAtNs }) => ({
-      run: runId(runStamp),
-      node,
-      started_at: formatInZone(zone, Number(startedAtNs / 1_000_000_000n) * 1_000),
-    }));
+  const runningOf = (name: JobName) =>
+    (state.get('progress', name)?.openRuns ?? 0) > 0 ? state.openExecutions(name) : [];
+  const names = yield* readWithInstances(state, job.name);
+  const running = yield* mapInSlices(names, INSTANCES_PER_SLICE, runningOf);
+  return running.flat().map(({ runStamp, node, startedAtNs }) => ({
+    run: runId(runStamp),
+    node,
+    started_at: formatInZone(zone, Number(startedAtNs / 1_000_000_000n) * 1_000),
+  }));
 }
 
 const isAvailable = ({ status, cordon }: TaggedNode): boolean => status === 'alive' && cordon === undefined;
 
-function findAwayNodes({ state, cluster }: Sources, job: JobRecord): { away: readonly NodeName[]; hasOthers: boolean } {
+function* findAwayNodes(
+  { state, cluster }: Sources,
+  job: JobRecord,
+): TimeSliced<{ away: readonly NodeName[]; hasOthers: boolean }> {
   const members = cluster.regionMembers();
   if (job.perNode === true) {
     const available = new Set(members.filter(isAvailable).map(({ name }) => name));
-    const nodes = rowsOf(state, job.name).map(({ node }) => node);
+    const nodes = yield* readRowNodes(state, job.name);
     const away = nodes.filter((node) => !available.has(node));
     return { away, hasOthers: away.length < nodes.length };
   }

@@ -12,7 +12,7 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
-import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
+import { readWithInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import {
   addStats,
@@ -121,9 +121,9 @@ const getStats = route('GET /v1/stats', {
     const nowMs = services.nowMs();
     const asked = statsQuery(query, nowMs);
     const job = query.job === undefined ? null : findJobOrInstance(services, query.job).name;
-    const jobs = countedJobs(state, job, caller?.jobs ?? '');
     const hasDays = query.days !== undefined || Object.values(query).every((value) => value === undefined);
     function* read() {
+      const jobs = yield* readCountedJobs(state, job, caller?.jobs ?? '');
       const steps = yield* readSteps(state, jobs, asked);
       return {
         from: startOfMinute(asked.from),
@@ -141,12 +141,14 @@ const getStats = route('GET /v1/stats', {
 /** The jobs and instances whose statistics are added up. Null for the statistics of the whole cluster. */
 type CountedJobs = readonly JobName[] | null;
 
-function countedJobs(state: StateReads, job: JobName | null, prefix: string): CountedJobs {
-  if (job !== null) return withInstances(state, job);
+function* readCountedJobs(state: StateReads, job: JobName | null, prefix: string): TimeSliced<CountedJobs> {
+  if (job !== null) return yield* readWithInstances(state, job);
   if (prefix === '') return null;
   const names = state.job(jobName(prefix)) === undefined ? [] : [jobName(prefix)];
   const others = state.jobNamesAfter(prefix, JOBS_OF_PREFIX).filter((name) => name.startsWith(prefix));
-  return [...new Set([...names, ...others].flatMap((name) => withInstances(state, name)))];
+  const counted = new Set<JobName>();
+  for (const name of [...names, ...others]) for (const one of yield* readWithInstances(state, name)) counted.add(one);
+  return [...counted];
 }
 
 /** Returns the steps with activity, oldest first. */

@@ -1,3 +1,4 @@
+import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import {
   InvalidValue,
   readJson,
@@ -9,6 +10,7 @@ import { jsonText } from '../../../src/encoding/json-writer.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { AccessRule, Caller } from '../access/authentication.ts';
 import type { Call } from './call.ts';
+import type { Clock } from './clock.ts';
 import {
   type ApiResponse,
   answered,
@@ -178,6 +180,13 @@ export const propose =
   <Body>(writes: Pick<Writes, 'propose'>, command: Command, make: () => Reply<Body>) =>
   ({ whenDone }: Responder<Body>): void =>
     writes.propose(command, whenDone(make));
+
+/** Replies with the result of long work. Like a handler, each of its slices may throw `Refusal` or `InvalidValue`. */
+export function replyInSlices<Body>(clock: Pick<Clock, 'after'>, work: TimeSliced<Reply<Body>>): Reply<Body> {
+  const step = work.next();
+  if (step.done === true) return step.value;
+  return ({ reply }) => clock.after(0, () => reply(() => replyInSlices(clock, work)));
+}
 
 const parameterOf = ([name, { description = '', ...schema }]: readonly [string, Schema]): QueryParameter => ({
   name,

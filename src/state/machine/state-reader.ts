@@ -138,6 +138,15 @@ export class StateReader extends StoredTables {
     }
   }
 
+  /** Like `forPage`, for each slice of long work. */
+  *forPageInSlices<Result>(work: TimeSliced<Result>): TimeSliced<Result> {
+    for (;;) {
+      const step = this.forPage(() => work.next());
+      if (step.done === true) return step.value;
+      yield;
+    }
+  }
+
   jobsAfter(name: string, limit: number): readonly JobRecord[] {
     return this.jobNamesAfter(name, limit).flatMap((each) => this.job(each) ?? []);
   }

@@ -1,7 +1,8 @@
+import { mapInSlices, type TimeSliced } from '../../common/time-slices.ts';
 import type { JobName, WallMs } from '../../common/units.ts';
 import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { TableReader } from '../machine/overlay.ts';
-import { scanInSlices } from '../machine/table-slices.ts';
+import { mapTableInSlices, scanInSlices } from '../machine/table-slices.ts';
 import { rowKey } from '../runs/node-rows/records.ts';
 import { causeOf, groupOf, kindOf, withoutJobNames } from './causes.ts';
 import type { Acknowledgement, AffectedJob, JobAlarm, Problem, ProblemCause, RunEvidence } from './records.ts';
@@ -54,7 +55,14 @@ export function jobsOf(reads: ProblemReads, id: string, limit = Number.POSITIVE_
 /** Number of records that are read in one slice, which takes a few milliseconds. */
 export const RECORDS_PER_SLICE = 200;
 
-/** Like `jobsOf`, for readers that must not block their actor. */
+/** Like `openProblems`, for readers that must not block their actor. Each host that is down has a problem. */
+export function* readOpenProblems(reads: ProblemReads): TimeSliced<readonly Problem[]> {
+  const ids = yield* mapTableInSlices(reads, 'problemIndex', problemKeys.open(), (_, id) => id);
+  const problems = yield* mapInSlices(ids, RECORDS_PER_SLICE, (id) => reads.get('problems', id));
+  return problems.filter((problem) => problem !== undefined);
+}
+
+/** Like `jobsOf`, for such readers. */
 export const jobSlices = (reads: ProblemReads, id: string): Generator<readonly AffectedJob[], void> =>
   scanInSlices(reads, 'affectedJobs', partKey(id), RECORDS_PER_SLICE);
 

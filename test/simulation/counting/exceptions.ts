@@ -99,20 +99,14 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       because: 'an edit of a job reaches all its instances at once',
     },
     {
-      costs: commands('startRerun', 'stopRerun'),
-      bound: { perItem: 1.1 },
-      because: 'they read the job of each step of their rerun, and the probe has selected one on each host',
-    },
-    {
       costs: totals('GET /v1/runs?', 'carillon runs'),
       bound: { perItem: 9 },
       because: 'an instance has the owner of its job, unless it was removed, which takes a read of its own',
     },
     {
       costs: [
-        ...both('GET /v1/jobs/work/why', 'GET /v1/jobs/work/nodes?', 'GET /v1/jobs/work/executions:', 'carillon why'),
-        ...both('GET /metrics'),
-        ...turns('GET /v1/backup'),
+        ...totals('GET /v1/jobs/work/why', 'GET /v1/jobs/work/nodes?', 'GET /v1/jobs/work/executions:', 'carillon why'),
+        ...totals('GET /v1/not-repeated-runs?limit=5&job'),
         ...totals('GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill', 'GET /v1/stats?job'),
         ...totals('GET /v1/executions?_end=5&job', 'GET /v1/executions?_end=5&state=failed&job'),
         ...totals('POST /v1/jobs/work:', 'POST /v1/jobs/work/run:', 'DELETE /v1/jobs/work/executions'),
@@ -153,16 +147,6 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       costs: turns('notifier'),
       bound: { records: 35_000 },
       because: 'each offline host has its own problem, and a fixed number of problems is examined each second',
-    },
-    {
-      costs: [
-        ...turns('GET /v1/members:', 'GET /v1/runs', 'carillon runs', 'GET /v1/jobs/work/days', 'GET /v1/stats?job'),
-        ...turns('GET /v1/jobs/work/backfill', 'GET /v1/jobs/work/obstacles', 'GET /v1/executions'),
-        ...both('GET /v1/not-repeated-runs?limit=5&job'),
-      ],
-      bound: { perItem: 2.2 },
-      because:
-        "these views list the names of a job's instances, or the problems of all hosts, before they read in slices",
     },
   ],
   'queued planned runs': [

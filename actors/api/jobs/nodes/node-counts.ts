@@ -58,7 +58,7 @@ function* countNodes(sources: Sources): TimeSliced<readonly NodeCount[]> {
       yield;
     }
     const job = sources.state.job(name);
-    const all = job === undefined || job.disabled ? [] : readJobNodes(sources, job);
+    const all = job === undefined || job.disabled ? [] : yield* readJobNodes(sources, job);
     inSlice += all.length;
     for (const state of nodeStates) {
       const nodes = all.filter((node) => node.state === state).length;

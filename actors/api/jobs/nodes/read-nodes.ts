@@ -1,3 +1,4 @@
+import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import type { JobName, NodeName } from '../../../../src/common/units.ts';
 import { compareBytewise } from '../../../../src/encoding/bytes.ts';
 import type { ValueOf } from '../../../../src/encoding/json-schema.ts';
@@ -7,6 +8,7 @@ import { changedJob } from '../../../../src/state/jobs/job-fields.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
+import { scanInSlices } from '../../../../src/state/machine/table-slices.ts';
 import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
 import { neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
 import { pausesInForce } from '../../../../src/state/pauses/pauses-in-force.ts';
@@ -32,14 +34,34 @@ export interface NodeSources extends VerdictSources {
   readonly cluster: ClusterView;
 }
 
+/** Number of nodes that are judged in one slice, which takes about 10 ms. */
+const NODES_PER_SLICE = 1_000;
+
 /** Returns the nodes of a job, sorted by name. Empty if the job doesn't run on all of several nodes. */
-export function readJobNodes(sources: NodeSources, job: JobRecord): readonly JobNode[] {
-  const rows = rowsOf(sources.state, job.name);
-  if (rows.length === 0) return [];
-  return [...rows, ...missingRows(job, rows, sources.cluster.regionMembers())]
-    .sort((a, b) => compareBytewise(a.node, b.node))
-    .map(jobNodeReader(sources, job));
+export function* readJobNodes(sources: NodeSources, job: JobRecord): TimeSliced<readonly JobNode[]> {
+  const { state, cluster } = sources;
+  const nodes: JobNode[] = [];
+  for (const rows of scanInSlices(state, 'nodeRows', rowKey(job.name), NODES_PER_SLICE)) {
+    if (rows.length > 0) nodes.push(...rows.map(currentReader(sources, job)));
+    if (rows.length === NODES_PER_SLICE) yield;
+  }
+  if (nodes.length === 0) return [];
+  const known = nodes.map(({ row }) => row);
+  const missing = missingRows(job, known, cluster.regionMembers());
+  for (let at = 0; at < missing.length; at += NODES_PER_SLICE) {
+    if (at > 0) yield;
+    // The node may have got its first result since its place in the table was read.
+    const rows = missing
+      .slice(at, at + NODES_PER_SLICE)
+      .map((row) => state.get('nodeRows', rowKey(job.name, row.node)) ?? row);
+    nodes.push(...rows.map(currentReader(sources, job)));
+  }
+  return nodes.sort((a, b) => compareBytewise(a.row.node, b.row.node));
 }
+
+/** Runs end between two slices, and a verdict needs the row, the job and its runs of the same moment. */
+export const currentReader = (sources: NodeSources, job: JobRecord): ((row: NodeRow) => JobNode) =>
+  jobNodeReader(sources, sources.state.job(job.name) ?? job);
 
 /** Returns one of the nodes of `readJobNodes`, without judging the others. */
 export function readJobNode(sources: NodeSources, job: JobRecord, node: NodeName): JobNode | undefined {
@@ -52,7 +74,7 @@ export function readJobNode(sources: NodeSources, job: JobRecord, node: NodeName
 }
 
 /** Returns a function that judges a job on the node of a row. It is only valid until the state changes. */
-export function jobNodeReader(sources: NodeSources, job: JobRecord): (row: NodeRow) => JobNode {
+function jobNodeReader(sources: NodeSources, job: JobRecord): (row: NodeRow) => JobNode {
   const { cluster } = sources;
   const members = membersByName(cluster.regionMembers());
   const absenceOf = (node: NodeName): Absence | null => {

@@ -24,7 +24,7 @@ import { timeOf } from '../../server/answers.ts';
 import { describeError } from '../../server/errors.ts';
 import { localTime, page, readPastTime } from '../../server/query.ts';
 import { refuse } from '../../server/refusals.ts';
-import { route } from '../../server/route.ts';
+import { replyInSlices, route } from '../../server/route.ts';
 import { findJob, type Services } from '../../server/services.ts';
 import {
   groupNodes,
@@ -104,19 +104,22 @@ const listNodes = route('GET /v1/jobs/:job/nodes', {
       (failing !== true || state === 'failed') &&
       (row.lastSuccess?.atMs ?? 0) < sinceMs &&
       row.node.toLowerCase().includes(q.toLowerCase());
-    const all = services.state.forPage(() => readJobNodes(services, job));
-    const groups = groupNodes(all.filter(isWanted)).filter(({ id }) => group === undefined || id === group);
-    const selected = groups.flatMap(({ nodes }) => nodes);
-    const counts = nodeStates.map((state) => [state, all.filter((node) => node.state === state).length]);
-    return {
-      job: job.name,
-      per_node: job.perNode === true,
-      totals: { nodes: all.length, ...(Object.fromEntries(counts) as Record<NodeState, number>) },
-      trouble: troubleOf(all),
-      groups: groups.map((one) => nodeGroupJson(services.state, job, one)),
-      total: selected.length,
-      nodes: selected.slice(start, query._end ?? start + limits.nodesPerPage).map((node) => jobNodeJson(job, node)),
-    };
+    function* read() {
+      const all = yield* services.state.forPageInSlices(readJobNodes(services, job));
+      const groups = groupNodes(all.filter(isWanted)).filter(({ id }) => group === undefined || id === group);
+      const selected = groups.flatMap(({ nodes }) => nodes);
+      const counts = nodeStates.map((state) => [state, all.filter((node) => node.state === state).length]);
+      return {
+        job: job.name,
+        per_node: job.perNode === true,
+        totals: { nodes: all.length, ...(Object.fromEntries(counts) as Record<NodeState, number>) },
+        trouble: troubleOf(all),
+        groups: groups.map((one) => nodeGroupJson(services.state, job, one)),
+        total: selected.length,
+        nodes: selected.slice(start, query._end ?? start + limits.nodesPerPage).map((node) => jobNodeJson(job, node)),
+      };
+    }
+    return replyInSlices(services, read());
   },
 });
 

@@ -1,3 +1,4 @@
+import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import { executionId, instantOfMs, type JobName, jobName, type WallMs } from '../../../../src/common/units.ts';
 import {
   count,
@@ -15,7 +16,7 @@ import { formatInstant } from '../../../../src/encoding/json-time.ts';
 import { titleOfProblem } from '../../../../src/notifications/problem-titles.ts';
 import { findProblemOfRun } from '../../../../src/notifications/reported-problems.ts';
 import { isJobOrInstanceName } from '../../../../src/state/jobs/definition/job-rules.ts';
-import { matchedInstances } from '../../../../src/state/jobs/instances/instance-reads.ts';
+import { matchedInstances, readMatchedInstances } from '../../../../src/state/jobs/instances/instance-reads.ts';
 import { isInstanceName, jobOfInstance, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../../src/state/jobs/records.ts';
 import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
@@ -37,7 +38,7 @@ import { unrepeatedJson, unrepeatedSchema } from '../../reruns/not-repeated.ts';
 import { ExpectedStarts, nextDay } from '../../schedules/expected-starts.ts';
 import { localTime } from '../../server/query.ts';
 import { refuse, reject } from '../../server/refusals.ts';
-import { route } from '../../server/route.ts';
+import { type Reply, replyInSlices, route } from '../../server/route.ts';
 import type { Services } from '../../server/services.ts';
 import { durationMs } from '../execution-texts.ts';
 import { type TriggerSources, triggerOf } from '../run-members.ts';
@@ -116,6 +117,15 @@ const explanation = objectOf({
   },
 });
 
+type Sources = Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster' | 'after'> & RequestSources;
+
+interface Question {
+  readonly at?: string | undefined;
+  readonly id?: string | undefined;
+  readonly timezone?: string | undefined;
+  readonly brief?: boolean | undefined;
+}
+
 const explainRun = route('GET /v1/jobs/:job/why', {
   id: 'explainRun',
   summary: "Explain why a job ran or didn't run at a certain time. Also works for deleted jobs.",
@@ -144,84 +154,90 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   },
   answers: { 200: ['The answer, and the facts that led to it.', explanation] },
   errors: ['query_invalid', 'job_not_found'],
-  handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'nowMs' | 'cluster'> & RequestSources) {
-    const stored = isJobOrInstanceName(path.job) ? services.state.job(jobName(path.job)) : undefined;
-    const { name, trouble } = stored === undefined ? { name: jobName(path.job) } : chooseJob(services, stored, query);
-    // Nothing but the results is stored of an ephemeral job that has succeeded.
-    const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
-    const changes =
-      changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
-    const job = new JobTimes(services, name, changes, query.timezone);
-    const atMs =
-      (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??
-      reject(
-        'at',
-        "at must include a time of day, such as 2026-12-24T03:00:00Z or, in the time zone of the job, 03:00, 'yesterday 03:00' or '2026-12-24 03:00'",
-      );
-    const situation = query.id ? job.ofWork(atMs, query.id) : job.at(atMs);
-    const problem = problemOf(services, name, situation);
-    const withOutage = { ...situation, outage: problem?.outage };
-    const verdict = stored !== undefined && query.at === undefined ? judgeJob(services, stored) : undefined;
-    const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
-    const afterPauseOf = (one: JobName) => findNextAfterPause(services, one, situation.nowMs);
-    const ownMs = afterPauseOf(name);
-    const others = ownMs !== undefined && stored?.perNode === true ? matchedInstances(services.state, stored.name) : [];
-    const afterPauseMs = others.some((one) => afterPauseOf(one) === undefined) ? undefined : ownMs;
-    const answerJson = ({ outcome, answer, decidedBy }: Pick<Explanation, 'outcome' | 'answer' | 'decidedBy'>) => ({
-      job: name,
-      at: timeOf(situation.atMs),
-      key: planKeyOf(situation.record ?? situation.unrepeated ?? {}),
-      timezone: job.zone.name,
-      answer: name === path.job ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
-      detail: '',
-      verdict: verdict?.state,
-      outcome,
-      decided_by: decidedBy,
-      not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
-      problem: problem && { id: problem.id, title: problem.title },
-      after_pause_at: afterPauseMs === undefined ? undefined : timeOf(afterPauseMs),
-      facts: [],
-      around: [],
-    });
-    if (query.brief === true) return answerJson(reachVerdict(withOutage));
-    const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));
-    const explained = explain(withOutage, earlier[0], later[0]);
-    const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
-      ...answerJson({ outcome, answer, decidedBy }),
-      detail: [
-        detail,
-        stored === undefined ? leftOutNote(services, name) : '',
-        trouble === undefined ? verdictNote(outcome, verdict) : `In all: ${trouble.text}`,
-        name === path.job
-          ? isolationHint(services.state, name, situation, decidedBy)
-          : `Each node has its own runs. For another one, ask about ${path.job}@NODE`,
-      ]
-        .filter((part) => part !== '')
-        .join('. '),
-      facts: facts.map((fact) => ({
-        kind: fact.kind,
-        text: fact.text,
-        at: fact.atMs === null ? null : timeOf(fact.atMs),
-        run: runJson(services, fact.run ?? null),
-        outcome: fact.outcome ?? undefined,
-        definition: fact.definition && definitionJson(fact.definition, situation),
-      })),
-      around: [...earlier.toReversed(), neighbourOf(situation), ...later].map(({ atMs, outcome, decidedBy, run }) => ({
-        at: timeOf(atMs),
-        outcome,
-        decided_by: decidedBy,
-        run: runJson(services, run),
-        duration_ms: run === null || run.state.result === 'running' ? undefined : durationMs(run),
-      })),
-    });
-    if (services.state.get('jobUrls', name) === undefined) return jsonOf(explained);
-    const askedMs = query.at === undefined ? null : atMs;
-    return ({ answer }) =>
-      gatherRequests(services, name, (latest) => answer(jsonOf(withRequests(explained, latest, situation, askedMs))));
-  },
+  handle: ({ path, query }, services: Sources) => replyInSlices(services, explainJob(services, path.job, query)),
 });
 
 export const whyRoutes = [explainRun];
+
+function* explainJob(
+  services: Sources,
+  asked: string,
+  query: Question,
+): TimeSliced<Reply<ValueOf<typeof explanation>>> {
+  const readJob = () => (isJobOrInstanceName(asked) ? services.state.job(jobName(asked)) : undefined);
+  const found = readJob();
+  const { name, trouble } = found === undefined ? { name: jobName(asked) } : yield* chooseJob(services, found, query);
+  // The choice among many nodes takes time, in which the job can change.
+  const stored = readJob();
+  // Nothing but the results is stored of an ephemeral job that has succeeded.
+  const hasResults = isJobOrInstanceName(name) && services.state.list('history', `${name}\0`).length > 0;
+  const changes =
+    changesOf(services.state, name) ?? (hasResults ? [] : refuse('job_not_found', `job ${name} does not exist`));
+  const job = new JobTimes(services, name, changes, query.timezone);
+  const atMs =
+    (query.at === undefined ? job.latestMs() : readLocalTime(query.at, job.zone, services.nowMs(), 'today')) ??
+    reject(
+      'at',
+      "at must include a time of day, such as 2026-12-24T03:00:00Z or, in the time zone of the job, 03:00, 'yesterday 03:00' or '2026-12-24 03:00'",
+    );
+  const situation = query.id ? job.ofWork(atMs, query.id) : job.at(atMs);
+  const verdict = stored !== undefined && query.at === undefined ? judgeJob(services, stored) : undefined;
+  const problem = yield* problemOf(services, name, situation);
+  const withOutage = { ...situation, outage: problem?.outage };
+  const timeOf = (ms: WallMs): string => formatInstant(instantOfMs(ms), job.zone.offsetMs(ms) / 1_000);
+  const afterPauseMs = yield* findSharedAfterPause(services, name, stored, situation.nowMs);
+  const answerJson = ({ outcome, answer, decidedBy }: Pick<Explanation, 'outcome' | 'answer' | 'decidedBy'>) => ({
+    job: name,
+    at: timeOf(situation.atMs),
+    key: planKeyOf(situation.record ?? situation.unrepeated ?? {}),
+    timezone: job.zone.name,
+    answer: name === asked ? answer : `On ${nodeOfInstance(name)}: ${answer}`,
+    detail: '',
+    verdict: verdict?.state,
+    outcome,
+    decided_by: decidedBy,
+    not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
+    problem: problem && { id: problem.id, title: problem.title },
+    after_pause_at: afterPauseMs === undefined ? undefined : timeOf(afterPauseMs),
+    facts: [],
+    around: [],
+  });
+  if (query.brief === true) return answerJson(reachVerdict(withOutage));
+  const [earlier = [], later = []] = job.around(situation).map((near) => near.map(neighbourOf));
+  const explained = explain(withOutage, earlier[0], later[0]);
+  const jsonOf = ({ outcome, answer, detail, decidedBy, facts }: Explanation) => ({
+    ...answerJson({ outcome, answer, decidedBy }),
+    detail: [
+      detail,
+      stored === undefined ? leftOutNote(services, name) : '',
+      trouble === undefined ? verdictNote(outcome, verdict) : `In all: ${trouble.text}`,
+      name === asked
+        ? isolationHint(services.state, name, situation, decidedBy)
+        : `Each node has its own runs. For another one, ask about ${asked}@NODE`,
+    ]
+      .filter((part) => part !== '')
+      .join('. '),
+    facts: facts.map((fact) => ({
+      kind: fact.kind,
+      text: fact.text,
+      at: fact.atMs === null ? null : timeOf(fact.atMs),
+      run: runJson(services, fact.run ?? null),
+      outcome: fact.outcome ?? undefined,
+      definition: fact.definition && definitionJson(fact.definition, situation),
+    })),
+    around: [...earlier.toReversed(), neighbourOf(situation), ...later].map(({ atMs, outcome, decidedBy, run }) => ({
+      at: timeOf(atMs),
+      outcome,
+      decided_by: decidedBy,
+      run: runJson(services, run),
+      duration_ms: run === null || run.state.result === 'running' ? undefined : durationMs(run),
+    })),
+  });
+  if (services.state.get('jobUrls', name) === undefined) return jsonOf(explained);
+  const askedMs = query.at === undefined ? null : atMs;
+  return ({ answer }) =>
+    gatherRequests(services, name, (latest) => answer(jsonOf(withRequests(explained, latest, situation, askedMs))));
+}
 
 /** People ask about `JOB@NODE` to learn why the job doesn't run on that node. Empty if its tags select the node. */
 function leftOutNote({ state, cluster }: Pick<Services, 'state' | 'cluster'>, name: JobName): string {
@@ -240,16 +256,12 @@ function verdictNote(outcome: Explanation['outcome'], verdict: Verdict | undefin
 }
 
 /** Returns the job or instance that is explained and, if all nodes were judged for that, their trouble. */
-function chooseJob(
-  sources: NodeSources & Pick<Services, 'rules'>,
-  job: JobRecord,
-  { at, brief }: { readonly at?: string | undefined; readonly brief?: boolean | undefined },
-) {
+function* chooseJob(sources: NodeSources & Pick<Services, 'rules'>, job: JobRecord, { at, brief }: Question) {
   if (job.perNode !== true) return { name: job.name };
   const atMs = at === undefined ? null : readLocalTime(at, zoneOfJob(sources.rules, job), sources.nowMs(), 'today');
-  if (atMs !== null) return { name: instanceAt(sources, job, atMs) };
+  if (atMs !== null) return { name: yield* instanceAt(sources, job, atMs) };
   if (brief === true) return { name: matchedInstances(sources.state, job.name, 1)[0] ?? job.name };
-  const nodes = readJobNodes(sources, job);
+  const nodes = yield* readJobNodes(sources, job);
   return { name: mostUrgentInstance(job, nodes), trouble: troubleOf(nodes) };
 }
 
@@ -270,6 +282,26 @@ function isolationHint(
     : '';
 }
 
+/** Number of instances whose next starts are calculated in one slice, which takes a few milliseconds. */
+const INSTANCES_PER_SLICE = 50;
+
+/** Like `findNextAfterPause`. If `asked` has instances, all of them must be waiting for such a run. */
+function* findSharedAfterPause(
+  sources: Pick<Services, 'state' | 'rules'>,
+  explained: JobName,
+  asked: JobRecord | undefined,
+  nowMs: WallMs,
+): TimeSliced<WallMs | undefined> {
+  const ownMs = findNextAfterPause(sources, explained, nowMs);
+  if (ownMs === undefined || asked?.perNode !== true) return ownMs;
+  const instances = yield* readMatchedInstances(sources.state, asked.name);
+  for (const [at, instance] of instances.entries()) {
+    if (findNextAfterPause(sources, instance, nowMs) === undefined) return undefined;
+    if ((at + 1) % INSTANCES_PER_SLICE === 0) yield;
+  }
+  return ownMs;
+}
+
 /** A job that was taken out of a pause can be due before the run that the pause still owes. */
 function findNextAfterPause(
   sources: Pick<Services, 'state' | 'rules'>,
@@ -283,10 +315,10 @@ function findNextAfterPause(
 }
 
 /** Returns the problem of a run that has failed or was missed. Undefined if none is stored. */
-function problemOf({ state }: Pick<Services, 'state'>, job: JobName, { outcome, atMs, times }: Situation) {
+function* problemOf({ state }: Pick<Services, 'state'>, job: JobName, { outcome, atMs, times }: Situation) {
   const isMissed = outcome?.kind === 'missed';
   if (!isMissed && !isFailedResult(outcome?.kind ?? null)) return undefined;
-  const problem = findProblemOfRun(state, { job, status: isMissed ? 'missed' : 'failed', lastMs: atMs });
+  const problem = yield* findProblemOfRun(state, { job, status: isMissed ? 'missed' : 'failed', lastMs: atMs });
   if (problem === undefined) return undefined;
   const title = titleOfProblem(problem, new LocalTimes(times.zone, atMs, 'minute'));
   const isOutage = outcome?.reason?.code === 'not_in_time' && kindOf(problem.cause) === 'outage';

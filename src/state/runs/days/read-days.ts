@@ -1,7 +1,7 @@
 import { runToCompletion, type TimeSliced } from '../../../common/time-slices.ts';
 import { type JobName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
-import { instanceNames } from '../../jobs/instances/instance-reads.ts';
+import { readInstanceNames } from '../../jobs/instances/instance-reads.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
@@ -52,7 +52,7 @@ export function* readDaysInSlices(
 ): TimeSliced<JobDays> {
   const zone = zoneOfJob(rules, job);
   const today = localDay(zone, nowMs);
-  const instances = job.perNode === true ? instanceNames(state, job.name) : [];
+  const instances = job.perNode === true ? yield* readInstanceNames(state, job.name) : [];
   const firstDay = today - lineDaysOf(instances[0] ?? job.name) + 1;
   const stored = new Map<number, DayLine>();
   const all = new Map<number, DayLine>();

@@ -1,9 +1,9 @@
 import type { TimeSliced } from '../../../common/time-slices.ts';
 import { type JobName, jobName, type NodeName, type Stamp, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
-import { instanceNames } from '../../jobs/instances/instance-reads.ts';
 import { instanceName, isInstanceName } from '../../jobs/instances/names.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
+import { scanKeysInSlices } from '../../machine/table-slices.ts';
 import { exactRanges } from '../../schedules/exact-ranges.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
 import { type JobOutcomes, type OutcomeCache, readJobOutcomes } from '../history/outcome-cache.ts';
@@ -218,7 +218,8 @@ function* candidatesFor(
   else
     for (const name of index.ownedBy(owner)) {
       yield name;
-      if (state.get('perNodeJobs', name) !== undefined) yield* instanceNames(state, name);
+      if (state.get('perNodeJobs', name) === undefined) continue;
+      for (const names of scanKeysInSlices(state, 'jobIds', instanceName(name, ''))) yield* names.map(jobName);
     }
 }
 

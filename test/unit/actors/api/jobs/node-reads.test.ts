@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { withUndoneInstances } from '../../../../../actors/api/jobs/nodes/undone-instances.ts';
 import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
-import { hostNames, matchNodes, runInstances } from '../../../../support/state/fleet-jobs.ts';
+import { endAttempts, hostNames, matchNodes, runInstances } from '../../../../support/state/fleet-jobs.ts';
 
 const hosts = ['h1', 'h10', 'h2', 'h3'];
 
@@ -60,5 +60,28 @@ it.each(['jobs/dump/why?brief=true', 'jobs/dump/why?at=2026-11-23T02:00:00Z', 'n
       return state.store.reads + state.store.visits - before;
     });
     expect(many).toBe(few);
+  },
+);
+
+it.each([true, false])(
+  'the table of more nodes than one slice has each of them once, with per_node: %s',
+  (isPerNode) => {
+    const { api, state, get } = start({ per_node: isPerNode });
+    const all = hostNames(2_100);
+    api.members = all.map((name) => ({ ...testMember, name: nodeName(name) }));
+    const last = 'h-2099';
+    const errorOn = (node: string): string | null => (node === last ? 'Full' : null);
+    const ran = [...all.slice(0, 1_001), last];
+    if (isPerNode) {
+      matchNodes(state, 'dump', { matched: all });
+      runInstances(state, 'dump', ran, 60_000, errorOn);
+    } else {
+      state.run('dump', ran);
+      endAttempts(state, state.running('dump'), errorOn);
+    }
+    const { totals, nodes } = get('/v1/jobs/dump/nodes?_end=3000');
+    expect(totals).toMatchObject({ nodes: 2_100, failed: 1 });
+    expect(nodes.map(({ node }: { node: string }) => node).sort()).toEqual(all);
+    expect(get('/v1/jobs/dump/why').job).toBe(isPerNode ? `dump@${last}` : 'dump');
   },
 );
