@@ -17,12 +17,14 @@ import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
+import { limits as hostLimits } from '../../../src/state/problems/many-hosts.ts';
 import { stepOfListed } from '../../../src/state/reruns/listed-step.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { limits as unrepeatedLimits } from '../../../src/state/runs/unrepeated/unrepeated-ledger.ts';
 import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { backupBytes, restoreBytes } from '../../support/state/backups.ts';
 import { withEndings } from '../../support/state/endings.ts';
+import { launchEach } from '../../support/state/fleet-jobs.ts';
 import { finishItem, NODE, StateHarness, submitted, T0 } from '../../support/state/state-harness.ts';
 import { ENTRIES_PER_STATE } from './decisions.ts';
 import type { Entries } from './replica.ts';
@@ -285,6 +287,18 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
     script.match(Array.from({ length: jobLimits.instancesPerStep + 1 }, (_, at) => nodeName(`h${at}`)));
     script.apply({ type: 'runInstances', nowNs: script.nowNs, name: a });
     script.apply({ type: 'deleteJob', name: a, running: 'kept' });
+  },
+  'a job loses attempts on more hosts than it can have problems'(script) {
+    const hosts = Array.from({ length: hostLimits.problemsOfHosts + 1 }, (_, at) => nodeName(`h${at}`));
+    const instances = hosts.map((host) => [instanceName(a, host), host] as const);
+    script.setJob(a, { perNode: true });
+    script.match(hosts);
+    script.pass(1_000);
+    launchEach(script, instances, HOUR_MS);
+    script.pass(1_000);
+    const attempts = instances.flatMap(([name]) => script.running(name));
+    const items = attempts.map((attempt) => finishItem(attempt, 'lost', '', script.nowMs));
+    script.apply({ type: 'finish', nowNs: script.nowNs, items });
   },
   'the default time zone is changed'(script) {
     script.apply({ type: 'setTimezone', timezone: 'UTC', changedAtMs: null });

@@ -13,7 +13,7 @@ export const unreachedBranches: Readonly<Record<string, string>> = {
     'The leader decides whether it proposes the cause `disk_full`, which the previous release lacks.',
   'actors/api/problems/problem-watch.ts: if (!cluster.isLeader() || !hasCurrentRules(state)) return;':
     'The leader decides whether it proposes the cause `long_shutdown`, which the previous release lacks.',
-  'actors/api/runs/obstacles.ts: can_queue: hasCurrentRules(services.state) && !job.disabled,':
+  'actors/api/runs/obstacles.ts: can_queue: hasCurrentRules(sources.state) && !job.disabled,':
     'Only a field of a response.',
   "actors/api/runs/permission.ts: if (!hasCurrentRules(state)) refuse('servers_too_old', `${permission} requires that all servers are upgraded`);":
     'Refuses a request to queue or force a run before anything is proposed.',
