@@ -32,7 +32,9 @@ export function setAside(ledger: Ledger, plan: Plan, work: UnplacedWork, out: Ch
   if (job === undefined) return;
   const own = isFirstAttempt(work.reason) ? beforeEntrance(run) : asSleeper(withTries(ledger, run), work);
   const { retry } = own.plan;
-  if (retry === undefined) runs.takeOpen(run);
+  // A user may have deleted the failed attempts while the retry was waiting.
+  const hasAttempts = run.attempts.length > 0 || run.more !== undefined;
+  if (retry === undefined || !hasAttempts) runs.takeOpen(run);
   else runs.change(run, (stored) => ({ ...stored, plan: { ...run.plan, retry, startsAtMs: work.dueAtMs } }));
   const oldest = job.openRuns > 1 ? runs.firstOpenRun(job.name, job.oldestOpenRun) : undefined;
   ledger.changeProgress(job, { openRuns: job.openRuns - 1, oldestOpenRun: oldest?.runStamp ?? stamp(0n) });
