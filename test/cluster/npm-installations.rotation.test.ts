@@ -18,7 +18,8 @@ const previousProgram = process.env.UPGRADE_FROM;
 const sources = /^(?:actors|bench|bin|src|package(?:-lock)?\.json|tsconfig.*\.json|README\.md|\.npmrc|\.gitignore)$/;
 
 const folder = new TemporaryFolder();
-afterAll(() => folder.remove());
+// The installations have so many files that removing them can take more than a minute.
+afterAll(() => folder.remove(), timeout);
 const inFolder = (...names: readonly string[]): string => path.join(folder.path, ...names);
 const hostNpm = npmIn(folder);
 
