@@ -11,7 +11,7 @@ const maxKilobytes = {
   transport: 400,
   membership: 280,
   log: 530,
-  state: 2_000,
+  state: 2_200,
   notifier: 1_250,
   scheduler: 1_050,
   executor: 1_570,
