@@ -2,6 +2,7 @@ import { executionId, type JobName, type NodeName, type WallMs, wallMs, wallMsOf
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
+import { release013Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isAwayAsPlanned } from '../nodes/planned-absence.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
@@ -26,6 +27,7 @@ import { kindOf } from './causes.ts';
 import { asJob, recordEndOfInstance, recordTroubleOf } from './instance-problems.ts';
 import type { Recovery } from './job-events.ts';
 import { recoveryIn, runEventOf } from './job-events.ts';
+import { LateOpenings } from './late-openings.ts';
 import { needsProblem, withAbsentNodes } from './missed-nodes.ts';
 import { recordPastTroubles } from './past-troubles.ts';
 import { mayHavePlanProblem, noteFailedAttempt, recordPlanTrouble, reviewPlanProblem } from './plan-problems.ts';
@@ -61,13 +63,16 @@ export function updateProblems(
   const { problems } = ledger;
   const nowMs = commandMs ?? wallMsOf(ledger.lastStampNs);
   reviewChangedRows(ledger, nowMs);
+  const lateOpenings = new LateOpenings(out, first);
   for (let at = first; at <= out.length; at += 1) {
     const change = out[at];
     if (change?.type === 'launchEnded') {
       const problem = recordEnd(ledger, change, nowMs);
       if (problem !== undefined) markSuccess(out, first, at, problem);
       if (change.result === 'succeeded') showRemainingFailure(ledger, jobOfInstance(change.job), nowMs);
-    } else if (change !== undefined) recordChange(ledger, change, nowMs);
+    } else if (change?.type === 'executionOpened' && isLateStart(change))
+      recordLateOpening(ledger, ledger.runs.get(change.start), lateOpenings, nowMs);
+    else if (change !== undefined) recordChange(ledger, change, nowMs);
     // A recovery is reported before the success that has caused it.
     for (const event of problems.takeEvents()) {
       out.splice(at, 0, { type: 'jobEvent', event });
@@ -80,8 +85,6 @@ export function updateProblems(
 
 function recordChange(ledger: Ledger, change: Change, nowMs: WallMs): void {
   if (change.type === 'launchNoted') recordAbsence(ledger, change.note, nowMs, change);
-  else if (change.type === 'executionOpened' && isLateStart(change))
-    recordLateStart(ledger, ledger.runs.get(change.start), nowMs);
   else if (change.type === 'executionEnded' && change.outcome !== 'success') noteFailedAttempt(ledger, change, nowMs);
   else if (change.type === 'jobSet') jobChanged(ledger, change, nowMs);
   else if (change.type === 'jobRenamed') ledger.problems.rename(change.name, change.to, nowMs);
@@ -232,9 +235,14 @@ function recordReplacement(ledger: Ledger, run: Run, nowMs: WallMs): void {
     recordAbsence(ledger, { ...note, reason: because('cut_short') }, nowMs);
 }
 
-function recordLateStart(ledger: Ledger, run: Run | undefined, nowMs: WallMs): void {
-  const job = run && ledger.job(run.job);
-  if (run === undefined || job?.disabled !== false || isWorkedOff(job, run)) return;
+function recordLateOpening(ledger: Ledger, run: Run | undefined, openings: LateOpenings, nowMs: WallMs): void {
+  if (run === undefined) return;
+  if (!ledger.hasRules(release013Level) || openings.takeBeginning(run)) recordLateStart(ledger, run, nowMs);
+}
+
+function recordLateStart(ledger: Ledger, run: Run, nowMs: WallMs): void {
+  const job = ledger.job(run.job);
+  if (job?.disabled !== false || isWorkedOff(job, run)) return;
   const isKnown = (): boolean => hasLateStart(ledger.problems, jobOfInstance(job.name), run);
   // The problems of a job are read faster than the attempts on many nodes, and slower than a single one.
   if (run.more !== undefined && isKnown()) return;

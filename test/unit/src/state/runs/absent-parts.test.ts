@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { jobName, nodeName } from '../../../../../src/common/units.ts';
+import { epoch, jobName, nodeName, wallNsOf } from '../../../../../src/common/units.ts';
+import type { UnplacedWork } from '../../../../../src/state/runs/records.ts';
 import { Fleet } from '../../../../support/api/fleet-of-parts.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 import { hostNames } from '../../../../support/state/fleet-jobs.ts';
@@ -109,11 +110,49 @@ describe('a run for all nodes, of which some are away', () => {
   });
 });
 
+describe('a node that returns late to a run on all', () => {
+  it('causes the same number of reads after 100 and after 1,000 other nodes', () => {
+    const [few, many] = [100, 1_000].map((count) => {
+      const fleet = new Fleet();
+      const { state } = fleet;
+      const hosts = hostNames(count);
+      fleet.due([], hosts);
+      const start = (parts: readonly UnplacedWork[]): void => {
+        const items = parts.map(({ job, stamp, node }) => ({
+          job,
+          stamp,
+          targets: [{ node: node!, epoch: epoch(1) }],
+        }));
+        state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
+      };
+      const parts = state.reader.waitingWork(jobName('p'));
+      // The only punctual attempt is the last one that a search finds.
+      start(parts.slice(-1));
+      fleet.pass(20_000);
+      start(parts.slice(1, -1));
+      const before = state.store.reads + state.store.visits;
+      start(parts.slice(0, 1));
+      const records = state.store.reads + state.store.visits - before;
+      expect(state.running('p')).toHaveLength(count);
+      return records;
+    });
+    expect(many).toBe(few);
+  });
+
+  it('opens a problem at once if it is the first one', () => {
+    const fleet = new Fleet();
+    fleet.due([], ['a', 'b']);
+    fleet.pass(20_000);
+    fleet.assign('a', 'b');
+    expect(fleet.state.reader.list('affectedJobs')).toMatchObject([{ runs: [{ state: 'late' }] }]);
+  });
+});
+
 describe('removing a node whose part waits', () => {
   const remove = ({ state }: Fleet, node: string): unknown =>
     state.apply({ type: 'releaseNode', node: nodeName(node), nowMs: state.nowMs });
 
-  it('reads no more records if more nodes are away', () => {
+  it('takes the same number of reads with 100 and with 1,000 absent nodes', () => {
     const [few, many] = [100, 1_000].map((count) => {
       const fleet = new Fleet();
       const { store, reader } = fleet.state;
@@ -125,6 +164,15 @@ describe('removing a node whose part waits', () => {
       return records;
     });
     expect(many).toBe(few);
+  });
+
+  it('withdraws a part that was opened after a restore', () => {
+    const fleet = new Fleet();
+    fleet.due(['a'], ['b', 'c']);
+    restoreBytes(fleet.state, backupBytes(fleet.state), (command) => fleet.state.apply(command));
+    fleet.due(['a'], ['b', 'c']);
+    remove(fleet, 'b');
+    expect(new Set(fleet.state.reader.list('work').map(({ node }) => node))).toEqual(new Set(['c']));
   });
 
   it.each([
