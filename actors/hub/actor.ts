@@ -1,6 +1,6 @@
 import { assertNever } from '../../src/common/assert.ts';
 import type { NodeName } from '../../src/common/units.ts';
-import type { InnerTls, OpenInnerTls } from '../../src/outbound/inner-tls.ts';
+import { type InnerTls, type OpenInnerTls, queueNotice } from '../../src/outbound/inner-tls.ts';
 import { hashOfSecret } from '../../src/outbound/token-text.ts';
 import { RepeatedWarnings } from '../../src/runtime/log.ts';
 import { orderedTurns } from '../../src/runtime/ordered-turns.ts';
@@ -262,6 +262,9 @@ class HubActor implements Actor<HubCommand> {
     switch (effect.type) {
       case 'write':
         this.#streams.get(effect.socket)?.write(effect.bytes);
+        return;
+      case 'queueNotice':
+        this.#context.send(api, { type: 'writeSocket', socket: effect.socket, bytes: queueNotice });
         return;
       case 'close':
         if (this.#handshakes.closed(effect.socket)) this.#broken(effect.socket);

@@ -18,6 +18,7 @@ export class BreakableNetwork {
     if (this.#delayed !== null) return { write: () => undefined, destroy: () => undefined };
     const line = open({
       reached: (step, proxy) => this.#pass(() => listener.reached(step, proxy)),
+      queued: () => this.#pass(() => listener.queued()),
       secured: (fingerprint) => this.#pass(() => listener.secured(fingerprint)),
       received: (bytes) => this.#pass(() => listener.received(bytes)),
       closed: (failure) => this.#pass(() => listener.closed(failure)),

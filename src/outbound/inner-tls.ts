@@ -4,6 +4,11 @@ import { connect, createSecureContext, type SecureContext, TLSSocket } from 'nod
 import { fingerprintOf, type KeyPair } from '../security/certificates.ts';
 import { outboundLimits } from './limits.ts';
 
+/** A busy server sends this instead of its handshake, to say that the agent should go on waiting. TLS ignores it. */
+export const queueNotice = new Uint8Array(0);
+
+export const isQueueNotice = (message: Uint8Array): boolean => message.length === queueNotice.length;
+
 /** TLS 1.3 inside the binary messages of a WebSocket. */
 export interface InnerTls {
   /** Passes on a message of the WebSocket, or null when it was closed. */

@@ -3,6 +3,7 @@ import { Fifo } from '../../../src/common/fifo.ts';
 import { isNodeName } from '../../../src/common/servers.ts';
 import { type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
 import { crc32c } from '../../../src/encoding/crc32c.ts';
+import { outboundLimits } from '../../../src/outbound/limits.ts';
 import type { Hello, RefusalReason } from '../../../src/outbound/messages.ts';
 import { type RelayedMessage, splitRelayed } from '../../../src/outbound/relayed.ts';
 import { PIECE_BYTES, TUNNEL_TICK_MS, Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
@@ -28,8 +29,14 @@ export const limits = {
   pendingHellos: 2_048,
   /** Time limit for accepting an agent while there is no leader. */
   admissionMs: 12_000,
-  /** How long a connection may wait for a server that is only slow. By then, its agent has given up. */
+  /** How long a connection may wait for a slow server without a notice. By then, its agent has given up. */
   slowServerMs: 30_000,
+  /**
+   * While a connection waits for its handshake, it gets a notice after the first time, and then at the interval. Otherwise,
+   * thousands of agents would give up and connect again, which takes the time that their handshakes need.
+   */
+  firstQueueNoticeMs: 5_000,
+  queueNoticeMs: 15_000,
   /**
    * A server without a leader may be cut off from the others, so it closes its connections after this time, and the agents
    * try another one. Those with executions must do so before their leases end.
@@ -57,6 +64,8 @@ interface Stranger {
   readonly address: string;
   readonly tunnel: Tunnel;
   untilMs: number;
+  /** Null unless the connection waits for its turn to begin the handshake. */
+  queued: { readonly sinceMs: number; noticeAtMs: number } | null;
   key: string | null;
 }
 
@@ -134,7 +143,7 @@ export class Hub {
     const awaited = Math.max(0, this.#registered.size - this.#held.size);
     if (oldest !== undefined && this.#strangers.size >= limits.pendingHellos + awaited) this.#close(now, oldest, out);
     const tunnel = new Tunnel('server', now.monoMs);
-    this.#strangers.set(socket, { address, tunnel, untilMs: now.monoMs + limits.helloMs, key: null });
+    this.#strangers.set(socket, { address, tunnel, untilMs: now.monoMs + limits.helloMs, queued: null, key: null });
     this.#unacceptedBytes.set(socket, 0);
   }
 
@@ -150,13 +159,17 @@ export class Hub {
   /** Called when a connection has sent the beginning of its handshake, and waits for its turn. */
   handshakeQueued(now: Times, socket: number): void {
     const stranger = this.#strangers.get(socket);
-    if (stranger !== undefined) stranger.untilMs = now.monoMs + limits.slowServerMs;
+    if (stranger === undefined || stranger.queued !== null) return;
+    stranger.queued = { sinceMs: now.monoMs, noticeAtMs: now.monoMs + limits.firstQueueNoticeMs };
+    stranger.untilMs = now.monoMs + limits.slowServerMs;
   }
 
   /** The time for which a connection has waited for its turn doesn't count against it. */
   handshakeBegun(now: Times, socket: number): void {
     const stranger = this.#strangers.get(socket);
-    if (stranger !== undefined) stranger.untilMs = now.monoMs + limits.helloMs;
+    if (stranger === undefined) return;
+    stranger.queued = null;
+    stranger.untilMs = now.monoMs + limits.helloMs;
   }
 
   /** Called after the TLS handshake, with the fingerprint of the client's certificate. */
@@ -387,6 +400,7 @@ export class Hub {
     // After a stall, the hellos may be waiting in the sockets.
     const hasStalled = now.monoMs > this.#tickAtMs + TUNNEL_TICK_MS;
     this.#tickAtMs = monoMs(now.monoMs + TUNNEL_TICK_MS);
+    this.#sendQueueNotices(now, out);
     for (const [socket, { untilMs }] of hasStalled ? [] : this.#strangers)
       if (now.monoMs >= untilMs) this.#close(now, socket, out);
     const admissionMs = this.#leaderlessSinceMs === null ? limits.slowServerMs : limits.admissionMs;
@@ -402,6 +416,19 @@ export class Hub {
         this.#close(now, socket, out, 'orphaned');
       else if (tunnel.tick(now.monoMs)) this.#flush(now, socket, tunnel, out);
       else this.#close(now, socket, out);
+    }
+  }
+
+  /** A server without a leader can't accept anybody, so it lets the agents try another one. */
+  #sendQueueNotices(now: Times, out: HubEffect[]): void {
+    if (this.#leaderlessSinceMs !== null) return;
+    for (const [socket, stranger] of this.#strangers) {
+      const { queued } = stranger;
+      if (queued === null || now.monoMs < queued.noticeAtMs) continue;
+      if (now.monoMs >= queued.sinceMs + outboundLimits.longestQueueMs) continue;
+      queued.noticeAtMs = now.monoMs + limits.queueNoticeMs;
+      stranger.untilMs = now.monoMs + limits.slowServerMs;
+      out.push({ type: 'queueNotice', socket });
     }
   }
 

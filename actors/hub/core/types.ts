@@ -24,6 +24,8 @@ export interface HubOptions {
 /** An action that the actor must perform for the core. */
 export type HubEffect =
   | { readonly type: 'write'; readonly socket: number; readonly bytes: Uint8Array }
+  /** Tells a client that its handshake still waits for its turn. */
+  | { readonly type: 'queueNotice'; readonly socket: number }
   /** Closes the connection after sending what was written. */
   | { readonly type: 'close'; readonly socket: number }
   /** `isUrgent`: earlier messages must be sent now too, even if there are no `items`. */

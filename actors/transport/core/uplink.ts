@@ -1,5 +1,6 @@
 import { type ExecutionId, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
+import { outboundLimits } from '../../../src/outbound/limits.ts';
 import type { Welcome } from '../../../src/outbound/messages.ts';
 import { type BulkMessage, Outbox } from '../../../src/outbound/outbox.ts';
 import type { KeyPair, Registration } from '../../../src/outbound/registration.ts';
@@ -157,6 +158,17 @@ export class Uplink {
   reached(now: Times, step: Step, proxy: string | undefined): void {
     if (this.#phase.type === 'dialing')
       this.#phase = { type: 'dialing', step, proxy, untilMs: this.#stepUntilMs(now, step) };
+  }
+
+  /**
+   * Called when the server says that the handshake waits for its turn. An agent with running jobs can't wait, because of
+   * its lease. It connects again, and the server serves the newest connections first.
+   */
+  queued(now: Times): void {
+    const phase = this.#phase;
+    if (phase.type !== 'dialing' || this.#hasWork) return;
+    if (now.monoMs >= this.#dialedAtMs + outboundLimits.longestQueueMs) return;
+    this.#phase = { ...phase, untilMs: now.monoMs + limits.staleMs };
   }
 
   /** Called after the TLS handshake, with the fingerprint of the server's certificate. */

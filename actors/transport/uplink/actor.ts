@@ -38,6 +38,8 @@ export interface Line {
 
 export interface LineListener {
   reached(step: Step, proxy: string | undefined): void;
+  /** Called for each notice that the inner TLS handshake waits for its turn. */
+  queued(): void;
   /** Called after the inner TLS handshake, with the fingerprint of the server's certificate. */
   secured(fingerprint: string): void;
   received(bytes: Uint8Array): void;
@@ -216,6 +218,7 @@ class UplinkActor implements Actor<UplinkCommand> {
       });
     const line = this.#ports.dial(url, {
       reached: (step, proxy) => inTurn((now) => this.#core.reached(now, step, proxy)),
+      queued: () => inTurn((now) => this.#core.queued(now)),
       secured: (fingerprint) => inTurn((now, out) => this.#core.secured(now, fingerprint, out)),
       received: (bytes) => inTurn((now, out) => this.#core.received(now, bytes, out)),
       closed: (failure) =>

@@ -4,7 +4,7 @@ import { connect, isIP, type Socket } from 'node:net';
 import { unescape as decodeLeniently } from 'node:querystring';
 import { type ConnectionOptions, connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { findProxy, proxyUserAgent } from '../../../src/http/find-proxy.ts';
-import type { InnerTls, OpenInnerTls } from '../../../src/outbound/inner-tls.ts';
+import { type InnerTls, isQueueNotice, type OpenInnerTls } from '../../../src/outbound/inner-tls.ts';
 import { outboundLimits } from '../../../src/outbound/limits.ts';
 import { systemRoots } from '../../../src/platform/system-roots.ts';
 import type { Step } from '../core/failures.ts';
@@ -150,7 +150,7 @@ export class WebSocketLine implements Line {
         this.#fail(String(statusCode), headers['carillon-error']?.toString()),
       );
       client.on('error', this.#failWith);
-      client.on('message', (message) => this.#tls?.feed(message));
+      client.on('message', (message) => (isQueueNotice(message) ? this.#listener.queued() : this.#tls?.feed(message)));
       client.on('close', () => (this.#tls === null ? this.#fail('closed') : this.#tls.feed(null)));
       client.on('open', () => this.#shakeHands(client));
     });

@@ -1,6 +1,11 @@
 import type { Line, LineListener, UplinkPorts } from '../../../actors/transport/uplink/actor.ts';
 import type { Prng } from '../../../bench/support/prng.ts';
-import type { InnerTls, InnerTlsListener, OpenInnerTls } from '../../../src/outbound/inner-tls.ts';
+import {
+  type InnerTls,
+  type InnerTlsListener,
+  isQueueNotice,
+  type OpenInnerTls,
+} from '../../../src/outbound/inner-tls.ts';
 import type { Registration } from '../../../src/outbound/registration.ts';
 import { SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { ClusterIdentity } from '../../../src/state/nodes/records.ts';
@@ -131,7 +136,7 @@ export class SimulatedLine implements Line {
           toAgent(secure);
         },
         message: () => undefined,
-        bytes: (bytes) => toAgent(() => this.#tls?.feed(bytes)),
+        bytes: (bytes) => toAgent(() => (isQueueNotice(bytes) ? listener.queued() : this.#tls?.feed(bytes))),
         closed: () => toAgent(() => this.#fail('ECONNRESET')),
       }),
     );

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Hub, limits } from '../../../../actors/hub/core/hub.ts';
 import type { HubEffect } from '../../../../actors/hub/core/types.ts';
 import { epoch, monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
+import { outboundLimits } from '../../../../src/outbound/limits.ts';
 import { TUNNEL_TICK_MS, Tunnel, type TunnelEvent } from '../../../../src/outbound/tunnel.ts';
 import { memberOf } from '../../../support/cluster/linked-node.ts';
 import { StateHarness } from '../../../support/state/state-harness.ts';
@@ -16,6 +17,7 @@ class Scene {
   /** The events of all connections. */
   readonly heard: TunnelEvent[] = [];
   proposals = 0;
+  queueNotices = 0;
   readonly #tunnels = new Map<number, Tunnel>();
   #sockets = 0;
   #sessions = 0;
@@ -51,6 +53,17 @@ class Scene {
   /** Sends the bytes of a TLS handshake that never ends. */
   shakeHands(socket: number, length: number): void {
     this.#step((out) => this.hub.mayRead(this.#now, socket, length, out));
+  }
+
+  /** Opens a connection whose handshake waits for its turn. */
+  queue(): number {
+    const socket = this.open();
+    this.hub.handshakeQueued(this.#now, socket);
+    return socket;
+  }
+
+  loseLeader(): void {
+    this.hub.setLeader(this.#now, false);
   }
 
   greet(name: string, token: string | null, key = `key of ${name}`, serial = 0): number {
@@ -104,6 +117,7 @@ class Scene {
     step(out);
     for (const effect of out) {
       if (effect.type === 'close') this.closed.add(effect.socket);
+      if (effect.type === 'queueNotice') this.queueNotices += 1;
       if (effect.type === 'catchUp') this.hub.caughtUp(true);
       if (effect.type === 'write') this.#written(effect.socket, effect.bytes);
       if (effect.type !== 'propose') continue;
@@ -134,6 +148,27 @@ describe('a connection that is not authenticated', () => {
     scene.shakeHands(long, 1);
     scene.send(invalid, new Uint8Array(100));
     expect([...scene.closed]).toEqual([long, invalid]);
+  });
+});
+
+describe('a connection that waits for its handshake', () => {
+  it('gets notices, and stays open until the longest wait is over', () => {
+    const scene = new Scene();
+    const socket = scene.queue();
+    scene.pass(limits.firstQueueNoticeMs + 2 * limits.queueNoticeMs);
+    expect(scene.queueNotices).toBe(3);
+    scene.pass(outboundLimits.longestQueueMs - 2 * limits.queueNoticeMs);
+    expect(scene.closed.has(socket)).toBe(false);
+    scene.pass(limits.slowServerMs);
+    expect(scene.closed.has(socket)).toBe(true);
+  });
+
+  it('gets no notice from a server without a leader, so that the agent tries another one', () => {
+    const scene = new Scene();
+    scene.loseLeader();
+    const socket = scene.queue();
+    scene.pass(limits.slowServerMs);
+    expect([scene.queueNotices, scene.closed.has(socket)]).toEqual([0, true]);
   });
 });
 

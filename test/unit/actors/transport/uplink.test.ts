@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { limits, Uplink, type UplinkEffect } from '../../../../actors/transport/core/uplink.ts';
 import { epoch, monoMs, nodeName, wallMs } from '../../../../src/common/units.ts';
+import { outboundLimits } from '../../../../src/outbound/limits.ts';
 import { Tunnel } from '../../../../src/outbound/tunnel.ts';
 import { commandLevel } from '../../../../src/state/machine/command-levels.ts';
 import { memberOf } from '../../../support/cluster/linked-node.ts';
@@ -53,4 +54,26 @@ it.each([
   ['identity', 10],
 ] as const)('an agent tries again within a second if the step %s fails after %i ms', (step, attemptMs) => {
   expect(Math.max(...pausesAfterFailures(step, attemptMs))).toBe(limits.busyRetryMs);
+});
+
+/** Returns when an agent gives up its first connection, if the server sends a notice every four seconds. */
+function patienceInQueueMs(hasWork: boolean): number {
+  const uplink = new Uplink({ name, urls: ['http://s1/'], token: null, instance: 'i', chance: () => 1 }, registration);
+  const at = (ms: number) => ({ monoMs: monoMs(ms), wallMs: wallMs(ms) });
+  uplink.setSelf({ ...memberOf({ name, port: 0 }), epoch: epoch(1) });
+  uplink.stored(at(0), true);
+  uplink.setWork(hasWork);
+  uplink.tick(at(0), []);
+  uplink.reached(at(0), 'identity', undefined);
+  for (let noticeMs = 4_000; noticeMs < (uplink.nextDeadline() ?? 0); noticeMs += 4_000) uplink.queued(at(noticeMs));
+  return uplink.nextDeadline() ?? 0;
+}
+
+it('an idle agent waits for its handshake while the server sends notices, but not for ever', () => {
+  expect(patienceInQueueMs(false)).toBeGreaterThan(outboundLimits.longestQueueMs);
+  expect(patienceInQueueMs(false)).toBeLessThan(outboundLimits.longestQueueMs + limits.staleMs);
+});
+
+it('an agent with running jobs ignores such notices, because its lease would end', () => {
+  expect(patienceInQueueMs(true)).toBe(2 * limits.busyStepMs);
 });
