@@ -5,7 +5,7 @@ import type { Scope } from '../frame/scope.ts';
 import type { Experiment } from '../frame/suite.ts';
 import type { System } from '../midnight/systems.ts';
 import { Fleet } from './fleet.ts';
-import { type ChangeStep, changeSteps, type Day, type ReadStep, readSteps, ScaleSteps } from './scale.ts';
+import { type ChangeStep, changeSteps, type Day, type ReadStep, type Restart, readSteps, ScaleSteps } from './scale.ts';
 import { throttle } from './throttle.ts';
 
 export const scaleCases = ['scale', 'starved-scale'];
@@ -73,6 +73,13 @@ function safetyReadings({ steps, wrongStarts, restartedActors, lostAttempts }: D
   ];
 }
 
+const restartReadings = ({ step, wrongStarts, restartedActors, lostAttempts }: Restart): readonly Reading[] => [
+  reading('restart: hosts that did not start it once', 'count', wrongStarts, 0),
+  reading('restart: restarted actors', 'count', restartedActors, 0),
+  reading('restart: dropped agents', 'count', step.droppedAgents, 0),
+  reading('restart: lost attempts', 'count', lostAttempts, 0),
+];
+
 const longestDelayMs = ({ steps }: Day): number =>
   Math.max(...[...steps.values()].map(({ bystanderLateMs }) => bystanderLateMs));
 
@@ -107,9 +114,7 @@ async function measureScale(setting: ScaleSetting, hosts: number): Promise<reado
       ),
       reading('all have registered after', 'ms', registrationMs),
       reading('restart: all have started the run after', 'ms', restart.returnMs, registrationMs),
-      reading('restart: hosts that did not start it once', 'count', restart.wrongStarts, 0),
-      reading('restart: restarted actors', 'count', restart.restartedActors, 0),
-      reading('restart: lost attempts', 'count', restart.lostAttempts, 0),
+      ...restartReadings(restart),
     ];
   });
 }
@@ -117,12 +122,14 @@ async function measureScale(setting: ScaleSetting, hosts: number): Promise<reado
 function measureStarved(setting: ScaleSetting, hosts: number): Promise<readonly Reading[]> {
   return withSteps(setting, hosts, async (steps, { leader }) => {
     const endThrottle = throttle([leader.pid], limits.starvedCores);
-    try {
-      const day = await steps.day();
-      return [...safetyReadings(day), reading('an unrelated job, at most late by', 'ms', longestDelayMs(day))];
-    } finally {
-      endThrottle();
-    }
+    const day = await steps.day().finally(endThrottle);
+    const restart = await steps.restart(limits.starvedCores);
+    return [
+      ...safetyReadings(day),
+      reading('an unrelated job, at most late by', 'ms', longestDelayMs(day)),
+      reading('restart: all have started the run after', 'ms', restart.returnMs),
+      ...restartReadings(restart),
+    ];
   });
 }
 

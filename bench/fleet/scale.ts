@@ -9,6 +9,7 @@ import { MemoryWatch } from '../support/memory-watch.ts';
 import { Bystander } from './bystander.ts';
 import type { Fleet } from './fleet.ts';
 import { printStep, type StepCost, StepMeter } from './step-meter.ts';
+import { throttle } from './throttle.ts';
 
 /* A day's actions on a large fleet with one server, beside a job that is due every second. */
 
@@ -65,6 +66,7 @@ export interface Day {
 export interface Restart {
   /** From the start of the server until all agents had started the run, or until the time limit. */
   readonly returnMs: number;
+  readonly step: StepCost;
   readonly wrongStarts: number;
   readonly restartedActors: number;
   readonly lostAttempts: number;
@@ -145,8 +147,8 @@ export class ScaleSteps {
     }
   }
 
-  /** Stops the server, and starts it again after a run on all hosts has become due. */
-  async restart(): Promise<Restart> {
+  /** Stops the server, and starts it again after a run on all hosts has become due. `cores` limits the new process. */
+  async restart(cores?: number): Promise<Restart> {
     const fleet = this.#fleet;
     const { agents, leader, hosts } = fleet;
     const dueMs = Math.ceil((Date.now() + limits.restartLeadMs) / 1_000) * 1_000;
@@ -157,20 +159,23 @@ export class ScaleSteps {
     const fromMs = Date.now();
     leader.spawn();
     const memory = new MemoryWatch(leader.pid);
+    const endThrottle = cores === undefined ? undefined : throttle([leader.pid], cores);
     try {
-      const { failure } = await this.#meter.change('restart', async (signal) => {
-        await leader.untilServes();
+      const step = await this.#meter.change('restart', async (signal) => {
+        await leader.untilServes(this.#load.stepLimitMs);
         await this.#untilRecorded(signal, 'meanwhile', hosts);
       });
       const lastStartMs = agents.startsOf('meanwhile').reduce((last, { atMs }) => Math.max(last, atMs), fromMs);
       return {
-        returnMs: (failure === null ? lastStartMs : Date.now()) - fromMs,
+        returnMs: (step.failure === null ? lastStartMs : Date.now()) - fromMs,
+        step,
         wrongStarts: countWrongStarts(fleet, 'meanwhile', 0),
         restartedActors: await this.#meter.counter('runtime_actor_failures'),
         lostAttempts: await this.#meter.counter('executions_given_up'),
         peakMegabytes: highestMegabytes(memory),
       };
     } finally {
+      endThrottle?.();
       memory.stop();
     }
   }

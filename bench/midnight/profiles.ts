@@ -46,6 +46,8 @@ export function saveProfiles(from: string, to: string, fromMs: number, untilMs: 
       samples.push(sample);
       timeDeltas.push(delta);
     }
+    // If the node was restarted, each period only belongs to one of its processes.
+    if (samples.length === 0) continue;
     writeFileSync(join(to, name), JSON.stringify({ ...profile, startTime, endTime, samples, timeDeltas }));
   }
 }

@@ -15,7 +15,7 @@ interface Report {
   }[];
 }
 
-it('a server with too little CPU time runs, stops and deletes jobs on all hosts, and keeps its agents', {
+it('a server with too little CPU time runs, stops and deletes jobs on all hosts, restarts, and keeps its agents', {
   ...needsProc,
   timeout: 900_000,
 }, async () => {
@@ -34,5 +34,9 @@ it('a server with too little CPU time runs, stops and deletes jobs on all hosts,
     'restarted actors': 0,
     'dropped agents': 0,
     'lost attempts': 0,
+    'restart: hosts that did not start it once': 0,
+    'restart: restarted actors': 0,
+    'restart: dropped agents': 0,
+    'restart: lost attempts': 0,
   });
 });
