@@ -22,9 +22,9 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import { hasCurrentRules, oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
-import { type Chooser, kubernetesTag, neededTags, outboundTag, type Worker } from '../../../src/state/nodes/targets.ts';
+import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
 import { lostWithKeeper } from '../../../src/state/runs/attempts/endings.ts';
 import { readableBy } from '../../../src/state/runs/attempts/execution-result.ts';
@@ -53,11 +53,11 @@ import { Handovers } from './handovers.ts';
 import { HostHolds } from './host-holds.ts';
 import { KeptSlots } from './kept-slots.ts';
 import { startOfLost } from './lost-executions.ts';
-import { Nodes } from './nodes.ts';
+import { isOutbound, Nodes } from './nodes.ts';
 import { giveUpTimeoutMs, judgeReport, Leases, OpenExecutions, rolledBack } from './open-executions.ts';
 import { changedProgress, withEarlierStart } from './outside-runs.ts';
 import { Placement } from './placement.ts';
-import { ReportRequests } from './report-requests.ts';
+import { ReportRequests, limits as reportLimits } from './report-requests.ts';
 import { RollbackCheck } from './rollback-check.ts';
 import { StartWindow } from './start-window.ts';
 import { StopPace } from './stop-pace.ts';
@@ -88,6 +88,8 @@ const GATHER_ENDS_MS = [5, 50] as const;
 
 const unresponsiveReason = `may still run: its node did not respond for ${giveUpTimeoutMs / 1000} seconds`;
 
+const unsentReason = `was never sent: its node was not connected for ${giveUpTimeoutMs / 1000} seconds`;
+
 const unwatchedReason = 'may still run: no node was available that could stop it';
 
 /**
@@ -108,7 +110,7 @@ const unwatchedReason = 'may still run: no node was available that could stop it
  *   lost, unless it takes them over from a keeper. `Handovers` covers a restart that the node has announced.
  * - A node goes silent: when its lease expires, its executions count as lost. Otherwise they would be listed as running
  *   forever. If it returns with them, they are reopened here, and their results correct the record. `KeptSlots` has the
- *   exception.
+ *   exception. An execution whose start was never sent waits for a node again.
  * - A node fails, but its job runs outside of the node, for example as a Kubernetes Job. Then another node watches it.
  * - The servers were restored from old data, and would repeat runs that are missing in this data: see `RollbackCheck`.
  */
@@ -738,7 +740,7 @@ export class DispatcherCore {
   }
 
   #isOutbound(node: NodeName): boolean {
-    return this.#nodes.of(node).worker?.tags[outboundTag] !== undefined;
+    return isOutbound(this.#nodes.of(node));
   }
 
   /** While the execution was held, it may have ended, or a report of its node may have settled it. */
@@ -833,12 +835,12 @@ export class DispatcherCore {
   #takeWatched({ node, epoch, running, finished }: WorkerReport, out: Effect[]): void {
     const surplus: ExecutionId[] = [];
     // An outbound agent could otherwise claim any such run, and be sent its secrets.
-    const isOutbound = this.#nodes.of(node).worker?.tags[outboundTag] !== undefined;
+    const mayClaim = !this.#isOutbound(node);
     for (const id of [...running, ...finished]) {
       const execution = this.#executions.get(id);
       const watcher = execution?.start.node ?? nodeOf(id);
       if (watcher === node || (execution !== undefined && !runsOutsideNodes(execution.start))) continue;
-      if (execution === undefined || this.#nodes.of(watcher).status === 'reported' || isOutbound) surplus.push(id);
+      if (execution === undefined || this.#nodes.of(watcher).status === 'reported' || !mayClaim) surplus.push(id);
       else this.#executions.move(execution, { node, epoch });
     }
     if (surplus.length === 0) return;
@@ -885,12 +887,31 @@ export class DispatcherCore {
     return keepsSlot === true || ((exclusive || limited === true) && this.#endless.mayBeHeld(node));
   }
 
+  /**
+   * An execution whose start was never sent can't be running. But if its node is connected and doesn't report, the work
+   * would be assigned to that node again and again, and nobody would be told.
+   */
+  #mayWaitAgain({ isPossiblySent, start }: OpenExecution): boolean {
+    if (isPossiblySent || !hasCurrentRules(this.#stored)) return false;
+    return !this.#nodes.withholdsReport(start.node, reportLimits.unreportedNodeWarningDelayMs);
+  }
+
+  /** The state only records the loss if the work can't wait any more, for example because somebody has stopped it. */
+  #waitAgain(now: Now, execution: OpenExecution): void {
+    this.#executions.advance(execution, 'ending');
+    const loss = lossOf(execution, execution.startedAtNs, unsentReason, now);
+    this.#ends.add(now.monoMs, { ...loss, isReturned: true });
+  }
+
   /** Records executions as lost if their node has not renewed its lease in time. */
   #expireLeases(now: Now, out: Effect[]): void {
     // After an absence, the keeper needs time to stop the jobs.
     for (const node of this.#handovers.takeExpired(now.monoMs, out)) this.#leases.renewed(now.monoMs, node);
     const silent = new Map<NodeName, ExecutionId[]>();
-    const expired = this.#leases.takeExpired(now.monoMs, this.#executions.values(), out);
+    const ended = this.#leases.takeExpired(now.monoMs, this.#executions.values(), out);
+    const unsent = new Set(ended.filter((execution) => this.#mayWaitAgain(execution)));
+    for (const execution of unsent) this.#waitAgain(now, execution);
+    const expired = ended.filter((execution) => !unsent.has(execution));
     for (const { start } of expired) this.#unheardNodes.add(start.node);
     const kept = expired.filter(({ start }) => this.#keepsSlot(start));
     this.#noteProgress(

@@ -6,7 +6,7 @@ import { type NodeSelector, selectorInForce } from '../../../src/state/nodes/nod
 import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
 import { TagIndex } from '../../../src/state/nodes/tag-index.ts';
 import type { Chooser, Worker } from '../../../src/state/nodes/targets.ts';
-import { nodeTag } from '../../../src/state/nodes/targets.ts';
+import { nodeTag, outboundTag } from '../../../src/state/nodes/targets.ts';
 import type { LeaseRenewal } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
@@ -58,6 +58,8 @@ export interface NodeRecord {
   /** True if the node may not start new executions. It continues its running ones. */
   isCordoned: boolean;
   link: 'unknown' | 'up' | 'lost';
+  /** When the node first had a link after its latest report. Null if it hasn't had one, or needn't report. */
+  linkedAtMs: MonoMs | null;
   /**
    * Since when the node has not acknowledged starts or, before it has reported, since when it has had no link to this
    * server. Other servers may still reach it then, so membership lists it as alive. Null if the node responds.
@@ -104,6 +106,7 @@ const newRecord = (name: NodeName): NodeRecord => ({
   renewal: null,
   isCordoned: false,
   link: 'unknown',
+  linkedAtMs: null,
   silentSinceMs: null,
   respondedAtMs: 0,
   renewedAtMs: null,
@@ -119,6 +122,12 @@ const newRecord = (name: NodeName): NodeRecord => ({
   load: new NodeLoad(),
   turnCount: 0,
 });
+
+export const isOutbound = ({ worker }: NodeRecord): boolean => worker?.tags[outboundTag] !== undefined;
+
+/** The leader connects to other nodes when it needs them. But after a restart, it knows outbound agents that aren't back. */
+export const mayBeConnected = (node: NodeRecord): boolean =>
+  isOutbound(node) ? node.link === 'up' : node.link !== 'lost';
 
 /** All nodes of the cluster, and which of them can be given work right now. */
 export class Nodes {
@@ -262,6 +271,7 @@ export class Nodes {
   markReported(node: NodeRecord): void {
     if (node.status !== 'reported') this.#unreported = null;
     node.status = 'reported';
+    node.linkedAtMs = null;
     node.silentSinceMs = null;
     node.unansweredSinceMs = null;
     node.isNeeded = false;
@@ -312,6 +322,7 @@ export class Nodes {
     this.#nowMs = nowMs;
     for (const node of this.#relinked ?? this.unreported()) {
       if (node.status === 'reported') continue;
+      if (node.link === 'up') node.linkedAtMs ??= nowMs;
       if (node.link === 'up' || node.worker === null) node.silentSinceMs = null;
       else node.silentSinceMs ??= nowMs;
     }
@@ -368,14 +379,19 @@ export class Nodes {
     return own !== null && !this.selectorFor(tags).matches(own);
   }
 
-  /** Whether the node can be given work, and its link isn't known to be broken. */
+  /** Whether the node can be given work, and it may be connected. */
   isPresent(name: NodeName): boolean {
     const node = this.#nodes.get(name);
     return node !== undefined && this.#isPresent(node);
   }
 
   #isPresent(node: NodeRecord): boolean {
-    return this.#availableOf(node) !== undefined && (node.status === 'reported' || node.link !== 'lost');
+    return this.#availableOf(node) !== undefined && (node.status === 'reported' || mayBeConnected(node));
+  }
+
+  /** Whether the node is present, but has owed its report for this long. */
+  withholdsReport(name: NodeName, durationMs: number): boolean {
+    return this.isPresent(name) && this.#isSilentFor(this.of(name).linkedAtMs, durationMs);
   }
 
   /**

@@ -1,6 +1,5 @@
 import { type MonoMs, monoMs, type Term } from '../../../src/common/units.ts';
-import { outboundTag } from '../../../src/state/nodes/targets.ts';
-import type { NodeRecord, Nodes } from './nodes.ts';
+import { isOutbound, mayBeConnected, type NodeRecord, type Nodes } from './nodes.ts';
 import type { Effect } from './types.ts';
 
 export const limits = {
@@ -25,8 +24,6 @@ export const limits = {
    */
   roundMsPerHundredNodes: 1,
 } as const;
-
-const isOutbound = ({ worker }: NodeRecord): boolean => worker?.tags[outboundTag] !== undefined;
 
 /** The leader can't connect to an outbound agent, and asks it as soon as it has connected. */
 const mayBeAsked = (node: NodeRecord): boolean => node.worker !== null && (node.link === 'up' || !isOutbound(node));
@@ -121,9 +118,7 @@ export class ReportRequests {
 
   /** Adds a `notReporting` effect for each node that is connected but never sends its report. */
   #logSilent(node: NodeRecord, nowMs: MonoMs, out: Effect[]): void {
-    // After a restart, the server knows its outbound agents before they have connected, which they may be unable to do.
-    const mayBeConnected = isOutbound(node) ? node.link === 'up' : node.link !== 'lost';
-    const isSilent = node.worker !== null && node.status === 'unreported' && mayBeConnected && !node.isQueued;
+    const isSilent = node.worker !== null && node.status === 'unreported' && mayBeConnected(node) && !node.isQueued;
     node.unansweredSinceMs = isSilent ? (node.unansweredSinceMs ?? nowMs) : null;
     if (node.unansweredSinceMs === null || nowMs - node.unansweredSinceMs < limits.unreportedNodeWarningDelayMs) return;
     node.unansweredSinceMs = Number.POSITIVE_INFINITY;

@@ -21,6 +21,8 @@ export const unreachedBranches: Readonly<Record<string, string>> = {
     'The API proposes `cancelPlannedRuns` instead of `cancelPrefix`, which the previous release lacks.',
   'actors/api/server/writes.ts: const applied = source.isApplied === true && hasCurrentRules(this.#state) && { isApplied: true };':
     'The API leaves a field out of the `setJob` that it proposes.',
+  'actors/dispatcher/core/dispatcher.ts: if (isPossiblySent || !hasCurrentRules(this.#stored)) return false;':
+    'The leader proposes a loss instead of returning the attempt, which the previous release would let wait for a connection.',
   'actors/dispatcher/core/placement.ts: return { deadNodes: { count: dead.length, first, ...(hasCurrentRules(this.#stored) && { names: dead }) } };':
     'The leader leaves the names of dead nodes out of the command that it proposes.',
   'actors/dispatcher/core/placement.ts: const takesTurns = isReleasedLate === true && hasCurrentRules(this.#stored);':

@@ -10,7 +10,6 @@ import { inflated, plainLengthOf, plainOutput } from '../../outputs/compressed-o
 import { quotableOutput } from '../../outputs/printed-passwords.ts';
 import { withSharedKey } from '../../problems/named-errors.ts';
 import { addSuccess } from '../../reruns/run-series.ts';
-import { waitAgain } from '../calls/returned-calls.ts';
 import type { AttemptReport, FinishItem } from '../command-fields.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { correctDeletedRun, finishDeleted, lostAttemptKey } from '../history/deleted-runs.ts';
@@ -28,6 +27,7 @@ import { hasSucceeded } from '../results/run-results.ts';
 import { nextAttempt } from '../retries/retries.ts';
 import { releasedMsOf } from '../timing/held-work.ts';
 import { nodeEnded, repeatedBy } from '../waiting/drop-work.ts';
+import { waitAgain } from '../waiting/returned-attempts.ts';
 import { type AttemptState, isReportedByApplication, plainStates } from './attempt-state.ts';
 import { detailsOf } from './execution-result.ts';
 import { countingAttemptOf, recordLateResult, withLateResult } from './late-result.ts';
@@ -104,8 +104,9 @@ function finishOrReturn(
   nowNs: WallNs,
   out: Change[],
 ): void {
+  const awaited = item.outcome === 'lost' ? 'node' : 'connection';
   const waitsAgain =
-    item.isReturned === true && record.state.type === 'running' && waitAgain(ledger, record, nowNs, out);
+    item.isReturned === true && record.state.type === 'running' && waitAgain(ledger, record, awaited, nowNs, out);
   if (!waitsAgain) finish(ledger, record, item, nowNs, out);
   const planned = record.startedBy?.how === 'plan' ? ledger.runs.open(record) : undefined;
   if (planned !== undefined) planAttemptsChanged(ledger.runs, planned, ledger.runs.executionsOf(planned));

@@ -65,7 +65,7 @@ export const resultDetails = {
   resultWithinMs: later(count()),
   /** Set if the host has refused the call with `Retry-After`: the least pause before a retry. */
   retryDelayMs: later(count()),
-  /** Whether the node has returned the call instead of sending it, because its host refuses everybody. */
+  /** Whether the attempt has not begun, and waits again: its host refuses everybody, or its node was not connected. */
   isReturned: later(flag),
   /** Set if the output is compressed, to this length. Only servers set it. */
   compressedBytes: later(count()),
