@@ -27,6 +27,7 @@ export class MockAgent {
     const options = { cluster: token.cluster, openTls: innerTls('agent', makePinnedPair(name)), environment: {} };
     this.#line = new WebSocketLine(`${url}/`, options, {
       reached: () => undefined,
+      queued: () => undefined,
       secured() {
         const report = { epoch: epoch(1), address: '127.0.0.1', isLeaving: false, tags };
         const process = { instance: 'mock', attempt: 1, formerInstances: [], serial: 0 };
