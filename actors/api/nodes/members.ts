@@ -89,7 +89,7 @@ export const listedMemberJson = (sources: MemberSources, member: ClusterMember):
   ...(member.cordon === undefined ? {} : { cordon: cordonJson(member.cordon) }),
 });
 
-/** Number of members that are described in one slice, which takes a few milliseconds. */
+/** Number of members that are described in one slice. */
 const MEMBERS_PER_SLICE = 500;
 
 const listMembers = route('GET /v1/members', {

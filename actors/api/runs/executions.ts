@@ -154,7 +154,7 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
   },
 });
 
-/** Number of instances whose attempts are read in one slice, which takes a few milliseconds. */
+/** Number of instances whose attempts are read in one slice. */
 const INSTANCES_PER_SLICE = 200;
 
 /** For a job with `per_node`, these are the latest attempt on each node, and all that are running. */

@@ -55,7 +55,7 @@ function* readObstacles(sources: Sources, job: JobRecord) {
   };
 }
 
-/** Number of instances whose running attempts are read in one slice, which takes a few milliseconds. */
+/** Number of instances whose running attempts are read in one slice. */
 const INSTANCES_PER_SLICE = 200;
 
 function* findOverlaps({ state, rules }: Sources, job: JobRecord) {

@@ -55,14 +55,14 @@ export function jobsOf(reads: ProblemReads, id: string, limit = Number.POSITIVE_
 /** Number of records that are read in one slice, which takes a few milliseconds. */
 export const RECORDS_PER_SLICE = 200;
 
-/** Like `openProblems`, for readers that must not block their actor. Each host that is down has a problem. */
+/** Like `openProblems`, in time slices, because each host that is down has a problem. */
 export function* readOpenProblems(reads: ProblemReads): TimeSliced<readonly Problem[]> {
   const ids = yield* mapTableInSlices(reads, 'problemIndex', problemKeys.open(), (_, id) => id);
   const problems = yield* mapInSlices(ids, RECORDS_PER_SLICE, (id) => reads.get('problems', id));
   return problems.filter((problem) => problem !== undefined);
 }
 
-/** Like `jobsOf`, for such readers. */
+/** Like `jobsOf`, in time slices. */
 export const jobSlices = (reads: ProblemReads, id: string): Generator<readonly AffectedJob[], void> =>
   scanInSlices(reads, 'affectedJobs', partKey(id), RECORDS_PER_SLICE);
 

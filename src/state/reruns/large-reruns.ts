@@ -57,14 +57,17 @@ export class LargeRerunLedger {
     for (const [at, planned] of steps.entries())
       this.#steps.add(stepKey(draft, draft.steps + at), { planned, state: 'waiting', runStamp: null, endedAtMs: null });
     this.#change({ draft: { ...draft, steps: draft.steps + steps.length } });
-    this.#draftedJobs?.push(...steps.map(({ job }) => job));
+    for (const { job } of steps) this.#draftedJobs?.push(job);
   }
 
   /** Returns the job of each step that the draft has so far. */
   jobsOf(draft: Draft): readonly JobName[] {
     if (this.#draftedJobs !== null) return this.#draftedJobs;
     const jobs: JobName[] = [];
-    this.#steps.visit(stepsPrefix(draft), (_, { planned }) => jobs.push(planned.job) > 0);
+    this.#steps.visit(stepsPrefix(draft), (_, { planned }) => {
+      jobs.push(planned.job);
+      return true;
+    });
     return jobs;
   }
 

@@ -34,7 +34,7 @@ export interface NodeSources extends VerdictSources {
   readonly cluster: ClusterView;
 }
 
-/** Number of nodes that are judged in one slice, which takes about 10 ms. */
+/** Number of nodes that are judged in one slice. */
 const NODES_PER_SLICE = 1_000;
 
 /** Returns the nodes of a job, sorted by name. Empty if the job doesn't run on all of several nodes. */
@@ -50,7 +50,7 @@ export function* readJobNodes(sources: NodeSources, job: JobRecord): TimeSliced<
   const missing = missingRows(job, known, cluster.regionMembers());
   for (let at = 0; at < missing.length; at += NODES_PER_SLICE) {
     if (at > 0) yield;
-    // The node may have got its first result since its place in the table was read.
+    // A node that had no row in an earlier slice may have one by now.
     const rows = missing
       .slice(at, at + NODES_PER_SLICE)
       .map((row) => state.get('nodeRows', rowKey(job.name, row.node)) ?? row);

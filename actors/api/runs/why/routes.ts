@@ -282,7 +282,7 @@ function isolationHint(
     : '';
 }
 
-/** Number of instances whose next starts are calculated in one slice, which takes a few milliseconds. */
+/** Number of instances whose next starts are calculated in one slice. */
 const INSTANCES_PER_SLICE = 50;
 
 /** Like `findNextAfterPause`. If `asked` has instances, all of them must be waiting for such a run. */

@@ -2,6 +2,7 @@ import type { TimeSliced } from '../../../common/time-slices.ts';
 import { type JobName, jobName, type NodeName, type WallMs } from '../../../common/units.ts';
 import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { TableReader } from '../../machine/overlay.ts';
+import { scanSkipping } from '../../machine/skipping-scan.ts';
 import { mapTableInSlices } from '../../machine/table-slices.ts';
 import type { RecordOf } from '../../machine/tables.ts';
 import { childrenOf, parentsOf } from '../../runs/chains/after.ts';
@@ -33,11 +34,11 @@ export function instanceNames(
 export const withInstances = (reads: Pick<TableReader, 'scan'> & Jobs, job: JobName): readonly JobName[] =>
   reads.job(job)?.perNode === true ? [job, ...instanceNames(reads, job)] : [job];
 
-/** Like `instanceNames`, for readers that must not block their actor. */
+/** Like `instanceNames`, in time slices. */
 export const readInstanceNames = (reads: Pick<TableReader, 'scan'>, job: JobName): TimeSliced<readonly JobName[]> =>
   mapTableInSlices(reads, 'jobIds', instanceName(job, ''), jobName);
 
-/** Like `withInstances`, for such readers. */
+/** Like `withInstances`, in time slices. */
 export function* readWithInstances(
   reads: Pick<TableReader, 'scan'> & Jobs,
   job: JobName,
@@ -56,21 +57,16 @@ export function scanUnrepeatedOfNode(
   node: NodeName,
   visit: (record: RecordOf<'unrepeated'>) => void,
 ): void {
-  for (let from: string | null = ''; from !== null; ) {
-    const first: string = from;
-    from = null;
-    const visitOrSkip = (key: string, record: RecordOf<'unrepeated'>): boolean => {
-      const job = jobName(key.slice(0, key.indexOf('\0')));
-      if (!isInstanceName(job) || nodeOfInstance(job) === node) {
-        visit(record);
-        return true;
-      }
-      const own = `${instanceName(jobOfInstance(job), node)}\0`;
-      from = compareBytewise(key, own) < 0 ? own : keyAfterInstances(jobOfInstance(job));
-      return false;
-    };
-    reads.scan('unrepeated', '', visitOrSkip, first);
-  }
+  const visitOrSkip = (key: string, record: RecordOf<'unrepeated'>): string | null => {
+    const job = jobName(key.slice(0, key.indexOf('\0')));
+    if (!isInstanceName(job) || nodeOfInstance(job) === node) {
+      visit(record);
+      return null;
+    }
+    const own = `${instanceName(jobOfInstance(job), node)}\0`;
+    return compareBytewise(key, own) < 0 ? own : keyAfterInstances(jobOfInstance(job));
+  };
+  scanSkipping((each, from) => reads.scan('unrepeated', '', each, from), visitOrSkip);
 }
 
 /** Returns the keys in which each instance differs from its job, apart from those that bind it to its node. */
@@ -108,7 +104,7 @@ export function matchedInstances(reads: Tables, job: JobName, limit = Number.POS
   return names;
 }
 
-/** Like `matchedInstances`, for readers that must not block their actor. */
+/** Like `matchedInstances`, in time slices. */
 export const readMatchedInstances = (reads: Tables, job: JobName): TimeSliced<readonly JobName[]> =>
   mapTableInSlices(reads, 'nodeRows', rowKey(job), (_, { node }) => instanceName(job, node));
 

@@ -2,6 +2,7 @@ import type { NodeName } from '../../../common/units.ts';
 import { compareBytewise } from '../../../encoding/bytes.ts';
 import { isInstanceName, jobOfInstance, keyAfterInstances } from '../../jobs/instances/names.ts';
 import type { OverlayTable } from '../../machine/overlay.ts';
+import { scanSkipping } from '../../machine/skipping-scan.ts';
 import type { UnplacedWork } from '../records.ts';
 
 /** The work of an instance doesn't count, because it is deleted with its node. */
@@ -44,17 +45,12 @@ export class PartsByNode {
   get #known(): Map<NodeName, Set<string>> {
     if (this.#keysByNode !== null) return this.#keysByNode;
     const keysByNode = new Map<NodeName, Set<string>>();
-    for (let from: string | null = ''; from !== null; ) {
-      const first: string = from;
-      from = null;
-      const addOrSkip = (key: string, work: UnplacedWork): boolean => {
-        const node = nodeOfPart(work);
-        if (node !== null) add(keysByNode, node, key);
-        if (isInstanceName(work.job)) from = keyAfterInstances(jobOfInstance(work.job));
-        return from === null;
-      };
-      this.#work.visit('', addOrSkip, first);
-    }
+    const addOrSkip = (key: string, work: UnplacedWork): string | null => {
+      const node = nodeOfPart(work);
+      if (node !== null) add(keysByNode, node, key);
+      return isInstanceName(work.job) ? keyAfterInstances(jobOfInstance(work.job)) : null;
+    };
+    scanSkipping((visit, from) => this.#work.visit('', visit, from), addOrSkip);
     this.#keysByNode = keysByNode;
     return keysByNode;
   }

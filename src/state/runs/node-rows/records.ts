@@ -88,7 +88,7 @@ export const nodeTotals = record({
   filed: nullable(record({ cause: problemCause, nodes: count() })),
   down: later(absenceTotals),
   away: later(absenceTotals),
-  /** Number of rows with `sharesProblem`. */
+  /** Number of nodes whose lost attempts are in the problem `further_nodes`. */
   sharing: later(count()),
 });
 export type NodeTotals = Static<typeof nodeTotals>;

@@ -18,7 +18,7 @@ export function rowsOf(
   return rows;
 }
 
-/** Returns the nodes of these rows, for readers that must not block their actor. */
+/** Returns the nodes of these rows, in time slices. */
 export const readRowNodes = (
   reads: Pick<TableReader, 'scan'>,
   job: JobName,
