@@ -35,7 +35,13 @@ import { firstTimeSince, replacesResult } from '../../../../src/state/runs/histo
 import { type DueRange, StoredOutcomes } from '../../../../src/state/runs/history/stored-outcomes.ts';
 import { waitingAttemptsOfRun } from '../../../../src/state/runs/planned/find-plan.ts';
 import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
-import { absentRuns, type ExecutionRecord, noteOf, type RunNote } from '../../../../src/state/runs/records.ts';
+import {
+  absentRuns,
+  type ExecutionRecord,
+  noteOf,
+  type RunNote,
+  type UnplacedWork,
+} from '../../../../src/state/runs/records.ts';
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../../src/state/runs/storage/attempt-reads.ts';
 import { firstAllowedMs, openingsOf } from '../../../../src/state/runs/timing/may-start.ts';
@@ -129,11 +135,14 @@ export class JobTimes {
   latestMs(): WallMs {
     const due = this.#dueInfo(wallMs(this.#nowMs + 1));
     const ended = this.#executions.filter(({ cause }) => cause !== 'manual' || due.previousMs === null);
+    const mayBeLatest = ({ reason, cause }: UnplacedWork): boolean =>
+      reason === 'child' ||
+      (reason === 'retry' && ended.length === 0) ||
+      (reason === 'start' && cause === 'manual' && due.previousMs === null);
     const waiting = this.#sources.state
       .waitingWork(this.#name)
-      .flatMap((work) =>
-        work.reason === 'child' || (work.reason === 'retry' && ended.length === 0) ? work.scheduledAtMs : [],
-      );
+      .filter(mayBeLatest)
+      .map(({ scheduledAtMs }) => scheduledAtMs);
     const known = [
       due.previousMs,
       this.#outcomes.latestMs(),
