@@ -122,10 +122,20 @@ it('a run waits for an agent that has stalled while the leader was replaced', ()
   expect(leader.read()?.executions(jobName('job'))).toMatchObject([{ attempt: 1, state: { result: 'success' } }]);
 });
 
-describe('a run that is requested just after a restart, for an agent that is not back', () => {
+it('a run that is requested just after a restart waits a moment for the first agent to return', () => {
+  const restart = new Restart();
+  restart.restartWith({ schedule: '@manually', tags: { node: 'o2' } });
+  restart.simulation.runFor(1_500);
+  restart.simulation.after(1_000, () => restart.simulation.network.mendAll());
+  restart.call('POST', '/v1/jobs/job/run');
+  restart.simulation.runFor(1_000);
+  expect(restart.attempts()).toEqual(['o2 1 succeeded']);
+});
+
+describe('a run that is requested just after a crash of the server, for an agent that is not back', () => {
   function request(fields: object = {}): Restart {
     const restart = new Restart();
-    restart.restartWith({ schedule: '@manually', tags: { node: 'o2' }, ...fields });
+    restart.restartWith({ schedule: '@manually', tags: { node: 'o2' }, ...fields }, 'crash');
     restart.call('POST', '/v1/jobs/job/run');
     expect(restart.attempts()).toEqual(['o2 1 running']);
     return restart;
@@ -138,6 +148,7 @@ describe('a run that is requested just after a restart, for an agent that is not
     const restart = request(fields);
     restart.simulation.runFor(ABSENCE_MS);
     expect(restart.attempts()).toEqual([]);
+    expect(restart.call('GET', '/v1/jobs/job/why')).toMatchObject({ outcome: 'waiting' });
     restart.letReturn();
     expect(restart.attempts()).toEqual(['o2 1 succeeded']);
     expect(restart.starts).toEqual([0, 1]);

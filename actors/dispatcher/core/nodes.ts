@@ -440,10 +440,11 @@ export class Nodes {
     return [...chosen, ...away.slice(0, missing)];
   }
 
-  /** Just after a cluster has started, a run would be refused although its node is ready a moment later. */
+  /** Just after a cluster or its server has started, a run would be refused although its node is ready a moment later. */
   awaitsStart(tags: StringMap | null, name: NodeName | null): boolean {
     const suitable = this.#suitable(tags, name);
-    return suitable.some(({ isStarting }) => isStarting) && !suitable.some((node) => this.#availableOf(node));
+    const isOnItsWay = (node: NodeRecord): boolean => node.isStarting || (isOutbound(node) && node.link === 'unknown');
+    return suitable.some(isOnItsWay) && !suitable.some((node) => this.#isPresent(node));
   }
 
   #suitable(tags: StringMap | null, name: NodeName | null): readonly NodeRecord[] {
