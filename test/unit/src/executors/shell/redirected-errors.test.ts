@@ -37,7 +37,8 @@ describe('the line that explains a failure', () => {
   });
 
   it('names a script without its temporary folder', async () => {
-    expect(await lineOf(scriptConfig('#!/bin/sh\nno-such-program'))).toMatch(
+    // Without the slash, a folder in PATH that the user can't read would cause another message.
+    expect(await lineOf(scriptConfig('#!/bin/sh\n/no-such-program'))).toMatch(
       /^backup\.job: .*no-such-program.*not found/,
     );
   });
