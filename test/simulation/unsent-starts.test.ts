@@ -13,6 +13,8 @@ vi.setConfig({ testTimeout: 180_000 });
 /** Longer than the lease, and shorter than the time for which work waits by default. */
 const ABSENCE_MS = giveUpTimeoutMs + 15_000;
 
+const work = { executor: 'simulated', executor_config: { run_ms: '100' } };
+
 interface Attempt {
   readonly node_name: string;
   readonly state: string;
@@ -39,12 +41,14 @@ class Restart extends Fleet {
     return JSON.parse(textOf(end.answer));
   }
 
-  /** Saves a job that is due while the server is down, and returns when the server leads again. */
-  restartWith(fields: object, end: 'stop' | 'crash' = 'stop'): void {
+  /** Saves a job, cuts off o2, and restarts the server. By default, the job becomes due while the server is down. */
+  restartWith(fields: object, end: 'stop' | 'crash' = 'stop', prepare?: (dueTime: string) => void): void {
     const { simulation, server } = this;
-    const schedule = `@at ${new Date(server.node.wallNow() + 2_000).toISOString().replace(/\.\d+/, '')}`;
-    const work = { executor: 'simulated', executor_config: { run_ms: '100' } };
+    const dueTime = new Date(server.node.wallNow() + 2_000).toISOString().replace(/\.\d+/, '');
+    const schedule = `@at ${dueTime}`;
     this.call('POST', '/v1/jobs', { name: 'job', schedule, tags: { kind: 'web' }, ...work, ...fields });
+    prepare?.(dueTime);
+    simulation.runFor(300);
     simulation.network.cut('o2', 's1');
     server[end]();
     simulation.runUntil(() => !server.node.running);
@@ -105,7 +109,6 @@ it('a run waits for an agent that has stalled while the leader was replaced', ()
   const { simulation } = fleet;
   simulation.runFor(3_000);
   const first = fleet.awaitLeader();
-  const work = { executor: 'simulated', executor_config: { run_ms: '100' } };
   fleet.request(
     first,
     'POST',
@@ -178,4 +181,74 @@ describe('a run that is requested just after a crash of the server, for an agent
     restart.simulation.runFor(ABSENCE_MS);
     expect(restart.attempts()).toEqual(['o2 1 lost']);
   });
+});
+
+describe('an attempt that the server could not send after its crash', () => {
+  const manual = { schedule: '@manually', tags: { node: 'o2' } };
+
+  /** Checks that the attempt is opened and then removed, and lets the agent return. */
+  function returnLate(restart: Restart): void {
+    restart.simulation.runFor(5_000);
+    expect(restart.attempts()).toContain('o2 1 running');
+    restart.simulation.runFor(ABSENCE_MS - 5_000);
+    expect(restart.attempts()).not.toContain('o2 1 running');
+    restart.letReturn();
+  }
+
+  it('runs once if it belongs to an instance', () => {
+    const restart = new Restart();
+    restart.restartWith({ schedule: '@manually', per_node: true }, 'crash', () => restart.simulation.runFor(5_000));
+    restart.call('POST', '/v1/jobs/job@o2/run');
+    returnLate(restart);
+    expect([restart.attempts(), restart.starts]).toEqual([['o2 1 succeeded'], [0, 1]]);
+  });
+
+  it.each([
+    ['a run on all nodes', {}],
+    ['a rollout', { rollout: { at_once: 2 } }],
+  ])('runs once if it belongs to %s', (_, fields) => {
+    const restart = new Restart();
+    restart.restartWith({ schedule: '@manually', ...fields }, 'crash');
+    restart.call('POST', '/v1/jobs/job/run');
+    returnLate(restart);
+    expect(restart.attempts()).toEqual(['o1 1 succeeded', 'o2 1 succeeded']);
+    expect(restart.starts).toEqual([1, 1]);
+  });
+
+  it.each([
+    ['a run on all nodes', {}],
+    ['a rollout', { rollout: { at_once: 2 } }],
+  ])('keeps %s from counting as a success if its agent stays away', (_, fields) => {
+    const restart = new Restart();
+    restart.restartWith({ schedule: '@manually', ...fields }, 'crash');
+    restart.call('POST', '/v1/jobs/job/run');
+    restart.simulation.runFor(giveUpTimeoutMs + 90_000);
+    expect(restart.starts).toEqual([1, 0]);
+    expect(restart.call('GET', '/v1/jobs/job?health=true')).toMatchObject({ verdict: 'partly_done' });
+    expect(restart.call('GET', '/v1/not-repeated-runs')).toMatchObject({ runs: [{ nodes: ['o2'] }] });
+  });
+
+  it('starts a job that has two parents once', () => {
+    const restart = new Restart();
+    const onFirst = { ...work, tags: { node: 'o1' } };
+    restart.call('POST', '/v1/jobs', { name: 'other', schedule: '@manually', ...onFirst });
+    restart.restartWith(manual, 'crash', () => {
+      restart.call('POST', '/v1/jobs', { name: 'join', after: { jobs: ['job', 'other'] }, ...onFirst });
+    });
+    restart.call('POST', '/v1/jobs/job/run');
+    restart.simulation.runFor(3_000);
+    restart.call('POST', '/v1/jobs/other/run');
+    returnLate(restart);
+    expect(restart.node('o1').machine.begunOf('join')).toHaveLength(1);
+  });
+});
+
+it('a planned run that is due during a crash of the server waits for an agent that returns late', () => {
+  const restart = new Restart();
+  restart.restartWith({ schedule: '@manually' }, 'crash', (at) => {
+    restart.call('PUT', '/v1/jobs/job/planned-runs?create', { runs: [{ key: 'k', at }] });
+  });
+  restart.simulation.runFor(ABSENCE_MS);
+  restart.letReturn();
+  expect(restart.attempts()).toEqual(['o1 1 succeeded', 'o2 1 succeeded']);
 });
