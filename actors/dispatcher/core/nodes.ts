@@ -440,7 +440,7 @@ export class Nodes {
     return [...chosen, ...away.slice(0, missing)];
   }
 
-  /** Just after a cluster or its server has started, a run would be refused although its node is ready a moment later. */
+  /** Whether no suitable node is present, but one is starting or reconnecting. A manual run then waits briefly for it. */
   awaitsStart(tags: StringMap | null, name: NodeName | null): boolean {
     const suitable = this.#suitable(tags, name);
     const isOnItsWay = (node: NodeRecord): boolean => node.isStarting || (isOutbound(node) && node.link === 'unknown');

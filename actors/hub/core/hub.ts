@@ -64,7 +64,7 @@ interface Stranger {
   readonly address: string;
   readonly tunnel: Tunnel;
   untilMs: number;
-  /** Null unless the connection waits for its turn to begin the handshake. */
+  /** Set while the connection is in the queue for TLS handshakes. */
   queued: { readonly sinceMs: number; noticeAtMs: number } | null;
   key: string | null;
 }

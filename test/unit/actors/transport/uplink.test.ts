@@ -56,7 +56,7 @@ it.each([
   expect(Math.max(...pausesAfterFailures(step, attemptMs))).toBe(limits.busyRetryMs);
 });
 
-/** Returns when an agent gives up its first connection, if the server sends a notice every four seconds. */
+/** Returns how long an agent waits for its handshake if the server sends a queue notice every four seconds. */
 function patienceInQueueMs(hasWork: boolean): number {
   const uplink = new Uplink({ name, urls: ['http://s1/'], token: null, instance: 'i', chance: () => 1 }, registration);
   const at = (ms: number) => ({ monoMs: monoMs(ms), wallMs: wallMs(ms) });

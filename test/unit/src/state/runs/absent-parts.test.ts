@@ -126,7 +126,7 @@ describe('a node that returns late to a run on all', () => {
         state.apply({ type: 'assign', nowNs: wallNsOf(state.nowMs), items });
       };
       const parts = state.reader.waitingWork(jobName('p'));
-      // The only punctual attempt is the last one that a search finds.
+      // The part with the highest stamp starts on time, so a search for a punctual attempt would read all others first.
       start(parts.slice(-1));
       fleet.pass(20_000);
       start(parts.slice(1, -1));
