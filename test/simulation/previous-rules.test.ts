@@ -31,6 +31,6 @@ it('each compatibility branch is either reached by a recorded log, or listed wit
       for (const entry of entries) replica.apply(entry);
     });
   }
-  const advice = 'see "Upgrades" in test/simulation/README.md';
-  expect(coverage.findObjections(Object.keys(unreachedBranches)), advice).toEqual([]);
+  const objections = coverage.findObjections(Object.keys(unreachedBranches));
+  expect(objections, `${objections.join('; ')}. See "Upgrades" in test/simulation/README.md`).toEqual([]);
 });

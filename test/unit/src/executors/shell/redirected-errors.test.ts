@@ -37,9 +37,10 @@ describe('the line that explains a failure', () => {
   });
 
   it('names a script without its temporary folder', async () => {
-    // Without the slash, a folder in PATH that the user can't read would cause another message.
+    // Without the slash, a folder in PATH that the user can't read would cause another message. Dash and bash word it
+    // differently.
     expect(await lineOf(scriptConfig('#!/bin/sh\n/no-such-program'))).toMatch(
-      /^backup\.job: .*no-such-program.*not found/,
+      /^backup\.job: .*no-such-program: (not found|No such file)/,
     );
   });
 });
