@@ -37,8 +37,8 @@ const files = testFiles().map((file) => path.posix.relative('test', file));
  * starting a process takes longer the more memory its parent uses.
  */
 const projectOf = (file: string): string => {
-  if (file.startsWith('simulation/')) return isSample && hasMark(file, 'smoke') ? 'functions' : 'simulations';
   if (readFileSync(path.join(folder, file), 'utf8').includes('vi.mock(')) return 'mocked';
+  if (file.startsWith('simulation/')) return isSample && hasMark(file, 'smoke') ? 'functions' : 'simulations';
   // This test measures the heap, so it also needs a process without the objects of other tests.
   if (stemOf(file) === 'unit/src/runtime/heap') return 'mocked';
   // This test needs the memory limits of threads, which V8's flags would override.
