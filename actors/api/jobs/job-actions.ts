@@ -4,8 +4,10 @@ import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
-import type { RunResult } from '../../../src/state/runs/records.ts';
-import { isTrialRun, type StoredRun } from '../../../src/state/runs/runs.ts';
+import type { ExecutionRecord, Run, RunResult } from '../../../src/state/runs/records.ts';
+import { isRunResult } from '../../../src/state/runs/results/run-results.ts';
+import { isTrialRun } from '../../../src/state/runs/runs.ts';
+import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
 import { LocalTimes } from '../../../src/state/schedules/local-time.ts';
 import { zoneOfTexts } from '../schedules/time-zone.ts';
 import { timeOf } from '../server/answers.ts';
@@ -14,7 +16,7 @@ import { findJobOrInstance, type Services } from '../server/services.ts';
 import { changedKeys, changesOf } from './job-changes.ts';
 
 const limits = {
-  /** Maximum number of actions of users that are listed for a job, and of executions that are read to find them. */
+  /** Maximum number of actions of users that are listed for a job, and of runs that are read to find them. */
   listedJobActions: 100,
 } as const;
 
@@ -23,7 +25,10 @@ const actionSchema = objectOf({
   by: { ...text, description: 'Name of the user or token. Empty if it is unknown.' },
   type: oneOf(['run', 'stopped', 'changed', 'acknowledged', 'paused']),
   text: { ...text, description: 'For example `Rerun of 02:00, failed`.' },
-  execution: optional({ ...text, description: 'ID of the attempt that was started or stopped.' }),
+  execution: optional({
+    ...text,
+    description: 'ID of the attempt that was started or stopped. On several nodes, the first one.',
+  }),
 });
 type Action = Omit<ValueOf<typeof actionSchema>, 'at'> & { readonly atMs: WallMs };
 
@@ -75,38 +80,61 @@ const results: Readonly<Record<RunResult, string>> = {
 };
 
 /** The runs that users have started, and those that they have stopped. */
-function runActions(state: StateReads, { name }: JobRecord, times: LocalTimes): readonly Action[] {
-  return state.runs(name, limits.listedJobActions).flatMap((run) => {
-    const { executions, runStamp, startedBy, result } = run;
-    const kind = kindOf(run, times);
-    const [first] = executions;
-    const actions: Action[] = [];
-    if (kind !== null && first !== undefined) {
-      const execution = executionId(first.stamp, first.node);
-      // The success of such a run doesn't solve the problem.
-      const other = isTrialRun(first) ? ' with a different command or environment' : '';
-      const end = result === null ? 'running' : results[result];
-      const what = startedBy?.how === 'done' ? kind : `${kind}${other}, ${end}`;
-      actions.push({
-        atMs: wallMsOf(wallNs(runStamp)),
-        by: nameOf(startedBy?.who ?? ''),
-        type: 'run',
-        text: what,
-        execution,
-      });
-    }
-    for (const { stamp, node, stop, stoppedBy = '', finishedAtNs, state } of executions) {
-      if (stop !== 'request' || state.result === 'running') continue;
-      const what = `Stopped the run of ${times.at(run.scheduledAtMs)}`;
-      const execution = executionId(stamp, node);
-      actions.push({ atMs: wallMsOf(finishedAtNs), by: nameOf(stoppedBy), type: 'stopped', text: what, execution });
-    }
-    return actions;
+const runActions = (state: StateReads, { name }: JobRecord, times: LocalTimes): readonly Action[] =>
+  state.latestRuns(name, limits.listedJobActions).flatMap((run) => {
+    const { first, firstStopped } = findNamedAttempts(state, run);
+    const stops = [...firstStopped].map(([who, attempt]) => stopAction(run, who, attempt, times));
+    const start = first === undefined ? null : startAction(run, first, times);
+    return start === null ? stops : [start, ...stops];
   });
+
+/** The attempts of a run to which its actions refer. */
+interface NamedAttempts {
+  readonly first: ExecutionRecord | undefined;
+  /** One attempt for each user. Otherwise, stopping a run on many nodes would push all other actions out of the list. */
+  readonly firstStopped: ReadonlyMap<string, ExecutionRecord>;
+}
+
+function findNamedAttempts(state: StateReads, run: Run): NamedAttempts {
+  let first: ExecutionRecord | undefined;
+  const firstStopped = new Map<string, ExecutionRecord>();
+  state.visitAttempts(run, (attempt) => {
+    if (first === undefined || isEarlier(attempt, first)) first = attempt;
+    if (attempt.stop !== 'request' || attempt.state.result === 'running') return;
+    const who = attempt.stoppedBy ?? '';
+    const known = firstStopped.get(who);
+    if (known === undefined || attempt.finishedAtNs < known.finishedAtNs) firstStopped.set(who, attempt);
+  });
+  return { first, firstStopped };
 }
 
 /** Null if no user has started the run. */
-function kindOf({ startedBy, scheduledAtMs: dueMs }: StoredRun, times: LocalTimes): string | null {
+function startAction(run: Run, first: ExecutionRecord, times: LocalTimes): Action | null {
+  const { runStamp, startedBy, result } = run;
+  const kind = kindOf(run, times);
+  if (kind === null) return null;
+  // The success of such a run doesn't solve the problem.
+  const other = isTrialRun(first) ? ' with a different command or environment' : '';
+  const end = isRunResult(result) ? results[result] : 'running';
+  return {
+    atMs: wallMsOf(wallNs(runStamp)),
+    by: nameOf(startedBy?.who ?? ''),
+    type: 'run',
+    text: startedBy?.how === 'done' ? kind : `${kind}${other}, ${end}`,
+    execution: executionId(first.stamp, first.node),
+  };
+}
+
+const stopAction = (run: Run, who: string, attempt: ExecutionRecord, times: LocalTimes): Action => ({
+  atMs: wallMsOf(attempt.finishedAtNs),
+  by: nameOf(who),
+  type: 'stopped',
+  text: `Stopped the run of ${times.at(run.scheduledAtMs)}`,
+  execution: executionId(attempt.stamp, attempt.node),
+});
+
+/** Null if no user has started the run. */
+function kindOf({ startedBy, scheduledAtMs: dueMs }: Run, times: LocalTimes): string | null {
   switch (startedBy?.how) {
     case 'request':
       return 'Started manually';

@@ -46,7 +46,13 @@ import {
 } from '../runs/records.ts';
 import { endStateOf, isRunResult } from '../runs/results/run-results.ts';
 import type { StoredRun } from '../runs/runs.ts';
-import { attemptsOf, findAttempt, isEarlier, visitExecutions } from '../runs/storage/attempt-reads.ts';
+import {
+  attemptsOf,
+  findAttempt,
+  isEarlier,
+  visitExecutions,
+  visitSeparateAttempts,
+} from '../runs/storage/attempt-reads.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { hasUnknownRules } from './command-levels.ts';
 import { DecodedRecords } from './decoded-records.ts';
@@ -320,7 +326,22 @@ export class StateReader extends StoredTables {
 
   /** Returns the runs of a job that have begun, oldest first. With `limit`, only the latest ones. */
   runs(job: JobName, limit = Number.POSITIVE_INFINITY): readonly StoredRun[] {
-    return this.#latestRuns(job, limit, () => true).map((run) => this.#withAttempts(run));
+    return this.latestRuns(job, limit).map((run) => this.#withAttempts(run));
+  }
+
+  /** Like `runs`, but only reads the records of the runs. */
+  latestRuns(job: JobName, limit: number): readonly Run[] {
+    return this.#latestRuns(job, limit, () => true);
+  }
+
+  /** Visits the attempts that `run` would return, in no particular order, without keeping thousands of them in memory. */
+  visitAttempts(run: Run, visit: (attempt: ExecutionRecord) => void): void {
+    const visitShown = (attempt: ExecutionRecord): boolean => {
+      if (!attempt.wiped) visit(attempt);
+      return true;
+    };
+    for (const attempt of run.attempts) visitShown(attempt);
+    visitSeparateAttempts(this, run, visitShown);
   }
 
   /** Returns the runs of a job from the one with this key on, oldest first. With `untilKey`, only those before that one. */

@@ -47,6 +47,25 @@ it('the actions of a job list who has started, stopped, changed and paused it, a
   expect(world.ask('report').answer).toBe('Stopped by cleo after 1 min');
 });
 
+it('stopping a run on many nodes is one action of each user, and hides no earlier action', () => {
+  const nodes = Array.from({ length: 150 }, (_, at) => `web${String(at).padStart(3, '0')}`);
+  world.setNodes(Object.fromEntries(nodes.map((node) => [node, 'alive' as const])));
+  world.by('ann').set('report', { schedule: '0 0 2 * * *', tags: { role: 'web' } });
+  world.launch('report', '2027-03-26T02:00:00Z', { nodes });
+  world.by('ben').stop('report');
+  world.finish('report', { outcome: 'failed' });
+  world.by('cleo');
+  for (let left = nodes.length - 1; left > 0; left -= 1) {
+    world.stop('report');
+    world.finish('report', { outcome: 'failed', tookMs: 120_000 + left });
+  }
+  expect(get('/v1/jobs/report/actions')).toMatchObject([
+    { by: 'cleo', text: 'Stopped the run of 02:00', execution: expect.stringMatching(/-web149$/) },
+    { by: 'ben', text: 'Stopped the run of 02:00', execution: expect.stringMatching(/-web000$/) },
+    { by: 'ann', text: 'Created the job' },
+  ]);
+});
+
 it('jobs that are saved again without a change cost little when the latest changes are listed', () => {
   const names = Array.from({ length: 300 }, (_, at) => `job${at}`);
   const save = () => {
