@@ -1,9 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { giveUpTimeoutMs } from '../../actors/dispatcher/core/open-executions.ts';
+import { assert } from '../../src/common/assert.ts';
 import { jobName } from '../../src/common/units.ts';
 import { textOf } from '../support/api/api-harness.ts';
 import { Fleet } from './support/fleet.ts';
 import type { OneNode } from './support/one-node.ts';
+import type { HttpEnd } from './support/simulated-http.ts';
 
 /* A new leader lists nodes that it hasn't heard from yet, and may choose one that is away. */
 
@@ -50,12 +52,30 @@ class Restart extends Fleet {
     prepare?.(dueTime);
     simulation.runFor(300);
     simulation.network.cut('o2', 's1');
+    this.restartServer(end);
+  }
+
+  restartServer(end: 'stop' | 'crash'): void {
+    const { simulation, server } = this;
     server[end]();
     simulation.runUntil(() => !server.node.running);
     simulation.runFor(2_500);
     server.node.start();
     this.awaitLeader();
     while (this.request(server, 'GET', '/v1/leader').type === 'unreachable') simulation.runFor(10);
+  }
+
+  backup(): Uint8Array {
+    const end = this.request(this.server, 'GET', '/v1/backup');
+    assert(end.type === 'answered', 'the server must send a backup');
+    return Buffer.from(end.answer.body);
+  }
+
+  restore(body: Uint8Array): void {
+    const ends: HttpEnd[] = [];
+    this.server.http.send({ method: 'POST', target: '/v1/restore', body }, (end) => ends.push(end));
+    this.simulation.runUntil(() => ends.length > 0);
+    expect(ends).toMatchObject([{ type: 'answered', answer: { status: 200 } }]);
   }
 
   letReturn(): void {
@@ -226,6 +246,42 @@ describe('an attempt that the server could not send after its crash', () => {
     expect(restart.starts).toEqual([1, 0]);
     expect(restart.call('GET', '/v1/jobs/job?health=true')).toMatchObject({ verdict: 'partly_done' });
     expect(restart.call('GET', '/v1/not-repeated-runs')).toMatchObject({ runs: [{ nodes: ['o2'] }] });
+  });
+
+  it('runs once if the server crashes again while it waits', () => {
+    const restart = new Restart();
+    restart.restartWith({ ...manual, catchup: { window: '1h' } }, 'crash');
+    restart.call('POST', '/v1/jobs/job/run');
+    restart.simulation.runFor(ABSENCE_MS);
+    expect(restart.attempts()).toEqual([]);
+    restart.restartServer('crash');
+    restart.simulation.runFor(ABSENCE_MS);
+    restart.letReturn();
+    expect([restart.attempts(), restart.starts]).toEqual([['o2 1 succeeded'], [0, 1]]);
+  });
+
+  it('runs once if its agent returns within a long catch-up window', () => {
+    const restart = new Restart();
+    restart.restartWith({ ...manual, catchup: { window: '3h' } }, 'crash');
+    restart.call('POST', '/v1/jobs/job/run');
+    expect(restart.attempts()).toEqual(['o2 1 running']);
+    restart.late.crashMachine();
+    restart.simulation.runFor(3_600_000);
+    restart.late.node.start();
+    restart.letReturn();
+    expect([restart.attempts(), restart.starts]).toEqual([['o2 1 succeeded'], [0, 1]]);
+  });
+
+  it('is listed as not done, and does not start, in a cluster that is restored while it waits', () => {
+    const restart = new Restart();
+    restart.restartWith(manual, 'crash');
+    restart.call('POST', '/v1/jobs/job/run');
+    restart.simulation.runFor(ABSENCE_MS);
+    const restored = new Restart();
+    restored.restore(restart.backup());
+    restored.simulation.runFor(ABSENCE_MS);
+    expect([restored.attempts(), restored.starts]).toEqual([[], [0, 0]]);
+    expect(restored.call('GET', '/v1/not-repeated-runs')).toMatchObject({ runs: [{ job: 'job' }] });
   });
 
   it('starts a job that has two parents once', () => {
