@@ -116,19 +116,24 @@ it('a slow server catches up with one copy that takes twice snapshotMs, while th
   };
   const percent = async (): Promise<number> =>
     Number(/"copied_percent": ?(\d+)/.exec(await read(leader, '/v1/servers'))?.[1]);
+  const sentBytes = async (): Promise<number> =>
+    Number(/^carillon_snapshot_sent_bytes\S* (\d+)/m.exec(await read(leader, '/metrics'))?.[1] ?? 0);
   await slow.kill();
   await writeUntil(() => jobs === 1_000);
 
+  // The percentage stays 0 until the leader has measured the snapshot. With these tiny parts, that can take longer than
+  // the whole copy, so only the sent bytes show when to stop the server again.
   const slowDown = async (): Promise<void> => {
-    await until(slow, 'the copy has begun', async () => (await percent()) >= 0);
+    await until(slow, 'the copy has begun', async () => (await sentBytes()) > 0);
     for (const endMs = performance.now() + 2 * snapshotMs; performance.now() < endMs; ) {
       process.kill(slow.pid, 'SIGSTOP');
       const resumeMs = performance.now() + 1_500;
       await writeUntil(() => performance.now() >= resumeMs);
-      const before = await percent();
+      const bytesBefore = await sentBytes();
+      const shownPercent = await percent();
       process.kill(slow.pid, 'SIGCONT');
-      expect(before).toBeLessThan(100);
-      await until(slow, 'the copy makes progress', async () => (await percent()) !== before);
+      expect(shownPercent).toBeLessThan(100);
+      await until(slow, 'the copy makes progress', async () => (await sentBytes()) > bytesBefore);
     }
   };
   await Promise.all([slow.boot(), slowDown()]);
