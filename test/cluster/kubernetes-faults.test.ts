@@ -88,10 +88,16 @@ it.runIf(faults > 0)(
         ...(await cluster.list('/apis/batch/v1/jobs')),
         ...(await cluster.list('/api/v1/pods')),
       ];
-      await waitUntil(async () => (await left()).length === 0, {
+      let objects: unknown[] = [];
+      const isClean = async (): Promise<boolean> => {
+        objects = await left();
+        return objects.length === 0;
+      };
+      await waitUntil(isClean, {
         what: 'nothing is left behind',
         deadlineMs: 60_000,
         intervalMs: 500,
+        seen: () => JSON.stringify(objects),
       });
     } catch (error) {
       for (const { name, log } of nodes) console.error(`--- log of node ${name}\n${log.slice(-10_000)}`);
