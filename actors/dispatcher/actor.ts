@@ -456,7 +456,6 @@ class DispatcherActor implements Actor<DispatcherCommand> {
           this.#reader.job(item.job),
           this.#reader.get('runs', keyOfRun(item.job, item.runStamp)),
           this.#reader.timezone(),
-          this.#reader,
         ),
       );
     this.#knownIndex = logIndex(Math.max(this.#knownIndex, this.#reader.appliedIndex()));

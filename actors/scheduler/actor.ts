@@ -50,7 +50,6 @@ import { ClockRewinds, Planner } from './core/planner.ts';
 import { RetentionSchedule } from './core/retention.ts';
 import { DefaultZone, type InitialRules } from './default-zone.ts';
 import type { SchedulerCommand } from './protocol.ts';
-import { RereadTags } from './reread-tags.ts';
 import { RuleAdoption } from './rule-adoption.ts';
 import { ZoneRuleKeeper } from './zone-rules.ts';
 
@@ -124,7 +123,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   readonly #zone: DefaultZone;
   readonly #zoneRules: ZoneRuleKeeper | undefined;
   readonly #rules: RuleAdoption;
-  readonly #rereadTags: RereadTags;
   readonly #pauseEnds: PauseEnds;
   readonly #bulkChanges: BulkChanges;
   readonly #duePlans: DuePlanSearch;
@@ -153,7 +151,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#context = context;
     this.#reader = new StateReader(ports.store.open('state', 'read'));
     this.#proposer = new Proposer(context, config.nodeName, { mayForward: false });
-    this.#rereadTags = new RereadTags((message, fields) => context.log.warn(message, fields), this.#reader);
     this.#rules = new RuleAdoption(context, this.#reader, config.nodeName);
     this.#zone = new DefaultZone(context, this.#reader, ports.localZone, config);
     this.#pauseEnds = new PauseEnds(this.#reader);
@@ -232,7 +229,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     if (waitMs <= 0) this.#step({ type: 'time', nowMs });
     const level = this.#leadership?.commandLevel ?? commandLevel;
     // The dispatcher may wait for this, so it doesn't depend on `#ledTerm`.
-    if (this.#isUpToDateLeader) this.#rereadTags.check();
     if (this.#isUpToDateLeader) this.#maintain(this.#rules.takeDue(level, atMs));
     if (this.#ledTerm !== null) {
       // Executions are only deleted while the clock is stable. If it is ahead for a moment, all of them seem to be old.
@@ -261,7 +257,6 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       this.#sweepSteps.nextInMs(atMs),
       this.#awaited.nextInMs(atMs),
       this.#rules.nextInMs(),
-      this.#rereadTags.nextInMs(),
     );
     // A follower launches nothing, so it doesn't wake up for due times.
     const sleepMs = this.#ledTerm === null ? LONGEST_SLEEP_MS : Math.min(LONGEST_SLEEP_MS, dueInMs, leaderInMs);

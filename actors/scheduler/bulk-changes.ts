@@ -9,7 +9,7 @@ import { lastDueMs } from '../../src/state/jobs/instances/instance-reads.ts';
 import { definitionChecksum, readVersion } from '../../src/state/jobs/job-changes.ts';
 import { hasNewerFeatures } from '../../src/state/jobs/newer-features.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
-import { hasCurrentRules } from '../../src/state/machine/command-levels.ts';
+import { isUpgradingFrom013 } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
@@ -135,7 +135,7 @@ export class BulkChanges {
   /** A command with such a job could not be proposed, so the bulk change would never get to the other jobs. */
   #supported(result: PatchedJob): PatchedJob {
     if (result === null || 'problem' in result || !hasNewerFeatures(result.job)) return result;
-    return hasCurrentRules(this.#reader)
+    return !isUpgradingFrom013(this.#reader)
       ? result
       : { problem: "some servers run a version that doesn't support its settings yet: upgrade all servers first" };
   }
@@ -156,7 +156,7 @@ export class BulkChanges {
 
   #nextJobs(change: BulkChange): Batch<JobRecord> {
     const latestBulkChange = (name: JobName): string => this.#reader.jobChanges(name)[0]?.bulkChange ?? '';
-    const isWanted = (job: JobRecord): boolean => needsBulkChange(change, job, latestBulkChange, this.#reader);
+    const isWanted = (job: JobRecord): boolean => needsBulkChange(change, job, latestBulkChange);
     if (change.names.length > 0) {
       const from = change.names.indexOf(jobName(change.handledTo)) + 1;
       const names = change.names.slice(from, from + schedulerLimits.jobsPerSchedulerTurn);

@@ -5,7 +5,6 @@ import type { HostRules, ZoneOffer, ZoneRequest } from '../../src/schedule/zone-
 import { shiftLimits } from '../../src/schedule/zone-shifts.ts';
 import { isDefaultZone, isNameOfUtc, type ZoneSource } from '../../src/schedule/zone-table.ts';
 import type { JobSchedule } from '../../src/state/machine/changes.ts';
-import { hasCurrentRules } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import type { SetZoneRules } from '../../src/state/settings/zone-rules.ts';
@@ -94,8 +93,7 @@ export class ZoneRuleKeeper {
     const { reader, zones } = this.#with;
     const found = this.#found;
     if (found === null) {
-      if (!this.#isComparing && atMs >= this.#compareAtMs && hasCurrentRules(reader) && reader.timezone() !== null)
-        this.#compare(atMs);
+      if (!this.#isComparing && atMs >= this.#compareAtMs && reader.timezone() !== null) this.#compare(atMs);
       return null;
     }
     if (!isRecorded(wallMs(nowMs - shiftLimits.overlapMs + 1))) return null;

@@ -5,7 +5,7 @@ import { exitCodes, stopForDisk } from '../../src/runtime/exit-codes.ts';
 import { type Actor, type ActorDefinition, type Context, localRef, type ReplyToken } from '../../src/runtime/types.ts';
 import { applyCommand } from '../../src/state/machine/apply.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
-import { commandLevel, oldestLevel } from '../../src/state/machine/command-levels.ts';
+import { isUpgradingFrom013, oldestLevel } from '../../src/state/machine/command-levels.ts';
 import { singleKey } from '../../src/state/machine/keys.ts';
 import { Ledger } from '../../src/state/machine/ledger.ts';
 import { stateMachineLimits } from '../../src/state/machine/limits.ts';
@@ -448,7 +448,7 @@ class StateActor implements Applier {
 
   #compare(index: LogIndex, check: CheckState): void {
     // The leader's state replaces those with another origin, except during a rolling upgrade.
-    const isUpgrading = this.#ledger.hasRules(oldestLevel) && !this.#ledger.hasRules(commandLevel);
+    const isUpgrading = this.#ledger.hasRules(oldestLevel) && isUpgradingFrom013(this.#ledger);
     const isReplaced = !isUpgrading && this.#consistency.isOfOtherState(check);
     this.#shared.compared(isReplaced);
     const difference = isReplaced ? null : this.#consistency.describeDifference(check);

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import type { Scope } from '../frame/scope.ts';
 
 /** The release that benchmarks compare with. */
-export const previousRelease = { name: 'release 0.12', commit: '306a7a79e' } as const;
+export const previousRelease = { name: 'release 0.13', commit: '83e6e0b91' } as const;
 
 export const repository = fileURLToPath(new URL('../../..', import.meta.url));
 

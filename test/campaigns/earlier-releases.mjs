@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { root } from '../runner/test-files.mjs';
 
 /** The last commit of the previous release. */
-export const previousRelease = '306a7a79e';
+export const previousRelease = '83e6e0b91';
 
 function run(cwd, command, ...args) {
   const { status } = spawnSync(command, args, { cwd, stdio: ['ignore', 2, 2] });

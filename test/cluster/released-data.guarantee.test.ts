@@ -117,6 +117,7 @@ it.each([
   { release: 'a773620d0', job: 'secret' },
   { release: 'df5fa31c1', job: 'secret' },
   { release: '306a7a79e', job: 'secret' },
+  { release: '83e6e0b91', job: 'secret' },
 ])('a data directory of release $release opens completely', { timeout: 120_000 }, async ({ release, job }) => {
   const recording = path.join(recordings, release);
   const recorded: Readonly<Record<string, unknown>> = JSON.parse(
@@ -156,6 +157,7 @@ it.each([
   ['09219287', '2026-12-23'],
   ['567da8ef', '2026-12-23'],
   ['306a7a79e', '2026-12-31'],
+  ['83e6e0b91', '2027-01-05'],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {

@@ -152,12 +152,12 @@ describe.runIf(program !== '')('until the rules of this release are adopted', ()
       name,
       ...record(release, entries, [Math.floor(entries.length / 2)]),
     }));
-    saveRecordings(recordings, '0.12-branches');
+    saveRecordings(recordings, '0.13-branches');
   });
 
   it.runIf(process.env.RECORD_DECISIONS !== undefined)('records its planned runs in each state', async () => {
     const entries = logWithPlansInEachState();
     const { stores } = record(await loadPreviousRelease(program), entries, [entries.length]);
-    saveRecordings([{ entries: [], decisions: [], stores }], '0.12-plans');
+    saveRecordings([{ entries: [], decisions: [], stores }], '0.13-plans');
   });
 });

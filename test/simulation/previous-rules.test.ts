@@ -8,7 +8,7 @@ import { unreachedBranches } from './support/unreached-branches.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 
-const recordings = [...readRecordings(), ...readRecordings('0.12-branches')];
+const recordings = [...readRecordings(), ...readRecordings('0.13-branches')];
 
 describe.each(recordings.map((recording, at) => [recording.name ?? `log ${at}`, recording] as const))(
   'until the rules of this release are adopted (%s)',

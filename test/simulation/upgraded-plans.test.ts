@@ -13,6 +13,7 @@ import { readRecordings } from './support/previous-release.ts';
 it.each([
   { release: '0.11', lastRetry: 'retrying job', lastDue: 'queued own', repeated: [] },
   { release: '0.12', lastRetry: 'retrying own', lastDue: 'planned own', repeated: repeatedKeys },
+  { release: '0.13', lastRetry: 'retrying own', lastDue: 'planned own', repeated: repeatedKeys },
 ] as const)(
   'planned runs of release $release keep their states, and each is sent once',
   { timeout: 120_000 },

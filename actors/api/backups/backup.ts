@@ -21,6 +21,7 @@ import {
   exportState,
   type Frame,
   FrameParser,
+  importSourceOf,
   isBackup,
 } from '../../../src/state/backups/backup.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
@@ -31,6 +32,7 @@ import { draftOfStored } from '../../../src/state/jobs/definition/job-json.ts';
 import { isJobOrInstanceName, validateJob } from '../../../src/state/jobs/definition/job-rules.ts';
 import { isInstanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { isUpgradingFrom013 } from '../../../src/state/machine/command-levels.ts';
 import type { ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import { stateMachineLimits } from '../../../src/state/machine/limits.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
@@ -260,9 +262,16 @@ export class BackupRestore {
         return;
       }
       if (header === null) this.#done({ code: 'restore_file_invalid', message: 'the header of the backup is missing' });
+      else if (this.#isAheadOfCluster(header))
+        this.#done({ code: 'servers_too_old', message: 'upgrade all servers before you restore this backup' });
       else this.#changeCalendars(calendars, header);
     };
     check();
+  }
+
+  /** The end of the upgrade would convert jobs that need no conversion. */
+  #isAheadOfCluster(header: BackupHeader): boolean {
+    return importSourceOf(header).hasEarlierDefaults === false && isUpgradingFrom013(this.#services.state);
   }
 
   /** Whether existing jobs would get different due times if this calendar was restored. */
@@ -291,9 +300,7 @@ export class BackupRestore {
   }
 
   #import(header: BackupHeader): void {
-    // Backups contain the lists of their jobs since release 0.9, and their health since 0.11.
-    const minor = Number(/^0\.(\d+)\./.exec(header.version)?.[1] ?? Number.POSITIVE_INFINITY);
-    const source = { lastStamp: header.lastStamp, hasLists: minor >= 9, hasHealth: minor >= 11 };
+    const source = importSourceOf(header);
     importBatches(this.#services, source, this.#batches(header), {
       isStopped: () => this.#isStopped,
       imported: (items, refusals) => this.#count(items, refusals),

@@ -4,7 +4,6 @@ import type { JobDeletion } from '../../../src/state/jobs/history-records.ts';
 import { needsDeletionSteps } from '../../../src/state/jobs/instances/delete-in-steps.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
 import type { Done } from '../server/outcomes.ts';
@@ -17,13 +16,10 @@ import type { Services } from '../server/services.ts';
 
 type Stepping = Pick<Services, 'state' | 'writes' | 'nowMs'>;
 
-/** Divides what a request does to instances among its commands. Servers of the previous release only know one command. */
-export function inSteps<Item>(
-  { state }: Pick<Services, 'state'>,
-  items: readonly Item[],
-): readonly (readonly Item[])[] {
+/** Divides what a request does to instances among its commands. */
+export function inSteps<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
   const size = jobLimits.instancesPerStep;
-  if (items.length <= size || !hasCurrentRules(state)) return [items];
+  if (items.length <= size) return [items];
   return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
 }
 
@@ -126,6 +122,6 @@ export class UnfinishedSteps {
   #isLeftToBulkChange({ name, bulkChange }: JobDeletion): boolean {
     const { state } = this.#services;
     const isOpen = bulkChange !== undefined && state.get('bulkChanges', bulkChange)?.isComplete === false;
-    return isOpen && !needsDeletionSteps(state, state, name);
+    return isOpen && !needsDeletionSteps(state, name);
   }
 }

@@ -7,8 +7,7 @@ import { chainFrom, readWithInstances } from '../../../src/state/jobs/instances/
 import type { NodeChanges } from '../../../src/state/jobs/instances/instances.ts';
 import { instanceName, nodeOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
-import { type NodeSelector, selectorInForce } from '../../../src/state/nodes/node-selector.ts';
+import { type NodeSelector, selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { neededTags, nodeTag, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { readRowNodes } from '../../../src/state/runs/node-rows/row-reads.ts';
@@ -113,7 +112,7 @@ export class NodeMatching {
   /** Without a matching node, a job has no instance that the scheduler could launch. */
   #missWithoutNodes(job: JobRecord): void {
     const { state, rules, writes } = this.#sources;
-    if (job.disabled || state.get('nodeTotals', job.name) !== undefined || !hasCurrentRules(state)) return;
+    if (job.disabled || state.get('nodeTotals', job.name) !== undefined) return;
     const nowMs = wallMs(Math.trunc(this.#sources.nowMs()));
     // The instances of a new job need a moment.
     if (nowMs < job.effectiveFromMs + SETTLING_SECONDS * 1_000) return;
@@ -155,14 +154,7 @@ export class NodeMatching {
     const { state, nowMs } = this.#sources;
     const jobs = chain.map((job) => [state.get('jobIds', job.name), state.get('nodeTotals', job.name)?.nodes]);
     const hour = Math.floor(nowMs() / 3_600_000);
-    return JSON.stringify([
-      checksum,
-      this.#isSettled,
-      hasCurrentRules(state),
-      hour,
-      jobs,
-      chain.map((job) => this.#tagsOf(job)),
-    ]);
+    return JSON.stringify([checksum, this.#isSettled, hour, jobs, chain.map((job) => this.#tagsOf(job))]);
   }
 
   get #isSettled(): boolean {
@@ -179,7 +171,7 @@ export class NodeMatching {
 
   *#compare(job: JobRecord, chain: readonly JobRecord[], { listed, all }: Members): TimeSliced<NodeChanges> {
     const { state } = this.#sources;
-    const query = selectorInForce(this.#tagsOf(job), state);
+    const query = selectorOf(this.#tagsOf(job));
     const isUnknown = this.#tagsOf(job) === null;
     const matching = [...listed].filter(([node, tags]) => isUnknown || query.matches(tagsWithName(node, tags)));
     const wanted = new Set([...matching.map(([node]) => node), ...unlistedNodes(query, listed)]);

@@ -56,9 +56,7 @@ export function* countPlannedRuns(
 ): TimeSliced<number> {
   const isSelected = oncePerKey((name: JobName) => {
     const job = state.job(name);
-    return (
-      job !== undefined && selectsJob(selector, job) && !otherPauses.some((other) => holdsPlansOf(other, job, state))
-    );
+    return job !== undefined && selectsJob(selector, job) && !otherPauses.some((other) => holdsPlansOf(other, job));
   });
   const open = new Set<Stamp>();
   for (const slice of scanInSlices(state, 'work', '', RECORDS_PER_SLICE)) {

@@ -1,6 +1,5 @@
 import type { NodeName, WallMs } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { causeOf } from '../../../src/state/problems/causes.ts';
 import { problemKeys } from '../../../src/state/problems/problem-reads.ts';
@@ -43,8 +42,7 @@ export class FullDisk {
   /** Returns the true cause of the latest outage, if the disk was full during it, and this isn't stored yet. */
   findCorrection(): ReportFinding | null {
     const { state, node } = this.#sources;
-    // Servers of the previous release can't read this cause.
-    if (this.#period === null || !hasCurrentRules(state)) return null;
+    if (this.#period === null) return null;
     const id = state.get('problemIndex', problemKeys.cause(causeOf('no_server')));
     const outage = id === undefined ? undefined : state.get('problems', id);
     if (outage?.cause.code !== 'no_server') return null;

@@ -9,7 +9,6 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { outboundTag, silentKeeperTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
@@ -153,9 +152,9 @@ export class ProblemWatch {
 
   /** That jobs don't start during a shutdown is expected, and they catch up afterwards. But that must not take hours unnoticed. */
   #checkShutdown(): void {
-    const { state, cluster, node, activeWork, problems, nowMs } = this.#sources;
+    const { cluster, node, activeWork, problems, nowMs } = this.#sources;
     if (this.#isSearching || Math.abs(nowMs() - this.#endedMs) < MAX_REST_MS) return;
-    if (!cluster.isLeader() || !hasCurrentRules(state)) return;
+    if (!cluster.isLeader()) return;
     this.#isSearching = true;
     problems.read((stored) =>
       activeWork.unstarted(null, ([first]) => {

@@ -1,7 +1,7 @@
 import type { JobName, NodeName, Stamp } from '../../../src/common/units.ts';
 import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { type NodeSelector, selectorInForce } from '../../../src/state/nodes/node-selector.ts';
+import { type NodeSelector, selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
 import { neededTags, tagsWithName } from '../../../src/state/nodes/targets.ts';
 import { StoredOutcomes } from '../../../src/state/runs/history/stored-outcomes.ts';
@@ -37,7 +37,7 @@ export interface FailedNodes extends Pick<ManualRunRequest, 'series' | 'input'> 
  */
 export function failedNodesOf(services: Reads, name: JobName, runStamp: Stamp): readonly NodeName[] {
   const job = services.state.job(name);
-  if (job === undefined || selectorFor(services, job).maxNodes(untaggedRule(services)) === 1) return [];
+  if (job === undefined || selectorFor(job).maxNodes(untaggedRule(services)) === 1) return [];
   const found = findFailedNodes(services, job);
   return typeof found !== 'string' && found.runStamp === runStamp && found.hasSeveral ? found.nodes : [];
 }
@@ -50,7 +50,7 @@ export function findFailedNodes(services: Reads, job: JobRecord): FailedNodes | 
   const { state } = services;
   const executions = state.executions(job.name);
   if (executions.length === 0) return 'has not run yet';
-  const most = selectorFor(services, job).maxNodes(untaggedRule(services));
+  const most = selectorFor(job).maxNodes(untaggedRule(services));
   // If a job normally runs on several nodes, a run on a node that the user has selected is only a trial run. It doesn't
   // replace the result of the latest normal run.
   const isTest = ({ input }: ExecutionRecord): boolean => most !== 1 && input?.node !== undefined;
@@ -73,7 +73,7 @@ export function findFailedNodes(services: Reads, job: JobRecord): FailedNodes | 
     return 'has nothing to repeat: its latest run was dismissed';
 
   const ran = nodesOf(ofSeries.filter((one) => !isTest(one)));
-  const matching = matchingNodes(services.cluster.regionMembers(), selectorFor(services, job));
+  const matching = matchingNodes(services.cluster.regionMembers(), selectorFor(job));
   const hasAllResults =
     (known === stored && job.rollout !== null) ||
     new Set([...ran, ...known.succeeded]).size >= Math.min(most, matching.length) ||
@@ -153,8 +153,7 @@ function nodesToRepeat(
 const nodesOf = (executions: readonly ExecutionRecord[]): ReadonlySet<NodeName> =>
   new Set(executions.map(({ node }) => node));
 
-export const selectorFor = ({ state }: Pick<Reads, 'state'>, job: JobRecord): NodeSelector =>
-  selectorInForce(neededTags(job), state);
+export const selectorFor = (job: JobRecord): NodeSelector => selectorOf(neededTags(job));
 
 /** The names of the live nodes that match. */
 export function matchingNodes(members: readonly ClusterMember[], wanted: NodeSelector): readonly NodeName[] {

@@ -228,7 +228,7 @@ const startRerun = route('POST /v1/reruns', {
     const request = requestIn(body, services);
     if (body.plan === undefined && body.runs === undefined)
       reject('plan', 'plan must be the id of a plan from POST /v1/reruns/plan');
-    const permission = readPermission(services, body, ['anyway']);
+    const permission = readPermission(body, ['anyway']);
     return planned(
       services,
       caller,

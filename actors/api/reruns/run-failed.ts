@@ -86,7 +86,7 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
     if (job.perNode === true) refuseWaitForInstances(input, job);
     const nodes = job.perNode === true ? readNodes(input.call, job) : undefined;
     const repair = chooseRepair(services, input.caller, job, nodes);
-    const permission = readPermission(services, jsonBody(input.call.request.body), ['anyway']);
+    const permission = readPermission(jsonBody(input.call.request.body), ['anyway']);
     if (repair.type === 'continuation') return showJob(input, services, job, { ...repair.run, ...permission });
     return withPlan(services, job, repair.planning, (plan) => startPlan(input, services, job, plan, permission));
   },
@@ -128,14 +128,14 @@ function chooseRepair(
   nodes: readonly NodeName[] | undefined,
 ): Repair {
   if (job.perNode === true) return { type: 'rerun', planning: planInstances(services, caller, job, nodes) };
-  const isDivided = selectorFor(services, job).maxNodes(untaggedRule(services)) !== 1;
+  const isDivided = selectorFor(job).maxNodes(untaggedRule(services)) !== 1;
   const failures = findLatestFailures(sourcesOf(services), job, isDivided);
   const found = findFailedNodes(services, job);
   // Only a rerun waits for the nodes that are still away.
-  const needsAll = selectorFor(services, job).maxNodes(untaggedRule(services)) === UNLIMITED;
+  const needsAll = selectorFor(job).maxNodes(untaggedRule(services)) === UNLIMITED;
   const lacksNodes = needsAll && typeof found !== 'string' && absentAmong(services, found.nodes).length > 0;
   if (failures.some((run) => lacksNodes || needsRerun(services, job, found, run))) {
-    const ownNodes = isDivided ? matchingNodes(services.cluster.regionMembers(), selectorFor(services, job)) : [];
+    const ownNodes = isDivided ? matchingNodes(services.cluster.regionMembers(), selectorFor(job)) : [];
     const planner = plannerFor(services, caller, job, ownNodes);
     return { type: 'rerun', planning: planLatestFailures(sourcesOf(services), [[job, failures]], planner) };
   }

@@ -19,7 +19,7 @@ export function deleteHistory(services: Deleting, name: JobName, done: Done<null
 
 function* planSteps(services: Deleting, name: JobName): TimeSliced<readonly DeleteExecutions[]> {
   const ranges = yield* divideProblems(services);
-  const parts = inSteps(services, (yield* readWithInstances(services.state, name)).slice(1));
+  const parts = inSteps((yield* readWithInstances(services.state, name)).slice(1));
   const length = Math.max(ranges.length, parts.length);
   if (length === 1) return [{ name }];
   return Array.from({ length }, (_, at) => {
@@ -31,6 +31,6 @@ function* planSteps(services: Deleting, name: JobName): TimeSliced<readonly Dele
 /** The ranges have no gaps, so they also include the problems that are opened meanwhile. */
 function* divideProblems(services: Deleting): TimeSliced<readonly ProblemRange[]> {
   const ids = yield* mapTableInSlices(services.state, 'problems', '', (id) => id);
-  const starts = inSteps(services, ids).map(([first = ''], at) => (at === 0 ? '' : first));
+  const starts = inSteps(ids).map(([first = ''], at) => (at === 0 ? '' : first));
   return starts.map((from, at) => ({ from, to: starts[at + 1] ?? null }));
 }

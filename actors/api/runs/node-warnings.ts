@@ -23,7 +23,7 @@ const COMPARED_NODES = 50;
 
 /** A run for all nodes neither waits for cordoned ones, nor lists their part as not done. */
 export function warnOfCordons(sources: Sources, job: JobRecord): readonly string[] {
-  const selector = selectorFor(sources, job);
+  const selector = selectorFor(job);
   if (followsParentNodes(job) || selector.maxNodes(untaggedRule(sources)) !== UNLIMITED) return [];
   const cordoned = matchingNodes(
     sources.cluster.regionMembers().filter(({ cordon }) => cordon !== undefined),

@@ -3,7 +3,6 @@ import type { JobName, NodeName } from '../../../src/common/units.ts';
 import { flag, listOf, objectOf, optional, text, time } from '../../../src/encoding/json-schema.ts';
 import { readWithInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import { liveTags, noNodeReason, type TaggedNode } from '../../../src/state/nodes/live-tags.ts';
 import { followsParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { isExclusive } from '../../../src/state/runs/launch/launch-rules.ts';
@@ -33,7 +32,7 @@ const getObstacles = route('GET /v1/jobs/:job/obstacles', {
         },
         away_nodes: { ...listOf(text), description: 'The nodes of the job that are offline or cordoned.' },
         all_nodes_away: { ...flag, description: 'Whether no other node can run the job, so that a run is refused.' },
-        can_queue: { ...flag, description: 'False until all servers are upgraded.' },
+        can_queue: { ...flag, description: 'False if the job is disabled.' },
       }),
     ],
   },
@@ -51,7 +50,7 @@ function* readObstacles(sources: Sources, job: JobRecord) {
     overlaps: yield* findOverlaps(sources, job),
     away_nodes: away,
     all_nodes_away: away.length > 0 && !hasOthers,
-    can_queue: hasCurrentRules(sources.state) && !job.disabled,
+    can_queue: !job.disabled,
   };
 }
 

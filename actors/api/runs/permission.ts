@@ -1,6 +1,5 @@
 import { flag, optional } from '../../../src/encoding/json-schema.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import { refusalOf } from '../../../src/state/runs/launch/check-run.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { StartPermission } from '../../../src/state/runs/records.ts';
@@ -25,14 +24,12 @@ export const queueFlag = optional({
 
 /** Returns the field for a command, or nothing if the body asks for neither. */
 export function readPermission<Key extends StartPermission>(
-  { state }: Pick<Services, 'state'>,
   body: { readonly [key in Key]?: unknown } | null,
   keys: readonly Key[],
 ): { readonly permission?: Key } {
   const [permission, other] = keys.filter((key) => body?.[key] === true);
   if (permission === undefined) return {};
   if (other !== undefined) reject(other, 'queue waits for the hours, and anyway ignores them: send only one of them');
-  if (!hasCurrentRules(state)) refuse('servers_too_old', `${permission} requires that all servers are upgraded`);
   return { permission };
 }
 

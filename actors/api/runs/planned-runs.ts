@@ -27,7 +27,6 @@ import {
 } from '../../../src/state/jobs/instances/names.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { PlanSetting } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
@@ -461,14 +460,14 @@ const cancelPlannedRuns = route('DELETE /v1/jobs/:job/planned-runs', {
         ...changeJson(services, before, findPlan(state, job, before.plan.id) ?? before),
         cursor: before.plan.id,
       }));
-    // The first request covers all keys, so those for later pages needn't. Servers of release 0.12 have no such sweep.
+    // The first request covers all keys, so those for later pages needn't.
     const cancelFrom = (runs: readonly PlannedRecord[]): Reply<readonly ValueOf<typeof plannedRun>[]> => {
       const last = runs.at(-1);
       if (last === undefined) return shown();
       const cancelRest = () => (query.after === undefined ? cancelFrom(pageAfter(last.plan.id)) : shown());
       return propose(writes, { type: 'cancelPlannedRuns', job, ids: runs.map(({ plan }) => plan.id) }, cancelRest);
     };
-    if (query.after !== undefined || !hasCurrentRules(state)) return cancelFrom(first);
+    if (query.after !== undefined) return cancelFrom(first);
     const command = { type: 'cancelPrefix', job, prefix, nowNs: wallNsOf(services.nowMs()) } as const;
     return propose(writes, command, () => afterCancellation(services, job, prefix, shown));
   },
@@ -568,7 +567,7 @@ const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
   handle({ path }, services: Listing & Pick<Services, 'nowMs'>) {
     const { state, after, nowMs } = services;
     const job = findJobOrInstance(services, path.job);
-    const held = state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job, state));
+    const held = state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
     const waitingRuns = new Set(state.openWork(job.name).map(({ runStamp }) => runStamp));
     const open = [...waitingRuns].filter((runStamp) =>
       planKeyOf(state.get('runs', keyOfRun(job.name, runStamp)) ?? {}),

@@ -46,7 +46,7 @@ const getPlannedWork = route('GET /v1/jobs/:job/planned-runs/:run/work', {
     // `next_attempt_at` already explains a retry that only waits for its time.
     const waiting = attempts.find(({ isHeld, dueAtMs }) => isHeld || dueAtMs <= nowMs());
     const isPlanned = planned.result === null && !hasBegun(planned);
-    const isHeld = isPlanned && state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job, state));
+    const isHeld = isPlanned && state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
     return {
       run: stored && runId(ref.runStamp),
       execution: last && executionId(last.stamp, last.node),

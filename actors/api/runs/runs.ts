@@ -101,7 +101,7 @@ const givenInput = {
 function readWish(call: Call, services: Running, job: JobRecord) {
   const { input, unknownKeys } = readInput(call, services, job);
   const key = readRunKey(call);
-  const permission = readPermission(services, jsonBody(call.request.body), permissionKeys);
+  const permission = readPermission(jsonBody(call.request.body), permissionKeys);
   const wish: Wish = { ...(input === undefined ? {} : { input }), ...(key === '' ? {} : { key }), ...permission };
   return { wish, unknownKeys };
 }

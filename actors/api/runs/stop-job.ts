@@ -122,13 +122,13 @@ function* selectEach(services: Stopping, jobs: readonly JobName[], given: Wish):
 }
 
 /** Running attempts are stopped last, because their ends would make room for instances that still wait. */
-function stepsOf(services: Stopping, selections: readonly Selection[]): readonly (readonly StopItem[])[] {
+function stepsOf(selections: readonly Selection[]): readonly (readonly StopItem[])[] {
   const rankOf = ({ attempts, waiting }: Selection): number => {
     if (attempts.length === 0) return waiting.length === 0 ? 0 : 1;
     return waiting.length === 0 ? 3 : 2;
   };
   const items = selections.toSorted((a, b) => rankOf(a) - rankOf(b)).map(({ item }) => item);
-  return inSteps(services, items);
+  return inSteps(items);
 }
 
 function refuseSeveral(name: JobName, selections: readonly Selection[]): void {
@@ -262,7 +262,7 @@ const stopJob = route('POST /v1/jobs/:job/stop', {
       return ({ whenDone }) =>
         proposeSteps(
           services,
-          stepsOf(services, selections),
+          stepsOf(selections),
           (items, mark) => ({ type: 'stopJob', nowNs: wallNsOf(services.nowMs()), name, items, ...mark }),
           whenDone(() => report(jobs, selections)),
         );

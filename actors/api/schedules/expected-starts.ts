@@ -78,7 +78,7 @@ export function outlookOf({ state, rules }: Sources, job: JobRecord, all = state
     job,
     openings: openingsOf(rules, job),
     pausedUntilMs: endOf(pauses),
-    heldUntilMs: endOf(pauses.filter((pause) => holdsPlansOf(pause, job, state))),
+    heldUntilMs: endOf(pauses.filter((pause) => holdsPlansOf(pause, job))),
   };
 }
 

@@ -7,7 +7,6 @@ import type { ImportItem, ImportSource } from '../../../src/state/backups/comman
 import type { DeleteJob } from '../../../src/state/jobs/command-fields.ts';
 import { definitionChecksum, type JobIdentity, restoredFields } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -205,7 +204,7 @@ export class ActorWrites<Message> implements Writes {
     const nowMs = this.#context.wallNow();
     const former = replaces === undefined ? {} : { replaces: definitionChecksum(replaces) };
     const restored = source.deleted === undefined ? {} : restoredFields(source.deleted);
-    const applied = source.isApplied === true && hasCurrentRules(this.#state) && { isApplied: true };
+    const applied = source.isApplied === true && { isApplied: true };
     this.#propose({ type: 'setJob', nowMs, job, next, ...former, ...restored, ...applied }, doneOf, done);
   }
 

@@ -11,6 +11,7 @@ import {
 } from '../../../src/common/units.ts';
 import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { outboundTag } from '../../../src/state/nodes/targets.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { keyOfRun, type RunRef, type UnplacedWork } from '../../../src/state/runs/records.ts';
@@ -28,10 +29,10 @@ import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
 export function awaitedNodes(
   absent: readonly NodeRecord[],
   job: JobRecord,
-  nodes: Pick<Nodes, 'isHandingOver' | 'selectorFor'>,
+  nodes: Pick<Nodes, 'isHandingOver'>,
 ): readonly NodeName[] {
   const hasCatchup = job.catchup !== null;
-  const areNamed = nodes.selectorFor(job.tags).expectsNamedNodes;
+  const areNamed = selectorOf(job.tags).expectsNamedNodes;
   const isAwaited = ({ tags, isLongAway }: NodeRecord): boolean =>
     hasCatchup || ((areNamed || tags?.[outboundTag] !== undefined) && !isLongAway);
   return absent.filter((node) => isAwaited(node) || nodes.isHandingOver(node)).map(({ name }) => name);

@@ -22,7 +22,7 @@ import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { runsOutsideNodes } from '../../../src/state/jobs/executors.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { Change, ExecutionStart } from '../../../src/state/machine/changes.ts';
-import { hasCurrentRules, oldestLevel } from '../../../src/state/machine/command-levels.ts';
+import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import { type Chooser, kubernetesTag, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
 import { compressOutput } from '../../../src/state/outputs/compressed-outputs.ts';
@@ -159,7 +159,7 @@ export class DispatcherCore {
     this.#chooser = chooser;
     this.#stored = stored;
     this.#storedBytes = storedBytes;
-    this.#nodes = new Nodes(chooser, stored);
+    this.#nodes = new Nodes(chooser);
     this.#requests = new ReportRequests(this.#nodes);
     this.#executions = new OpenExecutions(this.#nodes);
     this.#handovers = new Handovers(this.#nodes, this.#proposals);
@@ -892,7 +892,7 @@ export class DispatcherCore {
    * would be assigned to that node again and again, and nobody would be told.
    */
   #mayWaitAgain({ isPossiblySent, start }: OpenExecution): boolean {
-    if (isPossiblySent || !hasCurrentRules(this.#stored)) return false;
+    if (isPossiblySent) return false;
     return !this.#nodes.withholdsReport(start.node, reportLimits.unreportedNodeWarningDelayMs);
   }
 

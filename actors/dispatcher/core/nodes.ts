@@ -1,8 +1,7 @@
 import { isNodeName } from '../../../src/common/servers.ts';
 import type { StringMap } from '../../../src/common/string-map.ts';
 import { type Epoch, type MonoMs, monoMs, type NodeName, nodeName } from '../../../src/common/units.ts';
-import type { RuleSource } from '../../../src/state/machine/command-levels.ts';
-import { type NodeSelector, selectorInForce } from '../../../src/state/nodes/node-selector.ts';
+import { type NodeSelector, selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
 import { TagIndex } from '../../../src/state/nodes/tag-index.ts';
 import type { Chooser, Worker } from '../../../src/state/nodes/targets.ts';
@@ -136,7 +135,6 @@ export class Nodes {
   /** Like `excusedUntilMs`, for all nodes. */
   allExcusedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #chooser: Chooser;
-  readonly #rules: RuleSource;
   readonly #nodes = new Map<NodeName, NodeRecord>();
   /** With thousands of nodes, each message would otherwise search all of them. Null if it must be computed again. */
   #unreported: readonly NodeRecord[] | null = null;
@@ -151,13 +149,8 @@ export class Nodes {
   readonly #refusing = new Set<NodeRecord>();
   #nowMs = monoMs(0);
 
-  constructor(chooser: Chooser, rules: RuleSource) {
+  constructor(chooser: Chooser) {
     this.#chooser = chooser;
-    this.#rules = rules;
-  }
-
-  selectorFor(tags: StringMap | null): NodeSelector {
-    return selectorInForce(tags, this.#rules);
   }
 
   /** The time of the last `tick`. */
@@ -369,14 +362,14 @@ export class Nodes {
   /** Whether any listed node of this cluster, online or offline, has these tags. If `name` is given, only this node. */
   isListed(tags: StringMap | null, name: NodeName | null): boolean {
     if (name !== null) return this.of(name).tags !== null;
-    const selector = this.selectorFor(tags);
+    const selector = selectorOf(tags);
     return selector.count !== 0 && this.#listedWith(selector).length > 0;
   }
 
   /** Whether the node is listed, and doesn't match these tags. */
   lacksTags(name: NodeName, tags: StringMap): boolean {
     const own = this.#nodes.get(name)?.tags ?? null;
-    return own !== null && !this.selectorFor(tags).matches(own);
+    return own !== null && !selectorOf(tags).matches(own);
   }
 
   /** Whether the node can be given work, and it may be connected. */
@@ -399,7 +392,7 @@ export class Nodes {
    * run on every matching node.
    */
   absent(tags: StringMap | null): readonly NodeRecord[] {
-    const selector = this.selectorFor(tags);
+    const selector = selectorOf(tags);
     if (selector.maxNodes(this.untagged) !== UNLIMITED) return [];
     const absent = this.#listedWith(selector).filter((node) => !this.#isPresent(node));
     if (!selector.expectsNamedNodes) return absent;
@@ -432,7 +425,7 @@ export class Nodes {
    * executions, as after any restart.
    */
   withHandingOver(chosen: readonly Target[], tags: StringMap | null, name: NodeName | null): readonly Target[] {
-    const missing = (name === null ? this.selectorFor(tags).maxNodes(this.untagged) : 1) - chosen.length;
+    const missing = (name === null ? selectorOf(tags).maxNodes(this.untagged) : 1) - chosen.length;
     if (missing <= 0) return chosen;
     const away = this.#suitable(tags, name)
       .filter((node) => this.isHandingOver(node) && !chosen.some((target) => target.node === node.name))
@@ -448,13 +441,13 @@ export class Nodes {
   }
 
   #suitable(tags: StringMap | null, name: NodeName | null): readonly NodeRecord[] {
-    const matching = name === null ? this.#listedWith(this.selectorFor(tags)) : [this.of(name)];
+    const matching = name === null ? this.#listedWith(selectorOf(tags)) : [this.of(name)];
     return matching.filter((node) => node.tags !== null && !node.isCordoned);
   }
 
   /** A node that could run a job with these tags, or the given node, if it weren't cordoned. */
   cordonedWith(tags: StringMap | null, name: NodeName | null): NodeName | undefined {
-    const suitable = name === null ? this.#listedWith(this.selectorFor(tags)) : [this.of(name)];
+    const suitable = name === null ? this.#listedWith(selectorOf(tags)) : [this.of(name)];
     return suitable.find((node) => node.worker !== null && node.isCordoned)?.name;
   }
 
@@ -466,7 +459,7 @@ export class Nodes {
 
   /** Whether jobs with these tags run on a single node, because they need only one, or name it. */
   isForOneNode(tags: StringMap | null): boolean {
-    const selector = this.selectorFor(tags);
+    const selector = selectorOf(tags);
     return selector.pinnedNode !== undefined || selector.maxNodes(this.untagged) === 1;
   }
 
@@ -483,7 +476,7 @@ export class Nodes {
     mayWait = false,
     most = UNLIMITED,
   ): Target[] {
-    const selector = this.selectorFor(tags);
+    const selector = selectorOf(tags);
     const candidates = this.#byTag.candidates(selector.indexKeys);
     // Nodes that don't respond are chosen only if the job needs more nodes than respond. Nodes without a link come last.
     const rankOfAny = (worker: Worker): number => {

@@ -13,7 +13,6 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
 import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
@@ -526,7 +525,7 @@ export class Placement {
       .map(({ name }) => name);
     const [first] = dead;
     if (first === undefined) return {};
-    return { deadNodes: { count: dead.length, first, ...(hasCurrentRules(this.#stored) && { names: dead }) } };
+    return { deadNodes: { count: dead.length, first, names: dead } };
   }
 
   #only(node: NodeName): readonly Target[] {
@@ -582,8 +581,7 @@ export class Placement {
       : this.#withAbsent(due.name, tags, this.#pick(host === pattern ? due : { ...due, host }, true));
     const isWaiting = targets.length === 0 && absentNodes.length === 0 && !expectsPing;
     const awaitsNode = isWaiting && now.monoMs < this.#returnUntilMs(due.name, tags);
-    const takesTurns = isReleasedLate === true && hasCurrentRules(this.#stored);
-    const inTurn = takesTurns ? this.#turns.join(due.name, due.scheduledAtMs, null, targets) : targets;
+    const inTurn = isReleasedLate === true ? this.#turns.join(due.name, due.scheduledAtMs, null, targets) : targets;
     const placed = this.#capacity.take(inTurn, host, this.#queued);
     return {
       targets: placed,
@@ -592,7 +590,7 @@ export class Placement {
       ...(awaitsNode ? { awaitsNode } : {}),
       ...this.#deadNodes(tags, absentNodes),
       ...(absentNodes.length > 0 ? { absentNodes } : {}),
-      ...(takesTurns && { isReleasedLate }),
+      ...(isReleasedLate === true && { isReleasedLate }),
       ...hours,
     };
   }
@@ -731,7 +729,7 @@ export class Placement {
     const lateMs = -msUntil(scheduledAtMs, now.wallNs);
     const isLate = lateMs > (this.#turns.has(job) ? scheduleLimits.punctualMs : scheduleLimits.apartAfterMs);
     const isReleased = isDueStart(work) && waits === null && !hasGivenUpCapacity && (isLate || work.awaits === 'hours');
-    const takesTurns = waits?.isTurn === true || (isReleased && hasCurrentRules(this.#stored));
+    const takesTurns = waits?.isTurn === true || isReleased;
     return takesTurns ? this.#turns.join(job, scheduledAtMs, runStamp, targets) : targets;
   }
 

@@ -2,7 +2,6 @@ import { type JobName, type WallMs, wallMs, wallMsOfInstant } from '../../../src
 import type { Openings } from '../../../src/schedule/hours/opening.ts';
 import { isInstanceName, jobOfInstance } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
-import { hasCurrentRules } from '../../../src/state/machine/command-levels.ts';
 import type { AssignItem } from '../../../src/state/runs/command-fields.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -87,7 +86,7 @@ export class StartTimes {
     const isReleased = work.awaits === 'hours' || (work.heldUntilMs === undefined && work.waits === null);
     const wasHeldBack = run.startedBy?.how === 'pause' || (run.cause === 'schedule' && work.awaits === 'hours');
     if (!isReleased || !wasHeldBack || !isInstanceName(job.name) || !hasHashedTimes(job)) return nowMs;
-    if (!isFirstAttempt(work.reason) || !hasCurrentRules(this.#stored)) return nowMs;
+    if (!isFirstAttempt(work.reason)) return nowMs;
     return spreadStartMs(this.#spreadOf(work, openings, nowMs), work.scheduledAtMs);
   }
 

@@ -3,13 +3,14 @@ import { type JobName, type LogIndex, laterStamp, type WallMs, wallMs, wallMsOfI
 import { openAnchorMs } from '../../schedule/after-end.ts';
 import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
+import { upgradeJob } from '../conversion/upgrade-jobs.ts';
 import { applySetJobUrl } from '../inbound/job-urls.ts';
 import { applySetJob, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import { jobSchedule } from '../jobs/job-schedule.ts';
 import type { Change } from '../machine/changes.ts';
-import { release013Level } from '../machine/command-levels.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
@@ -46,11 +47,14 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
   const longer = new Set<JobName>();
   // Recipients already know the past troubles of a job, but not these runs, so they are added afterwards.
   const isNewTrouble = (run: Run): boolean => hasPassedSinceBackup(run, command.nowMs);
+  // During an upgrade, the jobs are converted later, together with all others.
+  const needsUpgrade = command.hasEarlierDefaults === true && !isUpgradingFrom013(ledger);
   for (const item of command.items) {
     switch (item.type) {
       case 'job': {
         const isNew = ledger.job(item.job.name) === undefined;
-        const refusal = importJob(ledger, index, command.nowMs, item, out);
+        const job = needsUpgrade ? upgradeJob(item.job) : item.job;
+        const refusal = importJob(ledger, index, command.nowMs, { ...item, job }, out);
         if (refusal !== null) refusals.push(refusal);
         else importFutureRuns(ledger, command.nowMs, item, isNew, out);
         break;
@@ -148,7 +152,7 @@ function importJob(
   const identity = id === undefined ? {} : { jobId: id };
   const result = applySetJob(ledger, { nowMs, job, next: job.next, ...identity }, changes, index);
   if (result.type === 'refused') return { job: job.name, code: result.code, message: result.message };
-  if (ledger.hasRules(release013Level)) ledger.setApplied(job.name, item.isApplied === true);
+  ledger.setApplied(job.name, item.isApplied === true);
   // A job that already has a URL keeps it.
   if (item.urlSecret !== undefined) applySetJobUrl(ledger, { job: job.name, secret: item.urlSecret, replaces: false });
   excuseWork(ledger, job.name, wallMs(Math.max(nowMs, highWaterMs)));

@@ -18,6 +18,7 @@ import { noNode } from '../inbound/records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
 import { jobForPreviousRelease } from '../jobs/newer-features.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { release014Level } from '../machine/command-levels.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import { StoredTables } from '../machine/stored-tables.ts';
 import { type OutboundRecord, outboundRecord } from '../nodes/records.ts';
@@ -39,6 +40,7 @@ import { decodeRun, encodeRun, executionCodec } from '../runs/storage/run-codec.
 import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { catchupWindowOf } from '../schedules/catchup.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
+import type { ImportSource } from './command-fields.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
 import { runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
 import {
@@ -229,8 +231,17 @@ const backupHeader = record({
   settings: later(backedUpSettings, null),
   /** The agents of the cluster. Null if the backup is from a release before 0.4.0. */
   agents: later(listOf(text<NodeName>()), null),
+  /** The level of the rules that the cluster had adopted. 0 if the backup is from a release before 0.14. */
+  ruleLevel: later(amount(), 0),
 });
 export type BackupHeader = { readonly type: 'header' } & Static<typeof backupHeader>;
+
+/** Says what a restore has to derive or convert, because the release of the backup didn't store it. */
+export function importSourceOf({ version, lastStamp, ruleLevel }: BackupHeader): ImportSource {
+  // Backups contain the lists of their jobs since release 0.9, and their health since 0.11.
+  const minor = Number(/^0\.(\d+)\./.exec(version)?.[1] ?? Number.POSITIVE_INFINITY);
+  return { lastStamp, hasLists: minor >= 9, hasHealth: minor >= 11, hasEarlierDefaults: ruleLevel < release014Level };
+}
 
 const attachmentsRecord = record(jobAttachments);
 type JobAttachments = Static<typeof attachmentsRecord>;
@@ -407,6 +418,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     lastStamp,
     jobs,
     settings: settingsOf(snapshot, origin),
+    ruleLevel: isPrevious ? 0 : (snapshot.single('ruleLevel') ?? 0),
   };
   yield writer.frame(frameKinds.header, backupHeader.write(header, '') as readonly Plain[]);
   yield* sharedFrames(snapshot, writer);

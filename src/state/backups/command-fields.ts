@@ -82,6 +82,8 @@ export const importFields = record({
   hasLists: later(flag),
   /** Whether the jobs of the backup say if they work, so that this isn't derived from their runs either. */
   hasHealth: later(flag),
+  /** Whether the jobs of the backup were saved under the defaults of a release before 0.14. */
+  hasEarlierDefaults: later(flag),
 });
 export type Import = Static<typeof importFields>;
 
@@ -90,4 +92,4 @@ export function importLevel(item: ImportItem): number {
 }
 
 /** What all batches of a restore have in common. */
-export type ImportSource = Pick<Import, 'lastStamp' | 'hasLists' | 'hasHealth'>;
+export type ImportSource = Pick<Import, 'lastStamp' | 'hasLists' | 'hasHealth' | 'hasEarlierDefaults'>;

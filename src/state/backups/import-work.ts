@@ -2,7 +2,6 @@ import { stamp, type WallMs, wallNsOf } from '../../common/units.ts';
 import { addDelivery, deliveryOf, stateOfWork } from '../inbound/deliveries.ts';
 import { resumePings } from '../inbound/due-pings.ts';
 import type { Change } from '../machine/changes.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import { type Ledger, raiseHighWater } from '../machine/ledger.ts';
 import { recordPastTroubles } from '../problems/past-troubles.ts';
 import { passOn } from '../runs/chains/apply-after.ts';
@@ -24,8 +23,7 @@ export function importWork(ledger: Ledger, work: BackedUpWork, nowMs: WallMs, ou
   if (replacedMs !== undefined && replacedMs > (ledger.job(work.job)?.unrepeated?.latestMs ?? 0))
     recordDecision(ledger, work.job, 'dismissed', { forMs: replacedMs });
   const job = ledger.job(work.job);
-  if (job !== undefined && work.pings !== undefined && ledger.hasRules(release013Level))
-    resumePings(ledger, job, work.pings, out);
+  if (job !== undefined && work.pings !== undefined) resumePings(ledger, job, work.pings, out);
   if (job?.perNode === true && work.nodes !== undefined) {
     // The job has no runs of its own that could show its error.
     ledger.nodeRows.review(job.name, nowMs);

@@ -6,7 +6,7 @@ import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 
 /* The previous release ignores fields that it doesn't know, but rejects unknown values. */
 
-const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('unaccounted')));
+const newerReasons: ReadonlySet<string> = new Set(reasonCodes.slice(reasonCodes.indexOf('queue_expired') + 1));
 
 export const runForPreviousRelease = <Some extends Pick<Run, 'reason'>>(run: Some): Some =>
   run.reason === undefined ? run : { ...run, reason: reasonForPreviousRelease(run.reason) };

@@ -7,7 +7,7 @@ import { openFields } from '../machine/table-row.ts';
 import { SINGLES_CODE } from '../machine/tables.ts';
 
 /** The formats of the hash in releases 0.2 to 0.6, and in each later one. */
-const previousFormats = [2, 3, 4, 5, 6, 7, PREVIOUS_STATE_FORMAT];
+const previousFormats = [2, 3, 4, 5, 6, 7, 8, PREVIOUS_STATE_FORMAT];
 
 /** The hashed tables of these releases that no longer exist. */
 const formerHashedCodes = [2, 5, 6, 7, 11, 20, 51, 52, 55, 82];

@@ -104,7 +104,7 @@ function changeJob(
   index: LogIndex,
 ): ItemResult {
   const job = ledger.job(name);
-  if (job === undefined || !needsBulkChange(change, job, (of) => ledger.changes.latestBulkChange(of), ledger))
+  if (job === undefined || !needsBulkChange(change, job, (of) => ledger.changes.latestBulkChange(of)))
     return 'unneeded';
   if (change.action === 'run') {
     const nowNs = wallNs(BigInt(nowMs) * 1_000_000n);
@@ -131,7 +131,7 @@ function changeJob(
     const obstacle = ledger.changes.findRestoreObstacle(job, change.id);
     if (obstacle !== null)
       return { problem: `${obstacle}, so this could not be undone. To delete the job anyway: carillon jobs delete` };
-    if (needsDeletionSteps(ledger.reads, ledger, name)) {
+    if (needsDeletionSteps(ledger.reads, name)) {
       const begun = deleteNextInstances(ledger, { name, running: 'kept', by: change.by, bulkChange: change.id }, out);
       return begun.type === 'refused' ? { problem: begun.message } : 'unfinished';
     }

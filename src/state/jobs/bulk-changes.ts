@@ -1,7 +1,6 @@
 import type { JobName } from '../../common/units.ts';
 import { amount, count, flag, later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { requester } from '../access/records.ts';
-import type { RuleSource } from '../machine/command-levels.ts';
 import { describeSelector, jobSelector, selectsJob } from './job-selector.ts';
 import type { JobRecord } from './records.ts';
 
@@ -105,11 +104,10 @@ export function needsBulkChange(
   { action, selector, undoes }: BulkChange,
   job: JobRecord,
   latestBulkChange: (job: JobName) => string,
-  rules: RuleSource,
 ): boolean {
   // The bulk change that is undone may have changed the settings by which it has selected the jobs.
   if (action === 'revert') return job.name.startsWith(selector.jobs) && latestBulkChange(job.name) === undoes;
-  if (!selectsJob(selector, job, rules)) return false;
+  if (!selectsJob(selector, job)) return false;
   if (action === 'enable' || action === 'disable') {
     if (job.disabled === (action === 'disable')) return false;
     return undoes === '' || latestBulkChange(job.name) === undoes;

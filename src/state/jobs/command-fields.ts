@@ -1,7 +1,7 @@
 import type { PlainCursor } from '../../encoding/msgpack.ts';
 import { amount, flag, later, listOf, nullable, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { job, next, wallMs } from '../machine/command-fields.ts';
-import { oldestLevel, release013Level } from '../machine/command-levels.ts';
+import { oldestLevel, release014Level } from '../machine/command-levels.ts';
 import { problemRange } from '../problems/records.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { submittedJob } from './job-codec.ts';
@@ -88,7 +88,7 @@ export type ContinueBulkChange = Static<typeof continueBulkChangeFields>;
 
 /** Returns the command level that servers need to read this job. */
 export const jobLevel = (submitted: SubmittedJob): number =>
-  hasNewerFeatures(submitted) ? release013Level : oldestLevel;
+  hasNewerFeatures(submitted) ? release014Level : oldestLevel;
 
 export const bulkChangeItemLevel = ({ definition }: BulkChangeItem): number =>
   definition === undefined ? oldestLevel : jobLevel(definition);

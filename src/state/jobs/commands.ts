@@ -1,6 +1,6 @@
 import { record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release013Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { childrenOf } from '../runs/chains/after.ts';
@@ -35,12 +35,11 @@ export const jobCommands = {
   deleteJob: command({
     code: 2,
     fields: deleteJobFields,
-    level: ({ isContinued }) => (isContinued === undefined ? oldestLevel : release013Level),
     purpose: 'deletion',
     // Only the last step deletes the job itself.
-    jobs: ({ name }, ledger) => (needsDeletionSteps(ledger.reads, ledger, name) ? [] : [name]),
+    jobs: ({ name }, ledger) => (needsDeletionSteps(ledger.reads, name) ? [] : [name]),
     audit: ({ name }, ledger) =>
-      needsDeletionSteps(ledger.reads, ledger, name) ? null : { action: 'job_deleted', about: name },
+      needsDeletionSteps(ledger.reads, name) ? null : { action: 'job_deleted', about: name },
     isRoutine: ({ name }, ledger) => ledger.job(name)?.ephemeral === true,
     apply: applyDeletion,
   }),
@@ -78,7 +77,6 @@ export const jobCommands = {
   runInstances: command({
     code: 211,
     fields: runInstancesFields,
-    level: ({ permission }) => (permission === undefined ? oldestLevel : release013Level),
     purpose: 'change',
     audit: ({ name }) => ({ action: 'job_run', about: name }),
     apply: applyRunInstances,

@@ -5,7 +5,7 @@ import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { erasePlans } from '../runs/planned/plans-of-job.ts';
 import { jobIdIn, takePieces } from '../runs/unrepeated/deleted-work.ts';
-import { instancesPerCommand } from './instances/step-size.ts';
+import { jobLimits } from './limits.ts';
 
 /* When a deletion can no longer be undone, what was kept for the undo is deleted. A job with many instances takes several commands. */
 
@@ -55,7 +55,7 @@ function findKeptJobs(ledger: Ledger, name: JobName, jobId: string, from: string
     kept.set(jobId, job);
     return false;
   });
-  let left = instancesPerCommand(ledger);
+  let left: number = jobLimits.instancesPerStep;
   let next: string | null = null;
   const visit = (key: string, { job }: { readonly job: JobName }): boolean => {
     if (left === 0) next = key;

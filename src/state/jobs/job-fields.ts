@@ -1,7 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { Instant } from '../../common/units.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import { notifiedEvents, recoveryForPeople } from '../notifications/notify-policy.ts';
 import { runLimits } from '../runs/limits.ts';
 import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';
@@ -654,7 +653,6 @@ export const jobFields: Fields = {
   },
   hours: {
     type: { ...text, separator: hoursSeparator },
-    level: release013Level,
     unset: 'any time',
     about:
       'when attempts may start, in the time zone of the job, such as `22:00-05:00`, `MON-FRI 08:00-18:00; SAT 09:00-12:00` or `except SUN 02:00-04:00`',

@@ -11,7 +11,6 @@ import {
   stringMap,
 } from '../../encoding/json-schema.ts';
 import { listOf, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
-import type { RuleSource } from '../machine/command-levels.ts';
 import { asksForAll } from '../nodes/tag-conditions.ts';
 import { jobOfInstance } from './instances/names.ts';
 import type { JobRecord } from './records.ts';
@@ -47,11 +46,11 @@ export const selectsEveryJob = ({ jobs, owner, tags, metadata, names }: JobSelec
   jobs + owner === '' && Object.keys(tags).length + Object.keys(metadata).length + names.length === 0;
 
 /** Code that decides about runs or changes jobs passes `rules`, see `asksForAll`. */
-export const selectsJob = (selector: JobSelector, job: SelectableJob, rules?: RuleSource): boolean =>
+export const selectsJob = (selector: JobSelector, job: SelectableJob): boolean =>
   job.name.startsWith(selector.jobs) &&
   (selector.owner === '' || job.owner === selector.owner) &&
   Object.entries(selector.metadata).every(([key, value]) => job.metadata?.[key] === value) &&
-  asksForAll(job.tags, selector.tags, rules) &&
+  asksForAll(job.tags, selector.tags) &&
   (selector.names.length === 0 || isIn(selector.names, job.name) || isIn(selector.names, jobOfInstance(job.name)));
 
 /** Whether the sorted list contains the name. Uses a binary search, because each run is compared with all pauses. */

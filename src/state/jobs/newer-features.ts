@@ -1,9 +1,5 @@
-import { requiresBothDays } from '../../schedule/both-days.ts';
-import { countsWorkingDays } from '../../schedule/working-days.ts';
 import { oldestLevel } from '../machine/command-levels.ts';
-import { selectorOf } from '../nodes/node-selector.ts';
-import { hasPartitioner } from './definition/kafka-config.ts';
-import { definitionFields, endOfHours, hoursSeparator } from './job-fields.ts';
+import { definitionFields, hoursSeparator } from './job-fields.ts';
 import type { JobDefinition } from './records.ts';
 
 /** A key or a spelling that the previous release doesn't understand. */
@@ -31,33 +27,7 @@ const asOneLine = (value: unknown): string =>
  * Jobs with these features are refused until all servers have this release, and are disabled in a backup for the previous
  * one. Each stored job is checked, so `settingOf` must be fast.
  */
-const newerFeatures: readonly NewerFeature[] = [
-  ...newerKeys,
-  {
-    settingOf: ({ runTimeout }) => (runTimeout === endOfHours ? `run_timeout: ${endOfHours}` : null),
-    replacement: () => ({ runTimeout: null }),
-  },
-  {
-    settingOf: ({ schedule }) =>
-      countsWorkingDays(schedule) || requiresBothDays(schedule) ? `schedule: ${schedule}` : null,
-    replacement: () => ({ schedule: '@manually' }),
-  },
-  {
-    settingOf: (job) => (hasPartitioner(job) ? `partitioner: ${job.executorConfig?.partitioner}` : null),
-    replacement({ executorConfig }) {
-      const { partitioner: _, ...others } = executorConfig ?? {};
-      return { executorConfig: others };
-    },
-  },
-  {
-    settingOf({ tags }) {
-      const selector = selectorOf(tags);
-      return selector.hasWords ? `tags: ${selector.describe(', ')}` : null;
-    },
-    // The previous release accepts any text as a tag. Without its tags, the job could run on all nodes once it is enabled.
-    replacement: () => ({}),
-  },
-];
+const newerFeatures: readonly NewerFeature[] = [...newerKeys];
 
 export const hasNewerFeatures = (job: JobDefinition): boolean =>
   newerFeatures.some((feature) => feature.settingOf(job) !== null);

@@ -12,7 +12,6 @@ import { continuePlans, reviewPlans } from '../runs/planned/continue-plans.ts';
 import { dropFormerRetries } from '../runs/retries/former-retries.ts';
 import { continueReturnedJobs } from '../runs/unrepeated/undone-deletions.ts';
 import type { Change } from './changes.ts';
-import { release013Level } from './command-levels.ts';
 import type { CommandResult, Origin } from './command-results.ts';
 import type { Command } from './commands.ts';
 import type { Ledger } from './ledger.ts';
@@ -38,9 +37,9 @@ export function applyCommand(
   return result;
 }
 
-/** Records whether a definition comes from `apply`. Servers of the previous release lack the table for that. */
+/** Records whether a definition comes from `apply`. */
 function recordSource(ledger: Ledger, command: Command, result: CommandResult): void {
-  if (command.type === 'setJob' && result.type !== 'refused' && ledger.hasRules(release013Level))
+  if (command.type === 'setJob' && result.type !== 'refused')
     ledger.setApplied(command.job.name, command.isApplied === true);
 }
 
@@ -51,8 +50,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     name,
     job: ledger.job(name),
     ...identityOf(ledger, name),
-    // Servers of the previous release ignore this field, and all servers must store the same record.
-    isPruned: command.type === 'deleteJob' && command.isPruned === true && ledger.hasRules(release013Level),
+    isPruned: command.type === 'deleteJob' && command.isPruned === true,
   }));
   // Without a token, the name of the user is `local`.
   ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;

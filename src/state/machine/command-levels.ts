@@ -2,32 +2,25 @@
  * Each release that adds commands or fields to the log gets a higher command level. Servers announce their level. New
  * commands and fields are only used once all servers of the cluster support them.
  */
-export const commandLevel = 15;
+export const commandLevel = 16;
 
 /**
- * The command level of the previous release, 0.12. All servers of a running cluster support it, because older ones are
+ * The command level of the previous release, 0.13. All servers of a running cluster support it, because older ones are
  * refused (`oldestClusterRelease` in `src/common/version.ts`).
  */
-export const oldestLevel = 14;
+export const oldestLevel = 15;
 
-export const release08Level = 10;
-
-export const release011Level = 13;
-
-export const release012Level = 14;
-
-export const release013Level = 15;
-
-/** For code outside the state machine: whether the cluster has adopted the rules of this release. */
-export const hasCurrentRules = (reads: { single(name: 'ruleLevel'): number | undefined }): boolean =>
-  (reads.single('ruleLevel') ?? 0) >= release013Level;
+export const release014Level = 16;
 
 /** The ledger of the state machine, or a reader of the state. */
-export type RuleSource = { hasRules(level: number): boolean } | Parameters<typeof hasCurrentRules>[0];
+export type RuleSource = { hasRules(level: number): boolean } | { single(name: 'ruleLevel'): number | undefined };
 
-/** Like `hasCurrentRules`, for code that runs both inside and outside the state machine. */
-export const followsCurrentRules = (source: RuleSource): boolean =>
-  'hasRules' in source ? source.hasRules(release013Level) : hasCurrentRules(source);
+/**
+ * Whether some servers may still run release 0.13, so that all must decide as it does. This is the mark of all code that
+ * only exists for the rolling upgrade. Where no condition is needed, a comment begins with "Upgrading from 0.13:".
+ */
+export const isUpgradingFrom013 = (source: RuleSource): boolean =>
+  'hasRules' in source ? !source.hasRules(release014Level) : (source.single('ruleLevel') ?? 0) < release014Level;
 
 /**
  * Whether the state was converted from a release before the previous one, and no leader has adopted newer rules since.

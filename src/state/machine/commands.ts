@@ -4,10 +4,9 @@ import { accessCommands } from '../access/commands.ts';
 import type { Requester } from '../access/records.ts';
 import { backupCommands } from '../backups/commands.ts';
 import { calendarCommands } from '../calendars/commands.ts';
-import { leaveEarlyRules } from '../conversion/previous-rules.ts';
+import { adoptRules } from '../conversion/adopt-rules.ts';
 import { crontabCommands } from '../crontabs/commands.ts';
 import { inboundCommands } from '../inbound/commands.ts';
-import { putAndNotify } from '../jobs/apply-job.ts';
 import { jobCommands } from '../jobs/commands.ts';
 import { nodeCommands } from '../nodes/commands.ts';
 import { notificationCommands } from '../notifications/commands.ts';
@@ -15,16 +14,11 @@ import { pauseCommands } from '../pauses/commands.ts';
 import { poolCommands } from '../pools/commands.ts';
 import { problemCommands } from '../problems/commands.ts';
 import { rerunCommands } from '../reruns/commands.ts';
-import { reviewCycles } from '../runs/chains/changed-joins.ts';
-import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { runCommands } from '../runs/commands.ts';
-import { copyResultsInSteps } from '../runs/planned/plan-holds.ts';
-import { excuseWork } from '../runs/verdict/decisions.ts';
 import { scheduleCommands } from '../schedules/commands.ts';
 import { secretCommands } from '../secrets/commands.ts';
 import { settingCommands } from '../settings/commands.ts';
 import { variableCommands } from '../variables/commands.ts';
-import { release08Level, release011Level, release012Level, release013Level } from './command-levels.ts';
 import { DONE } from './command-results.ts';
 import { command } from './command-row.ts';
 
@@ -65,19 +59,7 @@ export const commands = {
     purpose: 'end',
     isRequested: false,
     apply(ledger, { level }, out, index) {
-      if (level >= release011Level && !ledger.hasRules(release011Level))
-        storeLearnedOffsets(ledger, (job) => putAndNotify(ledger, job, 'updated', out));
-      // The offsets decide which of the results that still wait belong together.
-      if (level >= release08Level && !ledger.hasRules(release08Level)) leaveEarlyRules(ledger, index);
-      // Until now, runs have left out long-absent nodes without listing their parts.
-      if (level >= release013Level && !ledger.hasRules(release013Level))
-        for (const job of ledger.nodeRows.jobs()) excuseWork(ledger, job, ledger.nowMs);
-      const leavesRelease011 = level >= release012Level && !ledger.hasRules(release012Level);
-      ledger.adoptRules(level);
-      if (leavesRelease011) {
-        reviewCycles(ledger);
-        copyResultsInSteps(ledger);
-      }
+      adoptRules(ledger, level, out, index);
       return DONE;
     },
   }),

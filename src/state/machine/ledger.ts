@@ -203,7 +203,7 @@ export class Ledger {
     this.calendars = new CalendarLedger(overlay);
     this.reruns = new RerunLedger(overlay);
     this.secrets = new SecretLedger(overlay);
-    this.pauses = new PauseLedger(overlay, this);
+    this.pauses = new PauseLedger(overlay);
     this.access = new AccessLedger(overlay);
     this.changes = new JobChangeLedger(overlay);
     this.#settings = overlay.table('jobs', () => false);

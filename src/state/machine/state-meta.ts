@@ -7,10 +7,10 @@ import { defaultTimezone, untaggedRules } from '../settings/records.ts';
  * Increase this if a release encodes the same state differently. States of earlier formats are converted, and hashes of
  * different formats are not compared. A new field that is omitted while it has its default value doesn't require this.
  */
-export const STATE_FORMAT = 9;
+export const STATE_FORMAT = 10;
 
 /** The format of the previous release. */
-export const PREVIOUS_STATE_FORMAT = 8;
+export const PREVIOUS_STATE_FORMAT = 9;
 
 /** Counters and settings of the whole state. They are updated in the same transaction as the records. */
 export const stateMeta = record({

@@ -3,7 +3,6 @@ import { type JobName, type WallMs, wallNsOf } from '../../common/units.ts';
 import { amount, flag, later, listOf, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
 import { matchInstances, matchRows } from '../jobs/instances/instances.ts';
 import { applyMissWithoutNodes, missWithoutNodes } from '../jobs/instances/without-nodes.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { releaseNode } from '../runs/absences/removed-nodes.ts';
@@ -125,7 +124,6 @@ export const nodeCommands = {
   missWithoutNodes: command({
     code: 219,
     fields: missWithoutNodes,
-    level: release013Level,
     purpose: 'end',
     isRequested: false,
     apply(ledger, miss, out) {

@@ -1,5 +1,4 @@
 import type { StringMap } from '../../common/string-map.ts';
-import { followsCurrentRules, type RuleSource } from '../machine/command-levels.ts';
 import type { UntaggedRule } from '../settings/records.ts';
 import { hasWords, holds, readCondition, readLiterally, type TagCondition, UNLIMITED } from './tag-conditions.ts';
 import { bindingTag, isOwnTag, nodeTag, onlyTag, outboundTag } from './targets.ts';
@@ -116,16 +115,6 @@ const conditionOf = ([key, written]: readonly [string, string]): TagCondition =>
 
 export const selectorOf = (tags: StringMap | null): NodeSelector =>
   new NodeSelector(Object.entries(tags ?? {}).map(conditionOf));
-
-/**
- * Like `selectorOf`, for code that decides about runs. Servers of 0.12 take `or` and `except` literally, so all servers do
- * until the cluster has adopted the current rules.
- */
-export function selectorInForce(tags: StringMap | null, rules: RuleSource): NodeSelector {
-  const selector = selectorOf(tags);
-  if (!selector.hasWords || followsCurrentRules(rules)) return selector;
-  return new NodeSelector(Object.entries(tags ?? {}).map(([key, written]) => readLiterally(key, written)));
-}
 
 export const maxNodesOf = (tags: StringMap | null, untagged: UntaggedRule): number =>
   selectorOf(tags).maxNodes(untagged);

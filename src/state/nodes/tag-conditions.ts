@@ -1,5 +1,4 @@
 import type { StringMap } from '../../common/string-map.ts';
-import { followsCurrentRules, type RuleSource } from '../machine/command-levels.ts';
 
 /*
  * The syntax of the values in a job's `tags`: `web`, `web or api` and `except r7 or r8`, each with an optional `:count`.
@@ -64,17 +63,17 @@ export function holds({ text, values, isExclusion }: TagCondition, value: string
   return isExclusion ? !values.includes(value) : value === text || values.includes(value);
 }
 
-function asksFor(key: string, written: string, value: string, rules: RuleSource | undefined): boolean {
+function asksFor(key: string, written: string, value: string): boolean {
   if (written === value || written.replace(/:\d+$/, '') === value) return true;
   const { values, isExclusion } = readCondition(key, written);
-  return !isExclusion && values.includes(value) && (rules === undefined || followsCurrentRules(rules));
+  return !isExclusion && values.includes(value);
 }
 
 /**
  * Whether a filter or a pause with the `wanted` tags selects a job with these `tags`. One alternative is enough, and an
- * excluded value never is. Code that decides about runs passes `rules`, as for `selectorInForce`.
+ * excluded value never is.
  */
-export const asksForAll = (tags: StringMap | null, wanted: StringMap, rules?: RuleSource): boolean =>
+export const asksForAll = (tags: StringMap | null, wanted: StringMap): boolean =>
   Object.entries(wanted).every(
-    ([key, value]) => tags !== null && Object.hasOwn(tags, key) && asksFor(key, tags[key] ?? '', value, rules),
+    ([key, value]) => tags !== null && Object.hasOwn(tags, key) && asksFor(key, tags[key] ?? '', value),
   );

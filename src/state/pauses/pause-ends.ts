@@ -51,7 +51,7 @@ export class PauseEnds {
   skips(job: SelectableJob | undefined, atMs: WallMs): boolean {
     const covering = this.#pauses.filter(
       ({ fromMs, untilMs, selector }) =>
-        fromMs <= atMs && atMs < untilMs && job !== undefined && selectsJob(selector, job, this.#reader),
+        fromMs <= atMs && atMs < untilMs && job !== undefined && selectsJob(selector, job),
     );
     return covering.length > 0 && covering.every(({ onResume }) => onResume === 'skip');
   }

@@ -1,6 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../jobs/job-selector.ts';
-import type { RuleSource } from '../machine/command-levels.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import type { PausedJob, SchedulePause } from './records.ts';
 
@@ -12,10 +11,8 @@ export class PauseLedger {
   readonly #jobs: OverlayTable<PausedJob>;
   /** All pauses, oldest first. Cached because every launch needs them. Null if they have to be read again. */
   #all: readonly SchedulePause[] | null = null;
-  readonly #rules: RuleSource;
 
-  constructor(overlay: Overlay, rules: RuleSource) {
-    this.#rules = rules;
+  constructor(overlay: Overlay) {
     this.#pauses = overlay.table('schedulePauses');
     this.#jobs = overlay.table('pausedJobs', () => false);
   }
@@ -34,9 +31,7 @@ export class PauseLedger {
 
   /** Returns the pauses that apply to a job at the given time, oldest first. */
   covering(job: SelectableJob, atMs: WallMs): readonly SchedulePause[] {
-    return this.all.filter(
-      (pause) => pause.fromMs <= atMs && atMs < pause.untilMs && selectsJob(pause.selector, job, this.#rules),
-    );
+    return this.all.filter((pause) => pause.fromMs <= atMs && atMs < pause.untilMs && selectsJob(pause.selector, job));
   }
 
   put(pause: SchedulePause): void {

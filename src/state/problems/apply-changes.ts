@@ -2,7 +2,6 @@ import { executionId, type JobName, type NodeName, type WallMs, wallMs, wallMsOf
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { isAwayAsPlanned } from '../nodes/planned-absence.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
@@ -237,7 +236,7 @@ function recordReplacement(ledger: Ledger, run: Run, nowMs: WallMs): void {
 
 function recordLateOpening(ledger: Ledger, run: Run | undefined, openings: LateOpenings, nowMs: WallMs): void {
   if (run === undefined) return;
-  if (!ledger.hasRules(release013Level) || openings.takeBeginning(run)) recordLateStart(ledger, run, nowMs);
+  if (openings.takeBeginning(run)) recordLateStart(ledger, run, nowMs);
 }
 
 function recordLateStart(ledger: Ledger, run: Run, nowMs: WallMs): void {

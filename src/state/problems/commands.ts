@@ -1,6 +1,5 @@
 import type { JobName, WallMs } from '../../common/units.ts';
 import { amount, later, listOf, nullable, record, text } from '../../encoding/shapes.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { expireUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
@@ -78,7 +77,6 @@ export const problemCommands = {
   recordUnaccounted: command({
     code: 218,
     fields: record({ nowMs: amount<WallMs>(), items: listOf(unaccountedWork) }),
-    level: release013Level,
     purpose: 'end',
     isRequested: false,
     apply(ledger, { items }, out) {

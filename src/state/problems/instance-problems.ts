@@ -1,7 +1,6 @@
 import { executionId, type JobName, type NodeName, stamp, type WallMs, wallMsOfInstant } from '../../common/units.ts';
 import { instanceName, isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import { isPausedByFailures, type JobRecord } from '../jobs/records.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { withResult } from '../runs/node-rows/node-results.ts';
 import type { NodeRow } from '../runs/node-rows/records.ts';
@@ -110,7 +109,7 @@ export function recordEndOfInstance(ledger: Ledger, run: Run, isNewFailure: bool
 function fileLoss(ledger: Ledger, job: JobName, row: NodeRow, loss: Trouble): Trouble {
   const { problems, nodeRows } = ledger;
   const hasOwnProblem = mayJoinProblemOfHost(problems, job, problems.latest(loss.cause));
-  if (hasOwnProblem || !ledger.hasRules(release013Level)) return loss;
+  if (hasOwnProblem) return loss;
   nodeRows.put(job, { ...row, sharesProblem: true });
   return { ...loss, cause: causeOf('further_nodes') };
 }

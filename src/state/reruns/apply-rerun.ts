@@ -1,5 +1,5 @@
 import { type JobName, type WallNs, wallMsOf } from '../../common/units.ts';
-import { instancesPerCommand } from '../jobs/instances/step-size.ts';
+import { jobLimits } from '../jobs/limits.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -178,7 +178,7 @@ function continueLater({ overlay }: Ledger, { id }: Rerun): void {
 /** Starting 10,000 instances with one command would hold up all other jobs for seconds. */
 function allowedStarts(ledger: Ledger, { kind, id }: Rerun): number {
   if (kind !== 'nodes') return Number.POSITIVE_INFINITY;
-  return ledger.overlay.table('startingReruns').get(rerunKey(id)) === undefined ? instancesPerCommand(ledger) : 0;
+  return ledger.overlay.table('startingReruns').get(rerunKey(id)) === undefined ? jobLimits.instancesPerStep : 0;
 }
 
 /** Cancels the steps of a rerun that haven't started on any node. Running ones continue. */

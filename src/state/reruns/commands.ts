@@ -1,7 +1,6 @@
 import { record } from '../../encoding/shapes.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release013Level } from '../machine/command-levels.ts';
 import { command } from '../machine/command-row.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import {
@@ -44,7 +43,6 @@ export const rerunCommands = {
   startRerun: command({
     code: 37,
     fields: startRerunFields,
-    level: ({ permission }) => (permission === undefined ? oldestLevel : release013Level),
     purpose: 'change',
     audit: ({ steps, draft }) => ({ action: 'rerun_started', about: draft?.jobs ?? jobsOfSteps(steps) }),
     apply: applyStartRerun,
@@ -52,7 +50,6 @@ export const rerunCommands = {
   startNextSteps: command({
     code: 241,
     fields: stopRerunFields,
-    level: release013Level,
     purpose: 'launch',
     isRequested: false,
     apply: applyStartNextSteps,

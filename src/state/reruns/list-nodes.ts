@@ -1,7 +1,7 @@
 import { assert } from '../../common/assert.ts';
 import type { JobName, NodeName } from '../../common/units.ts';
 import { instanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
-import { instancesPerCommand } from '../jobs/instances/step-size.ts';
+import { jobLimits } from '../jobs/limits.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { rowKey } from '../runs/node-rows/records.ts';
 import type { Rerun } from './records.ts';
@@ -21,7 +21,7 @@ export interface ListedNodes {
 
 /** Returns as many nodes of a job as one command lists. `after` is null for the first ones. */
 export function listNextNodes(ledger: Ledger, job: JobName, after: NodeName | null): ListedNodes {
-  const limit = LISTED_PER_START * instancesPerCommand(ledger);
+  const limit = LISTED_PER_START * jobLimits.instancesPerStep;
   const nodes: NodeName[] = [];
   const add = (_: string, { node }: { readonly node: NodeName }): boolean => {
     if (node !== after) nodes.push(node);

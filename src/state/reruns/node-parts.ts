@@ -1,7 +1,7 @@
 import { stamp, wallMsOf } from '../../common/units.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { selectorInForce } from '../nodes/node-selector.ts';
+import { selectorOf } from '../nodes/node-selector.ts';
 import { UNLIMITED } from '../nodes/tag-conditions.ts';
 import { neededTags } from '../nodes/targets.ts';
 import type { RunRequest } from '../runs/command-fields.ts';
@@ -27,7 +27,7 @@ export function continueLatestRun(
 ): Partial<NewRun> {
   const { series, nowNs } = request;
   const nodes = nodesOf(request, input);
-  const maxNodes = selectorInForce(neededTags(job), ledger).maxNodes(ledger.untagged ?? 'all');
+  const maxNodes = selectorOf(neededTags(job)).maxNodes(ledger.untagged ?? 'all');
   if (isTrialRun({ input }) || (series === undefined && (input?.node === undefined || maxNodes === 1))) return {};
   const latest = ledger.runs.get({ job: job.name, runStamp: job.latestRun });
   const work = latest && purposeOf(latest);

@@ -118,7 +118,7 @@ export function* planRerun(
   for (const names of jobNamesOf(given.state, planner, request)) {
     for (const name of names) {
       const job = mayRun(planner, name) ? given.state.job(name) : undefined;
-      if (job === undefined || !selectsJob(request.selector, job, given.state) || !mayHaveRuns(job, request)) continue;
+      if (job === undefined || !selectsJob(request.selector, job) || !mayHaveRuns(job, request)) continue;
       yield* draft.add(job, yield* findPastRuns(draft.sources, job, request));
       if (draft.size > rerunLimits.rerunSteps) return tooMany;
     }
@@ -422,7 +422,6 @@ class PlanDraft {
     const isForEachNode = needsEachNode(
       {
         job: (name) => state.job(name),
-        single: (name) => state.single(name),
         untagged: state.single('counters')?.untagged ?? null,
       },
       job,
@@ -667,7 +666,7 @@ function* addDeletedJobs(
   for (const { name, by, former } of state.list('deletedJobs')) {
     if (by.atMs < request.fromMs || !mayRun(planner, name) || state.job(name) !== undefined) continue;
     const job = readVersion(former);
-    if (!selectsJob(request.selector, job, state)) continue;
+    if (!selectsJob(request.selector, job)) continue;
     const past = { ...job, openRuns: 0, unrepeated: null, lastDone: null, anchorMs: wallMs(0) };
     for (const { scheduledAtMs, settled } of yield* findPastRuns(sources, past, request))
       if (settled === null) leftOut.add(name, scheduledAtMs, `can't be repeated: the job was deleted${byWhom(by)}`);

@@ -5,7 +5,7 @@ import { deleteExecutionsFields } from '../jobs/command-fields.ts';
 import { applyContinueFinalDeletion } from '../jobs/final-deletions.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel, release013Level } from '../machine/command-levels.ts';
+import { oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyStop, applyStopRun } from './actions/apply-stop.ts';
@@ -49,7 +49,6 @@ export const runCommands = {
   deleteExecutions: command({
     code: 4,
     fields: deleteExecutionsFields,
-    level: ({ instances }) => (instances === undefined ? oldestLevel : release013Level),
     purpose: 'deletion',
     jobs: ({ name }) => [name],
     audit: ({ name, isContinued }) => (isContinued === true ? null : { action: 'executions_deleted', about: name }),
@@ -59,7 +58,6 @@ export const runCommands = {
   continueFinalDeletion: command({
     code: 242,
     fields: record({ jobId: text() }),
-    level: release013Level,
     purpose: 'deletion',
     isRequested: false,
     apply: applyContinueFinalDeletion,
@@ -76,7 +74,6 @@ export const runCommands = {
   run: command({
     code: 6,
     fields: runFields,
-    level: ({ permission }) => (permission === undefined ? oldestLevel : release013Level),
     purpose: 'change',
     audit: ({ name }) => ({ action: 'job_run', about: name }),
     apply: applyRun,
@@ -160,7 +157,6 @@ export const runCommands = {
   stopJob: command({
     code: 215,
     fields: stopJobFields,
-    level: ({ isContinued }) => (isContinued === undefined ? oldestLevel : release013Level),
     purpose: 'end',
     audit: ({ name, isContinued }) => (isContinued === true ? null : { action: 'execution_stopped', about: name }),
     apply: applyStopJob,
@@ -238,7 +234,6 @@ export const runCommands = {
   cancelPrefix: command({
     code: 231,
     fields: record({ nowNs: long<WallNs>(), job, prefix: text() }),
-    level: release013Level,
     purpose: 'deletion',
     audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
     isRoutine: () => true,
@@ -247,7 +242,6 @@ export const runCommands = {
   hurryRetries: command({
     code: 232,
     fields: record({ nowNs: long<WallNs>(), job, key: later(text()) }),
-    level: release013Level,
     purpose: 'change',
     audit: ({ job: name }) => ({ action: 'job_run', about: name }),
     apply: applyHurryRetries,

@@ -2,7 +2,6 @@ import { type Instant, type LogIndex, type WallMs, wallMs, wallMsOfInstant, ZERO
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { childrenOf } from '../runs/chains/after.ts';
@@ -33,8 +32,7 @@ export function applyRewind(
   for (const { job: name, next } of items) {
     const stored = ledger.job(name);
     if (stored === undefined) continue;
-    if (isIntervalAhead(stored, nowMs) && ledger.hasRules(release013Level))
-      rewindInterval(ledger, { ...stored, scheduleRevision: index }, nowMs, out);
+    if (isIntervalAhead(stored, nowMs)) rewindInterval(ledger, { ...stored, scheduleRevision: index }, nowMs, out);
     else rewindSchedule(ledger, stored, { nowMs, next, index }, out);
   }
   return DONE;

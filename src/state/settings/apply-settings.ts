@@ -3,7 +3,6 @@ import { shiftLimits } from '../../schedule/zone-shifts.ts';
 import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { firstKeys } from '../runs/planned/find-plan.ts';
@@ -22,7 +21,7 @@ export function shiftTimezone(ledger: Ledger, index: LogIndex, name: string, now
   changeTimezone(ledger, index, name, nowMs, out);
   const changed = ledger.timezone;
   if (before === null || changed === null || before.name === name) return;
-  if (!ledger.hasRules(release013Level) || !hasJobs(ledger)) return;
+  if (!hasJobs(ledger)) return;
   const left = [...(before.left ?? []), { name: before.name, untilMs: nowMs }].slice(-shiftLimits.shifts);
   ledger.timezone = { ...changed, left, sinceMs: wallMs(Math.max(before.sinceMs, nowMs - shiftLimits.overlapMs)) };
 }

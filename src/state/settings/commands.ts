@@ -1,7 +1,6 @@
 import type { WallMs } from '../../common/units.ts';
 import { amount, flag, nullable, oneOf, record, text } from '../../encoding/shapes.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
-import { release013Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { adoptTimezone, setCatchupWindow, setClockChange, setUntagged, shiftTimezone } from './apply-settings.ts';
@@ -77,7 +76,6 @@ export const settingCommands = {
   setZoneRules: command({
     code: 240,
     fields: setZoneRules,
-    level: release013Level,
     purpose: 'change',
     isRequested: false,
     apply(ledger, rules, out, index) {

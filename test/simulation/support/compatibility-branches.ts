@@ -7,9 +7,8 @@ import { Ledger } from '../../../src/state/machine/ledger.ts';
 import { Overlay } from '../../../src/state/machine/overlay.ts';
 
 /*
- * A compatibility branch asks whether the rules of this release are in force: it calls `hasRules` with a level after the
- * previous release, `hasCurrentRules` or `followsCurrentRules`. A comparison with the previous release says nothing about
- * the branches that its logs never reach.
+ * A compatibility branch is a call of `isUpgradingFrom013`. A comparison with the previous release says nothing about the
+ * branches that its logs never reach.
  */
 
 const root = path.resolve(import.meta.dirname, '../../..');
@@ -20,18 +19,11 @@ const relative = (file: string): string => path.relative(root, file).replaceAll(
 
 const isInLevels = (place: string): boolean => place.startsWith(LEVELS_FILE);
 
-function isNewLevel(name: string): boolean {
-  const [, level] = Object.entries(levels).find(([key]) => key === name) ?? [];
-  return typeof level === 'number' && level > levels.oldestLevel;
-}
-
 /** Returns the numbers of the lines with a compatibility branch. */
 export function branchLinesIn(source: string): readonly number[] {
   // Comments are replaced with their line breaks, so that an example in one of them doesn't count.
   const code = source.replace(/^\s*(?:\/\*[\s\S]*?\*\/|\/\/.*)/gm, (comment) => comment.replace(/[^\n]/g, ''));
-  const calls = [...code.matchAll(/\b(?:hasRules\(\s*(\w+)|(?:has|follows)CurrentRules\()/g)].filter(
-    ([, level]) => level === undefined || isNewLevel(level),
-  );
+  const calls = [...code.matchAll(/\bisUpgradingFrom\d+\(/g)];
   return [...new Set(calls.map(({ index }) => code.slice(0, index).split('\n').length))];
 }
 
@@ -82,7 +74,7 @@ export class BranchCoverage {
       if (!isInForce && level > levels.oldestLevel) record(watched);
       return isInForce;
     };
-    // `hasCurrentRules` can't be replaced, but it reads the level from here while a command is applied.
+    // `isUpgradingFrom013` can't be replaced, but it reads the level from here while a command is applied.
     Overlay.prototype.single = function watched(this: Overlay, name) {
       const read = single.bind(this);
       const isAsked = name === 'ruleLevel' && callersOf(watched).some(isInLevels);

@@ -71,12 +71,12 @@ interface SavedRecording extends Pick<Recording, 'name' | 'decisions'> {
   readonly stores: readonly (readonly (readonly [key: string, value: string])[])[];
 }
 
-const fileOf = (release = '0.12'): string => `test/fixtures/decisions-${release}.json.br`;
+const fileOf = (release = '0.13'): string => `test/fixtures/decisions-${release}.json.br`;
 const toText = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const toBytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));
 const root = path.resolve(import.meta.dirname, '../../..');
 
-export function saveRecordings(recordings: readonly Recording[], release?: '0.12-plans' | '0.12-branches'): void {
+export function saveRecordings(recordings: readonly Recording[], release?: '0.13-plans' | '0.13-branches'): void {
   const saved = recordings.map(
     ({ name, entries, decisions, stores }): SavedRecording => ({
       name,
@@ -89,7 +89,7 @@ export function saveRecordings(recordings: readonly Recording[], release?: '0.12
 }
 
 export function readRecordings(
-  release?: '0.6' | '0.7' | '0.8' | '0.11-plans' | '0.12-plans' | '0.12-branches',
+  release?: '0.6' | '0.7' | '0.8' | '0.11-plans' | '0.12-plans' | '0.13-plans' | '0.13-branches',
 ): readonly Recording[] {
   const saved: readonly SavedRecording[] = JSON.parse(
     String(brotliDecompressSync(readFileSync(path.join(root, fileOf(release))))),

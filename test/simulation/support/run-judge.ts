@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
 import { localRules } from '../../../actors/local-rules.ts';
 import { executionId, type JobName, type Stamp, wallMs } from '../../../src/common/units.ts';
+import { RELEASE_08_LEVEL } from '../../../src/state/conversion/adopt-rules.ts';
 import { currentName } from '../../../src/state/jobs/former-names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { release08Level } from '../../../src/state/machine/command-levels.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { decodeEntry, splitEntry } from '../../../src/state/machine/log-entries.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
@@ -94,7 +94,7 @@ class RunJudge {
     const late = splitEntry(entry).flatMap((part) => this.#lateResults(decodeEntry(part).command));
     const applied = this.#replica.apply(entry);
     // Under earlier rules, status and children can contradict the result.
-    if (applied === null || (this.#reader.single('ruleLevel') ?? 0) < release08Level) return;
+    if (applied === null || (this.#reader.single('ruleLevel') ?? 0) < RELEASE_08_LEVEL) return;
     this.#judge(applied, late);
     if (this.#replica.index % ENTRIES_PER_REPORT === 0) this.checkViews();
   }

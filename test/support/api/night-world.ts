@@ -10,7 +10,7 @@ import {
   wallNsOf,
 } from '../../../src/common/units.ts';
 import { nextDueMs } from '../../../src/schedule/schedule.ts';
-import { release011Level } from '../../../src/state/machine/command-levels.ts';
+import { RELEASE_011_LEVEL } from '../../../src/state/conversion/adopt-rules.ts';
 import { storedCalendarDays } from '../../../src/state/runs/chains/leaders.ts';
 import { ParentRuns } from '../../../src/state/runs/chains/parent-runs.ts';
 import { dateOfRun, fillRunDates } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
@@ -91,7 +91,7 @@ export class NightWorld {
       job: jobName(job),
       dueMs: wallMs(Date.parse(`2027-03-02T${time}Z`)),
     }));
-    this.state.useRules(release011Level - 1, ({ overlay }) => overlay.table('parentCycles').put(join, learned));
+    this.state.useRules(RELEASE_011_LEVEL - 1, ({ overlay }) => overlay.table('parentCycles').put(join, learned));
     this.state.adoptRules();
   }
 

@@ -3,7 +3,6 @@ import { epoch, jobName, monoMs, nodeName, type Stamp, wallMs, wallNsOf } from '
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { Change } from '../../../src/state/machine/changes.ts';
-import { release012Level, release013Level } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
@@ -73,8 +72,15 @@ export class PlanHistory {
       this.#repair,
       this.#repair,
     ];
-    const current = this.#level >= release012Level ? [this.#pause, this.#stopJob, this.#sweep, this.#restore] : [];
-    if (this.#level >= release013Level) current.push(this.#cancelPrefix, this.#hurryRetries, this.#sweep);
+    const current = [
+      this.#pause,
+      this.#stopJob,
+      this.#sweep,
+      this.#restore,
+      this.#cancelPrefix,
+      this.#hurryRetries,
+      this.#sweep,
+    ];
     for (let step = 0; step < steps; step += 1) {
       const minutes = this.#random.below(50) === 0 ? this.#pick(90, 1_500) : this.#pick(0, 0, 1);
       this.state.nowMs = wallMs(this.state.nowMs + minutes * MINUTE_MS + 1);

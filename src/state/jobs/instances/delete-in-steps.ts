@@ -1,7 +1,6 @@
 import type { JobName } from '../../../common/units.ts';
 import type { Requester } from '../../access/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { followsCurrentRules, type RuleSource } from '../../machine/command-levels.ts';
 import { type CommandResult, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -19,13 +18,8 @@ import { nodeOfInstance } from './names.ts';
  */
 
 /** Whether a job has more instances than one command deletes. */
-export const needsDeletionSteps = (
-  reads: Pick<TableReader, 'get' | 'scan'>,
-  rules: RuleSource,
-  job: JobName,
-): boolean =>
+export const needsDeletionSteps = (reads: Pick<TableReader, 'get' | 'scan'>, job: JobName): boolean =>
   reads.get('perNodeJobs', job) !== undefined &&
-  followsCurrentRules(rules) &&
   instanceNames(reads, job, jobLimits.instancesPerStep + 1).length > jobLimits.instancesPerStep;
 
 /** Deletes a job or, if it has many instances, the next of these. */
@@ -36,7 +30,7 @@ export function applyDeletion(
 ): CommandResult {
   // A late repetition must not delete a job that has been created since.
   if (isContinued === true && !ledger.isBeingDeleted(name)) return refused('job_not_found', `there is no job ${name}`);
-  if (!needsDeletionSteps(ledger.reads, ledger, name)) return applyDeleteJob(ledger, name, running ?? 'forgotten', out);
+  if (!needsDeletionSteps(ledger.reads, name)) return applyDeleteJob(ledger, name, running ?? 'forgotten', out);
   const deletion = { name, ...(running && { running }), ...(isPruned && { isPruned }), ...(by && { by }) };
   return deleteNextInstances(ledger, deletion, out);
 }

@@ -2,7 +2,6 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { type JobName, type LogIndex, type NodeName, type WallMs, ZERO_INSTANT } from '../../../common/units.ts';
 import { compareBytewise } from '../../../encoding/bytes.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { bindingOf } from '../../nodes/targets.ts';
 import { endStaleAlarms, relieveJob } from '../../problems/instance-problems.ts';
@@ -78,8 +77,7 @@ function saveInstance(ledger: Ledger, job: JobRecord, first: JobRecord, node: No
   if (saved !== undefined && stored !== undefined) endStaleAlarms(ledger, saved, edit.nowMs);
   // The run that somebody has skipped may have passed while the node didn't match.
   const hasStaleSkip = saved?.skipsNext === true && !job.skipsNext && stored?.schedule === '@manually';
-  if (hasStaleSkip && ledger.hasRules(release013Level))
-    ledger.changeProgress(ledger.job(wanted.name) ?? saved, { skipsNext: false });
+  if (hasStaleSkip) ledger.changeProgress(ledger.job(wanted.name) ?? saved, { skipsNext: false });
 }
 
 function hasKeyWith({ overlay }: Ledger, table: 'jobIds' | 'deletedWork', prefix: string): boolean {
@@ -165,7 +163,7 @@ export function matchRows(
     .map((node) => nodeRows.takeIdle(name, node));
   for (const row of returned) nodeRows.put(name, row);
   const idle = unmatched.flatMap((node) => nodeRows.row(name, node) ?? []);
-  if (idle.length > 0 && ledger.hasRules(release013Level)) for (const row of idle) nodeRows.keepIdle(name, row);
+  if (idle.length > 0) for (const row of idle) nodeRows.keepIdle(name, row);
   for (const node of removed) nodeRows.takeIdle(name, node);
   const goneNodes = [...unmatched, ...removed];
   const hadNodes = nodeRows.totals(name) !== undefined;

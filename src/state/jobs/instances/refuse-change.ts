@@ -1,7 +1,7 @@
 import { jobName } from '../../../common/units.ts';
 import { type Refused, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { selectorInForce } from '../../nodes/node-selector.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
 import { childrenOf, parentsOf } from '../../runs/chains/after.ts';
 import { hasDuePlans, upcomingPlans } from '../../runs/planned/plan-lists.ts';
 import type { JobDefinition, JobRecord } from '../records.ts';
@@ -45,7 +45,7 @@ function refuseUntaggedChain(ledger: Ledger, job: JobDefinition, stored: JobReco
   const parent = job.parentJob === '' ? undefined : ledger.job(jobName(job.parentJob));
   const first = parent === undefined ? job : firstOfChain(ledger, parent);
   const isChain = parent !== undefined || (stored !== undefined && childrenOf(ledger, stored).length > 0);
-  if (!isChain || !selectorInForce(first.tags, ledger).isUntagged) return null;
+  if (!isChain || !selectorOf(first.tags).isUntagged) return null;
   return conflict(
     `${first.name} needs tags, because they select the nodes for all jobs with per_node that run after it`,
   );

@@ -2,7 +2,6 @@ import { type JobName, type NodeName, stamp, type WallNs, wallMsOf } from '../..
 import { compareBytewise } from '../../../encoding/bytes.ts';
 import { later, listOf, long, record, type Static, text } from '../../../encoding/shapes.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import { type CommandResult, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { runnableOf } from '../../pauses/pause-rules.ts';
@@ -51,7 +50,7 @@ export function applyRunInstances(
   if (!checked.ok) return checked.refusal;
   const purpose = forRequest(nowMs, ledger.allotStamp(nowNs), key);
   // As for any step, a chosen node takes the place of that of the parent, which may never have run.
-  const namesNodes = chosen !== undefined && followsParentNodes(ledger.job(name)) && ledger.hasRules(release013Level);
+  const namesNodes = chosen !== undefined && followsParentNodes(ledger.job(name));
   const steps = nodes.map(
     (node): PlannedStep => ({
       job: instanceName(name, node),

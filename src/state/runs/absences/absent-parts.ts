@@ -45,7 +45,7 @@ export function giveUpPart(ledger: Ledger, job: JobRecord, work: UnplacedWork): 
   const { node } = work;
   if (run === undefined || node === null || !isFirstAttempt(work.reason)) return false;
   const hasOtherParts = run.pending + run.succeeded + run.failed > 1;
-  if (!hasOtherParts || boundToNode(job, work, run, ledger).needsItsNode !== true) return false;
+  if (!hasOtherParts || boundToNode(job, work, run).needsItsNode !== true) return false;
   ledger.deleteWork(work);
   ledger.runs.put({ ...run, pending: run.pending - 1, absentNodes: [...(run.absentNodes ?? []), node].sort() });
   return true;

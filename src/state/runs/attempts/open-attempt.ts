@@ -5,7 +5,6 @@ import { noNode } from '../../inbound/records.ts';
 import { changedJob } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import type { RuleSource } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { neededTags } from '../../nodes/targets.ts';
 import { hasNotificationFor } from '../../notifications/notify-policy.ts';
@@ -79,7 +78,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   const { repeats } = opening;
   const pool = ledger.pools.of(job);
   if (target.node !== noNode) ledger.pools.countStart(job, nowNs);
-  const isKept = target.node !== noNode && keepsSlot(job, pool, ledger);
+  const isKept = target.node !== noNode && keepsSlot(job, pool);
   if (input !== undefined) record.input = input;
   if (startedBy !== undefined) record.startedBy = startedBy;
   if (heldUntilMs !== undefined) record.heldUntilMs = heldUntilMs;
@@ -109,7 +108,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
 /** Stores an attempt that has no node yet, and notifies the dispatcher. */
 export function openUnplacedWork(ledger: Ledger, work: UnplacedWork, job: JobRecord, out: Change[]): void {
   ledger.putWork(work);
-  out.push({ type: 'workOpened', ...dispatchedWork(work, job, ledger.runs.open(work), ledger.timezone, ledger) });
+  out.push({ type: 'workOpened', ...dispatchedWork(work, job, ledger.runs.open(work), ledger.timezone) });
 }
 
 /** Returns what the dispatcher needs to know about an attempt that has no node yet. */
@@ -118,13 +117,12 @@ export const dispatchedWork = (
   job: JobRecord | undefined,
   run: Run | undefined,
   defaults: DefaultTimezone | null,
-  rules: RuleSource,
 ) => ({
   work,
   tags: job === undefined ? null : neededTags(job),
   retry: retryPauses(job?.retry ?? null),
   ...placementOf(job),
   ...poolOf(job),
-  ...boundToNode(job, work, run, rules),
+  ...boundToNode(job, work, run),
   late: lateLaunchesOfRun(job, run, defaults),
 });

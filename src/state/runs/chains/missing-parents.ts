@@ -1,7 +1,6 @@
 import { wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import { dueDaysOf, isDueIn } from '../../../schedule/yearly-count.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { currentGapMs, forDueTime, isSameWork, purposeOf, wholeOf } from '../launch/purposes.ts';
 import { runLimits } from '../limits.ts';
@@ -48,9 +47,9 @@ export function whyMissing(join: Join, cycle: Cycle, parent: number): Lack {
 /** Whether the leading parent would have begun a cycle with these results if it hadn't been disabled. */
 function lacksDisabledLeader(join: Join, { results, lacksLeader }: Cycle): boolean {
   if (lacksLeader) return true;
-  const { ledger, leading, pairs } = join;
+  const { leading, pairs } = join;
   const dated = results.filter(pairs.isDated);
-  if (leading == null || dated.length === 0 || !ledger.hasRules(release013Level)) return join.isDisabled(pairs.leader);
+  if (leading == null || dated.length === 0) return join.isDisabled(pairs.leader);
   return dated.some((result) => wasLeaderDisabledIn(join, pairs.servedPeriod(result)));
 }
 
@@ -60,7 +59,7 @@ export function wasLeaderDisabledIn(
   served: { readonly fromMs: number; readonly untilMs: number },
 ): boolean {
   const { ledger, leading, pairs } = join;
-  if (leading == null || !ledger.hasRules(release013Level)) return false;
+  if (leading == null) return false;
   const { root } = leading;
   const disabled = join.isDisabled(pairs.leader) ? served : root.lastDisabled;
   if (disabled === null) return false;
@@ -159,7 +158,7 @@ function isAtWork(join: Join, cycle: Cycle, parent: number, job: JobRecord): boo
     : [];
   const work = [...runs.openRunsOf(job).map(purposeOf), ...waiting.map(({ results }) => results[0]?.purpose)];
   function isForOtherCycle(purpose: RunPurpose): boolean {
-    if (job.name !== join.rhythms[parent]?.root.name || !join.ledger.hasRules(release013Level)) return false;
+    if (job.name !== join.rhythms[parent]?.root.name) return false;
     const result = { parent, purpose: { ...purpose, gapMs: purpose.gapMs || currentGapMs(job) } };
     return join.pairs.isDated(result) && join.pairs.relationToCycle(result, cycle) === 'apart';
   }

@@ -1,6 +1,5 @@
 import { stamp, type WallMs, wallMs, wallMsOfInstant } from '../../../common/units.ts';
 import type { Progress } from '../../jobs/records.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import { isBelated, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import { isPoll } from './after.ts';
@@ -78,8 +77,7 @@ export class OpenCycles extends StoredCycles {
   regroup(): void {
     // A spare may have lapsed while it waited for the former leader. If its own parent leads now, its cycle is owed.
     const wasSpare = (cycle: Cycle): boolean =>
-      this.isSpare(cycle) ||
-      (cycle.isChanged === true && cycle.results.length === 1 && this.ledger.hasRules(release013Level));
+      this.isSpare(cycle) || (cycle.isChanged === true && cycle.results.length === 1);
     for (const { isLapsed: _, ...spare } of this.filter((one) => wasSpare(one) && this.join.isCurrent(one)))
       this.put(spare);
     for (const cycle of this.filter((one) => this.join.stateOf(one) === 'waiting' && !one.isUsed)) {

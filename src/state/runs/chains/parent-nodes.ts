@@ -3,7 +3,7 @@ import { noNode } from '../../inbound/records.ts';
 import { currentName } from '../../jobs/former-names.ts';
 import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import { selectorInForce } from '../../nodes/node-selector.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
 import { isBelated, isPart, isSameWork, purposeOf } from '../launch/purposes.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import { keyOfRun, type Run, type RunParent, startedRuns, type WorkRef } from '../records.ts';
@@ -62,7 +62,7 @@ export function nodesOfParentRun(reads: Reads, parentRun: Run): readonly NodeNam
 /** A person does a step on the node that its job is bound to, or where it was tried. */
 export function nodesOfMarkedStep(reads: Reads, name: JobName, work: WorkRef): readonly NodeName[] {
   const job = reads.job(name);
-  const named = job && selectorInForce(job.tags, reads).pinnedNode;
+  const named = job && selectorOf(job.tags).pinnedNode;
   if (named !== undefined) return [nodeName(named)];
   const tried = runsFor(reads, { name }, work).findLast(
     (run) => !isPart(run.purpose) && nodesOfRun(reads, run).length > 0,

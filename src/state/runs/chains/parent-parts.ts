@@ -1,7 +1,6 @@
 import { jobName, type NodeName, type WallMs, type WallNs, wallNsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
 import { openParts } from '../absences/absent-parts.ts';
@@ -52,8 +51,7 @@ export function nodesOfChild(ledger: Ledger, child: JobRecord, run: Run) {
   const parentRun = findParentRun(ledger.reads, child, run);
   // The parent never had the work of a manual run of its child. So that is repeated like a new one, where the parent last ran.
   const isOwnRequest = parentRun === undefined && startedBy?.parents === undefined && sourceOf(purpose) === 'request';
-  if (isOwnRequest && ledger.hasRules(release013Level))
-    return { nodes: findParentNodes(ledger.reads, child, {}), absent: [] };
+  if (isOwnRequest) return { nodes: findParentNodes(ledger.reads, child, {}), absent: [] };
   // The backfill of a rollout may have chosen other nodes than the original run.
   const nodes = parentRun !== undefined && isWholeRollout(parentRun) ? nodesOfRun(ledger.reads, parentRun) : found;
   const isDivided = parentRun !== undefined && (parentRun.absentNodes !== undefined || isPart(parentRun.purpose));

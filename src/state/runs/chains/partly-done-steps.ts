@@ -1,6 +1,5 @@
 import { type JobName, jobName, type WallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { isPart, isSameWork, purposeOf } from '../launch/purposes.ts';
@@ -36,7 +35,7 @@ export function findLackingParts(
     const { nodes, wasDone } = findUnrepeated(ledger.runs.reads, parent, { forMs, id }) ?? {};
     return wasDone && nodes ? { jobId: ledger.idOf(parent.name), work: { forMs, id }, nodes } : [];
   });
-  return lacks.length > 0 && ledger.hasRules(release013Level) ? lacks : undefined;
+  return lacks.length > 0 ? lacks : undefined;
 }
 
 /**

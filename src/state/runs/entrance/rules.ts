@@ -5,7 +5,6 @@ import { canHoldCycle, isDeliveredCycle } from '../../inbound/held-deliveries.ts
 import { mayHaveMissedPing } from '../../inbound/outages.ts';
 import { findParameterWithoutValue } from '../../jobs/params.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../jobs/records.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { activePauses } from '../../pauses/pause-rules.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -178,11 +177,11 @@ function checkSkip(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Ob
   return origin.isSkipped ? stoppedBy(because('skipped_by_user')) : null;
 }
 
-function checkExpectation(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
+function checkExpectation(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
   if (origin.type === 'ping') return job.disabled ? stoppedBy(because('disabled')) : null;
   if (job.disabled) return stoppedBy(because('disabled'));
   // A restored job still expects the pings for which it was waiting.
-  const isAsRestored = job.effectiveFromMs === job.returnedMs && ledger.hasRules(release013Level);
+  const isAsRestored = job.effectiveFromMs === job.returnedMs;
   const wasChanged = job.heartbeat === null || (run.scheduledAtMs <= job.effectiveFromMs && !isAsRestored);
   return wasChanged ? stoppedBy(because('no_longer_expected')) : null;
 }

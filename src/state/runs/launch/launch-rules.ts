@@ -6,8 +6,7 @@ import { jobLimits } from '../../jobs/limits.ts';
 import { resolveParams } from '../../jobs/params.ts';
 import type { JobDefinition, JobRecord, Priority, RetryPolicy } from '../../jobs/records.ts';
 import type { PlacementWish, RetryPauses } from '../../machine/changes.ts';
-import { type RuleSource, release013Level } from '../../machine/command-levels.ts';
-import { selectorInForce, selectorOf } from '../../nodes/node-selector.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
 import { UNLIMITED } from '../../nodes/tag-conditions.ts';
 import { neededTags } from '../../nodes/targets.ts';
 import type { PoolRecord } from '../../pools/records.ts';
@@ -45,12 +44,10 @@ export const isLimited = (job: Pick<JobRecord, 'maxExecutions'>, pool: Pick<Pool
  * Whether an execution may continue without contact to the leader, although it occupies a slot. If the job names its node,
  * no other one could take the slot anyway. But other jobs may be waiting for a place in a pool.
  */
-export function keepsSlot(job: JobRecord, pool: Pick<PoolRecord, 'size'> | null, rules: RuleSource): boolean {
+export function keepsSlot(job: JobRecord, pool: Pick<PoolRecord, 'size'> | null): boolean {
   const hasSlot = isExclusive(job) || job.maxExecutions !== null;
   const isInLimitedPool = pool !== null && pool.size !== null;
-  return (
-    hasSlot && !isInLimitedPool && selectorInForce(job.tags, rules).pinnedNode !== undefined && !runsOutsideNodes(job)
-  );
+  return hasSlot && !isInLimitedPool && selectorOf(job.tags).pinnedNode !== undefined && !runsOutsideNodes(job);
 }
 
 export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLimits.openRunsPerJob;
@@ -60,13 +57,12 @@ export const hasTooManyRuns = (job: JobRecord): boolean => job.openRuns >= runLi
  * manually, and that run keeps its retries.
  */
 export function isWorkDisabled(
-  ledger: { hasRules(level: number): boolean },
   job: JobRecord,
   { reason, runStamp }: Pick<UnplacedWork, 'reason' | 'runStamp'>,
 ): boolean {
   if (!job.disabled) return false;
   if (isFirstAttempt(reason) || job.parentJob === '') return true;
-  return wallMsOf(wallNs(runStamp)) < (job.lastDisabled?.fromMs ?? 0) && ledger.hasRules(release013Level);
+  return wallMsOf(wallNs(runStamp)) < (job.lastDisabled?.fromMs ?? 0);
 }
 
 export const isStartedLate = (dueMs: WallMs, startedAtNs: WallNs): boolean =>
@@ -113,14 +109,13 @@ export function boundToNode(
   job: Pick<JobRecord, 'rollout' | 'placement' | 'tags' | 'executor' | 'executorConfig' | 'retry'> | undefined,
   { node, reason, isPart }: Pick<UnplacedWork, 'node' | 'reason' | 'isPart'>,
   run: Pick<Run, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed' | 'absentNodes'> | undefined,
-  rules: RuleSource,
 ): { readonly needsItsNode?: true } {
   if (job === undefined || node === null) return {};
   // A manual run may only repeat the job on the nodes on which it has failed, even if this is a single one.
   const isForEachNode =
     hasSeveralNodes(run) ||
     run?.absentNodes !== undefined ||
-    (run?.cause === 'manual' && job.tags !== null && !selectorInForce(job.tags, rules).onlyExcludes);
+    (run?.cause === 'manual' && job.tags !== null && !selectorOf(job.tags).onlyExcludes);
   const mayMove = !isFirstAttempt(reason) && job.retry?.elsewhere === true;
   const isBound =
     isPart === true ||

@@ -1,6 +1,5 @@
 import { type WallMs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { runnableOf } from '../../pauses/pause-rules.ts';
@@ -93,8 +92,7 @@ export function applySetPlannedRun(ledger: Ledger, request: PlanRequest, out: Ch
   if (!checked.ok) return checked.refusal;
   if (holder === undefined || (request.nowMs !== undefined && isKeyFree(holder, request.nowMs)))
     return storePlan(ledger, holder, { ...request, run });
-  if (isEndedByOperator(holder.run) && isSameRequest(holder.run, request) && ledger.hasRules(release013Level))
-    return DONE;
+  if (isEndedByOperator(holder.run) && isSameRequest(holder.run, request)) return DONE;
   if (!hasBegun(holder.run)) return storePlan(ledger, holder, { ...request, run });
   if (isSameTime(holder.run, request) || !cancelPlan(ledger, holder, ledger.requester, out))
     return refused('planned_run_started', '');

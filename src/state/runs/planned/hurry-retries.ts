@@ -29,7 +29,7 @@ export function applyHurryRetries(
   for (const retry of openRetriesOf(reads, ledger.workOf(name), key).filter(({ dueAtMs }) => dueAtMs > atMs)) {
     const work = { ...retry, dueAtMs: atMs };
     ledger.putWork(work);
-    const dispatched = dispatchedWork(work, job, ledger.runs.open(work), ledger.timezone, ledger);
+    const dispatched = dispatchedWork(work, job, ledger.runs.open(work), ledger.timezone);
     if (work.isHeld !== true) out.push({ type: 'workOpened', ...dispatched, isAnnounced: true });
   }
   const after = planLists.asleepOf(ledger.idOf(name)) + timeKey(atMs + 1);

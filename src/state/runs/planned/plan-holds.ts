@@ -2,7 +2,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { type NodeName, wallMsOf } from '../../../common/units.ts';
 import { type SelectableJob, selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { type RuleSource, release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -24,8 +23,8 @@ import type { GivenUpRuns, PlanSweep } from './records.ts';
 type Reads = Pick<TableReader, 'get'>;
 
 /** A pause holds until its end is applied, because that may give up the runs. */
-export const holdsPlansOf = (pause: SchedulePause, job: SelectableJob, rules: RuleSource): boolean =>
-  pause.holdsPlanned === true && !pause.isEnded && selectsJob(pause.selector, job, rules);
+export const holdsPlansOf = (pause: SchedulePause, job: SelectableJob): boolean =>
+  pause.holdsPlanned === true && !pause.isEnded && selectsJob(pause.selector, job);
 
 export const isSweepPending = (reads: Reads, job: JobName): boolean =>
   reads.get('planSweeps', reads.get('jobIds', job) ?? '')?.action === 'release';
@@ -43,8 +42,7 @@ export const wasHeld = (reads: Reads, run: Run): boolean =>
 /** Called before a planned run starts. Returns whether it must wait, and then remembers to release the job. */
 export function holdPlans(ledger: Ledger, job: JobRecord): boolean {
   const { reads } = ledger.runs;
-  if (!ledger.pauses.all.some((pause) => holdsPlansOf(pause, job, ledger)) && !isSweepPending(reads, job.name))
-    return false;
+  if (!ledger.pauses.all.some((pause) => holdsPlansOf(pause, job)) && !isSweepPending(reads, job.name)) return false;
   const jobId = ledger.idOf(job.name);
   if (reads.get('planHolds', jobId)?.releasedMs !== null)
     ledger.overlay.table('planHolds').put(jobId, { job: job.name, releasedMs: null });
@@ -54,7 +52,7 @@ export function holdPlans(ledger: Ledger, job: JobRecord): boolean {
 /** Whether a hold applies to a waiting attempt. A run that has started goes on to its other nodes. */
 export function canHoldAttempt(ledger: Ledger, run: Run | undefined, work: UnplacedWork): boolean {
   if (run === undefined) return false;
-  const isRepetition = planKeyOf(run) !== undefined && ledger.hasRules(release013Level);
+  const isRepetition = planKeyOf(run) !== undefined;
   return (
     (isPlanned(run) || isRepetition) && (!isFirstAttempt(work.reason) || ledger.runs.executionsOf(run).length === 0)
   );
@@ -116,8 +114,7 @@ export function releasePlansOfPause(ledger: Ledger, pause: SchedulePause): void 
   for (const [first] of countUpcoming(reads, null)) if (first.scheduledAtMs < untilMs) names.add(first.job);
   const skipped = { reason: because('paused', pause.reason), dueUntilMs: untilMs - 1, retriesUntilMs: untilMs - 1 };
   for (const job of [...names].flatMap((name) => ledger.job(name) ?? [])) {
-    if (!selectsJob(pause.selector, job, ledger) || ledger.pauses.all.some((other) => holdsPlansOf(other, job, ledger)))
-      continue;
+    if (!selectsJob(pause.selector, job) || ledger.pauses.all.some((other) => holdsPlansOf(other, job))) continue;
     releasePlans(ledger, job.name, onResume === 'skip' ? skipped : undefined);
   }
 }

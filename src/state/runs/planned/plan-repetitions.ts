@@ -1,4 +1,3 @@
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { planKeyOf } from '../launch/purposes.ts';
 import type { Run } from '../records.ts';
@@ -42,7 +41,7 @@ function findRepeated(ledger: Ledger, run: Run): Plan | undefined {
   const key = run.plan === undefined ? planKeyOf(run) : undefined;
   const plan = key === undefined ? undefined : planOfKey(ledger.runs.reads, run.job, key);
   const isRepeated = plan?.home === 'own' && isEndedState(plan.state) && plan.run.scheduledAtMs === run.purpose?.forMs;
-  return isRepeated && ledger.hasRules(release013Level) ? plan : undefined;
+  return isRepeated ? plan : undefined;
 }
 
 function annotate(ledger: Ledger, repeated: Plan, plan: RunPlan): void {

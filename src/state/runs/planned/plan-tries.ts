@@ -1,4 +1,3 @@
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { ExecutionRecord, Run } from '../records.ts';
 import { hasSucceeded } from '../results/run-results.ts';
@@ -35,7 +34,7 @@ export function stopperOf({ requester }: Ledger, run: Run, attempts: readonly Ex
 /** Called before a run ends or sleeps. Other runs than planned ones stay as they are. */
 export function withTries<Some extends Run>(ledger: Ledger, run: Some): Some {
   const { plan } = run;
-  if (plan === undefined || !ledger.hasRules(release013Level)) return run;
+  if (plan === undefined) return run;
   const attempts = ledger.runs.executionsOf(run);
   const tries = triesOf(attempts, plan.tries);
   const endedBy = plan.endedBy ?? stopperOf(ledger, run, attempts);

@@ -78,7 +78,7 @@ export function reopenSleeper(ledger: Ledger, own: Plan, out: Change[]): Unplace
     ...(isOldest && { oldestOpenRun: runStamp }),
   });
   ledger.putWork(work);
-  out.push({ type: 'workOpened', ...dispatchedWork(work, counted, run, ledger.timezone, ledger), isAnnounced: true });
+  out.push({ type: 'workOpened', ...dispatchedWork(work, counted, run, ledger.timezone), isAnnounced: true });
   return work;
 }
 

@@ -1,6 +1,5 @@
 import { type WallMs, type WallNs, wallMsOf } from '../../../common/units.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
@@ -169,7 +168,7 @@ function giveUp(ledger: Ledger, { jobId, sweep: { job, givesUp }, most, nowNs }:
       .filter(({ atMs }) => atMs <= untilMs);
   const drop = (work: UnplacedWork): void => {
     if (ledger.work(job, work.stamp) === undefined) return;
-    if (reason.code === 'run_stopped') ledger.runs.change(work, (run) => withStopper(ledger, run, reason));
+    if (reason.code === 'run_stopped') ledger.runs.change(work, (run) => withStopper(run, reason));
     dropWork(ledger, work, isFirstAttempt(work.reason) ? reason : null, nowNs, out);
     settleRun(ledger, work, nowNs, out);
   };
@@ -185,9 +184,9 @@ function giveUp(ledger: Ledger, { jobId, sweep: { job, givesUp }, most, nowNs }:
 }
 
 /** Later steps of a sweep have no requester, so the run must name the person who has stopped it. */
-function withStopper(ledger: Ledger, run: Run, { values: [endedBy = ''] }: Reason): Run {
+function withStopper(run: Run, { values: [endedBy = ''] }: Reason): Run {
   const stopped = withStop(run, 'request');
-  if (run.plan === undefined || !ledger.hasRules(release013Level)) return stopped;
+  if (run.plan === undefined) return stopped;
   return { ...stopped, plan: { ...run.plan, endedBy } };
 }
 

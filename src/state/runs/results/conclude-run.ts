@@ -2,7 +2,6 @@ import { assert, assertNever } from '../../../common/assert.ts';
 import { type NodeName, stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
@@ -162,7 +161,7 @@ function listSkipsBehind(ledger: Ledger, { job, run, purpose, lost, nowMs }: End
       skippedMs.push(scheduledAtMs);
     return true;
   });
-  if (skippedMs.length === 0 || !ledger.hasRules(release013Level)) return;
+  if (skippedMs.length === 0) return;
   const gapMs = purpose.gapMs || currentGapMs(job);
   for (const atMs of skippedMs)
     concludeAbsence(
@@ -306,7 +305,7 @@ function noteFailure(ledger: Ledger, { job, run, purpose, nowMs }: Ended, result
   // A backfill of earlier days must not pause today's schedule.
   const isLatest = purpose.forMs === Math.max(job.highWaterMs, job.lastDone?.forMs ?? 0);
   // A step has no due times of its own, so only its list shows that a later cycle has begun.
-  const laterMs = job.parentJob !== '' && ledger.hasRules(release013Level) ? (job.unrepeated?.latestMs ?? 0) : 0;
+  const laterMs = job.parentJob !== '' ? (job.unrepeated?.latestMs ?? 0) : 0;
   const extendsRow =
     isLatest || !isForPast({ ...job, highWaterMs: wallMs(Math.max(job.highWaterMs, laterMs)) }, purpose);
   ledger.changeProgress(job, extendsRow ? health : { ...health, failuresInRow: job.failuresInRow });

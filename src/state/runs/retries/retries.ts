@@ -34,11 +34,7 @@ export function nextAttempt(
   const reason = ended.state.result === 'lost' ? 'rerun' : 'retry';
   const wanted =
     reason === 'rerun' ? repeatsLoss(job, ended) : ended.state.result === 'failed' && ended.attempt <= job.retries;
-  if (
-    !wanted ||
-    isWorkDisabled(ledger, job, { reason, runStamp: ended.runStamp }) ||
-    ended.attempt >= runLimits.attemptsPerRun
-  )
+  if (!wanted || isWorkDisabled(job, { reason, runStamp: ended.runStamp }) || ended.attempt >= runLimits.attemptsPerRun)
     return null;
   if (job.ephemeral && isForFormerJob(ledger, job, ledger.runs.get(ended))) return null;
   if (hasHadLastAttempt(ledger.runs, ledger.runs.get(ended))) return null;
@@ -70,7 +66,7 @@ function endsWithHours({ runs }: Ledger, ended: ExecutionRecord, retryAtMs: Wall
 
 /** Whether only the node that has lost an attempt can repeat it. */
 function needsLostNode(ledger: Ledger, job: JobRecord, lost: ExecutionRecord): boolean {
-  return boundToNode(job, { node: lost.node, reason: 'rerun' }, ledger.runs.open(lost), ledger).needsItsNode === true;
+  return boundToNode(job, { node: lost.node, reason: 'rerun' }, ledger.runs.open(lost)).needsItsNode === true;
 }
 
 /** An application that never reports must not be called for ever without an alarm. */

@@ -3,7 +3,6 @@ import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
@@ -46,7 +45,7 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   if (pieces.length === 0 && overlay.table('deliveryTotals').get(jobId) !== undefined)
     pieces.push({ job: job.name, isFirst: true, runs: [], cycles: [] });
   pieces.push(...saveRows(runs.reads, job.name));
-  if (!job.ephemeral && ledger.hasRules(release013Level)) pieces.push(pieceForUndo(ledger, job));
+  if (!job.ephemeral) pieces.push(pieceForUndo(ledger, job));
   for (const [at, piece] of pieces.entries())
     overlay.table('deletedWork').put(prefixOf(job.name, jobId) + timeKey(at), piece);
   const owed = [...pieces.flatMap((piece) => piece.runs), ...runsNeedingResults(runs.reads, job)];

@@ -1,8 +1,7 @@
 import { type JobName, jobName, type NodeName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import type { RuleSource } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { selectorInForce } from '../../nodes/node-selector.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
 import { UNLIMITED } from '../../nodes/tag-conditions.ts';
 import { neededTags } from '../../nodes/targets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
@@ -23,11 +22,9 @@ function placingJobOf(reads: PlacementReads, job: JobRecord): JobRecord | undefi
 }
 
 /** Whether the work of a job is owed for each node. Otherwise, one matching node can take the place of another. */
-export function needsEachNode(reads: PlacementReads & RuleSource, job: JobRecord): boolean {
+export function needsEachNode(reads: PlacementReads, job: JobRecord): boolean {
   const placing = placingJobOf(reads, job);
-  return (
-    placing !== undefined && selectorInForce(neededTags(placing), reads).maxNodes(reads.untagged ?? 'all') === UNLIMITED
-  );
+  return placing !== undefined && selectorOf(neededTags(placing)).maxNodes(reads.untagged ?? 'all') === UNLIMITED;
 }
 
 /** Returns `onlyNode` for the record of a run that has failed. */

@@ -1,5 +1,4 @@
 import type { JobRecord } from '../../jobs/records.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { defaultInput } from '../launch/launch-rules.ts';
 import { sourceOf } from '../launch/purposes.ts';
@@ -22,7 +21,7 @@ export function paramsTestOf(
   if (ledger.writtenJob(job.name)?.latestOnly === true) return undefined;
   const { input: defaults } = defaultInput(ledger.withVariables(job));
   const own = textOf(run.input);
-  if (own === textOf(defaults) || !ledger.hasRules(release013Level)) return undefined;
+  if (own === textOf(defaults)) return undefined;
   return ({ input = defaults }) => textOf(input) === own;
 }
 

@@ -1,6 +1,5 @@
 import { type JobName, type NodeName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { awaySinceMsOf } from '../../nodes/away-since.ts';
 import { childrenOf } from '../chains/after.ts';
@@ -32,8 +31,7 @@ export function settle(ledger: Ledger, name: JobName, runs: readonly UnrepeatedR
     const taken = takeUnrepeated(ledger, name, purpose);
     if (taken === undefined) ledger.quarantine(name, 'some work that is not done is not counted');
     planSettled(ledger.runs, name, purpose, ledger.nowMs);
-    if (reason.code === 'dismissed' && ledger.hasRules(release013Level))
-      planDismissed(ledger.runs, name, purpose, reason.values[0] ?? '');
+    if (reason.code === 'dismissed') planDismissed(ledger.runs, name, purpose, reason.values[0] ?? '');
   }
   const times = runs.map(({ atMs }) => atMs).sort((a, b) => a - b);
   const range = { firstMs: times[0] ?? wallMs(0), lastMs: times.at(-1) ?? wallMs(0), count: times.length };
@@ -123,7 +121,7 @@ function longAwayNodes(ledger: Ledger, { absentNodes = [], deadNodes = [] }: End
     const sinceMs = awaySinceMsOf(reads.get('outboundAgents', node), reads.get('agentSessions', node));
     return sinceMs !== undefined && nowMs - sinceMs >= LONG_AWAY_MS;
   };
-  const awaited = absentNodes.length > deadNodes.length && ledger.hasRules(release013Level) ? absentNodes : [];
+  const awaited = absentNodes.length > deadNodes.length ? absentNodes : [];
   return new Set([...deadNodes, ...awaited.filter(isLongAway)]);
 }
 

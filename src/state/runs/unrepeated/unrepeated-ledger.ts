@@ -3,7 +3,6 @@ import type { JobName, WallMs } from '../../../common/units.ts';
 import { wallMs } from '../../../common/units.ts';
 import { limits as deliveryLimits, reviewDelivery } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { release013Level } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { childrenOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
@@ -193,7 +192,7 @@ export const isOfAbsentNodes = ({ state, reason, lacks }: UnrepeatedRun): boolea
 /** Returns the oldest record of a full list. A dead host adds one with each run, and these never displace failures. */
 function findDisplaced(ledger: Ledger, added: UnrepeatedRun): UnrepeatedRun {
   const mayHaveAbsences = isOfAbsentNodes(added) || ledger.nodeRows.totals(added.job) !== undefined;
-  const prefersAbsences = mayHaveAbsences && ledger.hasRules(release013Level);
+  const prefersAbsences = mayHaveAbsences;
   let displaced: UnrepeatedRun | undefined;
   ledger.overlay.table('unrepeated').visit(listOfWork(added.job, added.purpose), (_, one) => {
     const isPreferred = isOfAbsentNodes(one) && !isSameWork(one.purpose, added.purpose);

@@ -5,7 +5,6 @@ import { catchupOf } from '../../inbound/grace.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { hasCurrentRules } from '../../machine/command-levels.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import { neededTags, outboundTag, tagsWithName } from '../../nodes/targets.ts';
@@ -130,7 +129,7 @@ function hasOnlySucceeded(parent: JobRecord): boolean {
 /** Whether a run on all matching nodes needed a part for this one. Only outbound agents are expected while they are away. */
 export function isNodeExpected(state: StateReads, job: JobRecord, node: NodeName, forMs: WallMs): boolean {
   const agent = state.get('outboundAgents', node);
-  if (agent === undefined || followsParentNodes(job) || !hasCurrentRules(state)) return false;
+  if (agent === undefined || followsParentNodes(job)) return false;
   const session = state.get('agentSessions', node);
   if (session?.end?.how === 'left' || (agent.taggedMs ?? 0) >= forMs - TAG_DELAY_MS) return false;
   const ownTags = session?.report.tags ?? (agent.restored?.hasLeft === false ? agent.restored.tags : undefined);

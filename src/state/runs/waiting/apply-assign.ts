@@ -53,7 +53,7 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       missForHost(ledger, work, item.refusingHost, command.nowNs, out);
       continue;
     }
-    const stops = isWorkDisabled(ledger, job, work);
+    const stops = isWorkDisabled(job, work);
     if (!stops && followsParentNodes(job) && work.node === null) {
       bindToParentNodes(ledger, work, job, command.nowNs, out);
       continue;

@@ -12,7 +12,7 @@ function fleet(): Nodes {
     seed = (seed * 48_271) % 2_147_483_647;
     return seed % bound;
   };
-  const nodes = new Nodes({ below }, { hasRules: () => true });
+  const nodes = new Nodes({ below });
   const workers = Array.from({ length: NODES }, (_, at) => ({
     node: nodeName(`n${at}`),
     epoch: epoch(1),

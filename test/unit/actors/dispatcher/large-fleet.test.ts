@@ -218,7 +218,7 @@ describe('a run on many outbound agents', () => {
 });
 
 it('does not go through all absent agents for each one that returns', () => {
-  const nodes = new Nodes({ below: () => 0 }, { single: () => undefined });
+  const nodes = new Nodes({ below: () => 0 });
   const requests = new ReportRequests(nodes);
   requests.send(nodes.setWorkers(workersOf(5_000, outbound), []), term(1), []);
   nodes.tick(monoMs(0));

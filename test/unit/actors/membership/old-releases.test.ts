@@ -22,9 +22,10 @@ it.each([
   ['0.9.277', 'failed'],
   ['0.10.412', 'failed'],
   ['0.11.388', 'failed'],
-  ['0.12.218', 'alive'],
+  ['0.12.218', 'failed'],
+  ['0.13.201', 'alive'],
   [version, 'alive'],
-  ['0.14.0', 'alive'],
+  ['0.15.0', 'alive'],
   ['1.0.0', 'alive'],
 ])('a live node with release %s is listed as %s', (release, status) => {
   const member = listed({ version: release });
@@ -32,7 +33,7 @@ it.each([
   expect(describeOldRelease(member)).toBe(
     status === 'alive'
       ? null
-      : `release ${release} on node n1 is too old for this cluster: install release 0.12.0 there first`,
+      : `release ${release} on node n1 is too old for this cluster: install release 0.13.0 there first`,
   );
 });
 

@@ -113,7 +113,7 @@ describe('a link between nodes', () => {
     await current.until(() => idsAt(current).length === 1);
     const { tags, ...member } = memberOf(old);
     current.know([memberOf(current), { ...member, tags: { ...tags, version: '0.1.0' }, status: 'failed' }]);
-    const why = 'release 0.1.0 on node b is too old for this cluster: install release 0.12.0 there first';
+    const why = 'release 0.1.0 on node b is too old for this cluster: install release 0.13.0 there first';
     const hasLogged = (node: LinkedNode, text: string): Promise<boolean> =>
       node.until(() => node.lines.some(({ fields }) => fields?.why === text));
     await Promise.all([hasLogged(old, `refused: ${why}`), hasLogged(current, why)]);

@@ -24,7 +24,7 @@ const untagged = fc.constantFrom('all' as const, 'one' as const);
 
 /** Returns the number of nodes on which the server starts the job. */
 function startedOn(tags: Tags, members: readonly Tags[], rule: 'all' | 'one'): number {
-  const cluster = new Nodes({ below: () => 0 }, { hasRules: () => true });
+  const cluster = new Nodes({ below: () => 0 });
   cluster.untagged = rule;
   const known = members.map((own, at) => workerOf(nodeName(`n${at}`), epoch(1), { ...own, region }));
   for (const node of cluster.setWorkers(known, [])) node.status = 'reported';

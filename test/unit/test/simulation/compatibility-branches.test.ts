@@ -4,26 +4,20 @@ import { Ledger } from '../../../../src/state/machine/ledger.ts';
 import { BranchCoverage, branchesIn, branchLinesIn } from '../../../simulation/support/compatibility-branches.ts';
 import { Replica } from '../../../simulation/support/replica.ts';
 
-const [newLevel] = Object.entries(levels).find(
-  ([name, level]) => name.startsWith('release') && level === levels.commandLevel,
-) ?? [''];
-
-it('a call of hasRules or its relatives is a compatibility branch if it asks for the rules of this release', () => {
+it('a call of isUpgradingFrom013 is a compatibility branch, unless it stands in a comment', () => {
   const source = [
-    `// Use hasRules(${newLevel}).`,
+    '// Use isUpgradingFrom013(ledger).',
     '',
     '/**',
-    ` * hasRules(${newLevel})`,
+    ' * isUpgradingFrom013(ledger)',
     ' */',
-    `if (ledger.hasRules(${newLevel})) return;`,
-    'if (ledger.hasRules(release08Level) || ledger.hasRules(level)) return;',
-    'const isNew = this.#ledger.hasRules(',
-    `  ${newLevel},`,
+    'if (isUpgradingFrom013(ledger)) return;',
+    "import { isUpgradingFrom013 } from './command-levels.ts';",
+    'const isNew = !isUpgradingFrom013(',
+    '  state,',
     ');',
-    'if (hasCurrentRules(state)) return;',
-    'if (followsCurrentRules(rules)) return;',
   ];
-  expect(branchLinesIn(source.join('\n'))).toEqual([6, 8, 11, 12]);
+  expect(branchLinesIn(source.join('\n'))).toEqual([6, 8]);
 });
 
 it('the report names the branches that were not reached during a comparison', () => {
@@ -46,21 +40,20 @@ it('the report names the branches that were not reached during a comparison', ()
 });
 
 it('a branch keeps its name when lines move, and equal lines get different names', () => {
-  const line = '  if (hasCurrentRules(state)) return;\n';
-  const names = ['a.ts: if (hasCurrentRules(state)) return;', 'a.ts: if (hasCurrentRules(state)) return; (2)'];
+  const line = '  if (isUpgradingFrom013(state)) return;\n';
+  const names = ['a.ts: if (isUpgradingFrom013(state)) return;', 'a.ts: if (isUpgradingFrom013(state)) return; (2)'];
   for (const source of [line + line, `\n${line}\n\n${line}`])
     expect([...branchesIn('a.ts', source).values()]).toEqual(names);
 });
 
-it('hasCurrentRules and followsCurrentRules count for their callers', () => {
+it('isUpgradingFrom013 counts for its callers', () => {
   const ledger = new Ledger(new Replica().reader);
   const coverage = new BranchCoverage();
   coverage.during(() => {
-    levels.hasCurrentRules(ledger.reads);
-    levels.followsCurrentRules(ledger.reads);
-    levels.followsCurrentRules(ledger);
+    levels.isUpgradingFrom013(ledger.reads);
+    levels.isUpgradingFrom013(ledger);
   });
-  expect([...coverage.reached]).toEqual(Array(3).fill(expect.stringContaining('compatibility-branches.test.ts:')));
+  expect([...coverage.reached]).toEqual(Array(2).fill(expect.stringContaining('compatibility-branches.test.ts:')));
 });
 
 it('exactly the branches that are not reached must be listed', () => {

@@ -1,12 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { wallMs } from '../../../../../src/common/units.ts';
-import { jobLevel } from '../../../../../src/state/jobs/command-fields.ts';
-import { oldestLevel, release013Level } from '../../../../../src/state/machine/command-levels.ts';
 import { fillRunDates } from '../../../../../src/state/runs/placeholders/fill-run-dates.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { NightWorld } from '../../../../support/api/night-world.ts';
-import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
-import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const calendars = { except: ['holidays'] };
 
@@ -59,23 +55,6 @@ describe('a job with working days', () => {
     const dueTimes = ['02-04', '03-03'].map((date) => ({ instant: [Date.parse(`2027-${date}T09:00Z`) / 1_000, 0] }));
     expect(preview).toMatchObject({ dueTimes, leftOut: [] });
   });
-
-  it.each(['0 0 9 LB * *', '0 0 9 13 * +FRI'])(
-    '%s needs this release, and is disabled in a backup for the previous one',
-    (schedule) => {
-      const world = worldWith('LW', '05-01')
-        .save('new', { schedule })
-        .save('hosts', { schedule, per_node: true, tags: { role: 'web' } });
-      const levelOf = (name: string): number => jobLevel({ ...world.state.job(name), id: '' });
-      expect([levelOf('close'), levelOf('new')]).toEqual([oldestLevel, release013Level]);
-      const older = new StateHarness();
-      restoreBytes(older, backupBytes(world.state, true), (command) => older.apply(command));
-      expect(older.job('close').disabled).toBe(false);
-      const metadata = { removed_for_downgrade: `schedule: ${schedule}` };
-      for (const name of ['new', 'hosts'])
-        expect(older.job(name)).toMatchObject({ disabled: true, schedule: '@manually', metadata });
-    },
-  );
 });
 
 describe('an edit of a calendar', () => {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { RELEASE_011_LEVEL } from '../../../../../src/state/conversion/adopt-rules.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
-import { release011Level } from '../../../../../src/state/machine/command-levels.ts';
 import { ParentRuns } from '../../../../../src/state/runs/chains/parent-runs.ts';
 import { limits as cycleLimits } from '../../../../../src/state/runs/chains/stored-cycles.ts';
 import { limits as sweepLimits } from '../../../../../src/state/runs/planned/sweep-plans.ts';
@@ -133,7 +133,7 @@ describe("if many planned steps of a child are not done, its parent doesn't keep
     const { state } = chain;
     for (const key of numbers(18)) {
       chain.remind(key, [`n${key % 7}`]);
-      state.useRules(release011Level, (ledger) => {
+      state.useRules(RELEASE_011_LEVEL, (ledger) => {
         for (const listed of unrepeatedRuns(ledger.runs.reads, jobName('log'))) {
           const { passed: _, ...withoutCopies } = listed;
           writeUndonePlan(ledger.overlay, ledger.idOf(listed.job), listed, -1);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { release011Level } from '../../../../../src/state/machine/command-levels.ts';
+import { RELEASE_011_LEVEL } from '../../../../../src/state/conversion/adopt-rules.ts';
 import { NightWorld } from '../../../../support/api/night-world.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 
@@ -102,7 +102,7 @@ describe('a join', () => {
   });
 
   it('keeps its pairs, and repeats no cycle, if the upgrade gives it another leader', () => {
-    const world = monthlyClose(release011Level, { p: '14h' });
+    const world = monthlyClose(RELEASE_011_LEVEL, { p: '14h' });
     expect(of('r', world.until('2027-03-31T16:00Z'))).toEqual(['r 03-31 01:00 o=03-31 01:00 p=03-31 15:00']);
     const falselyListed = world.notDone();
     world.state.adoptRules();

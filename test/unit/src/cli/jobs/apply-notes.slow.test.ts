@@ -1,12 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { jobLevel } from '../../../../../src/state/jobs/command-fields.ts';
 import { fileFormat } from '../../../../../src/state/jobs/definition/file-format.ts';
-import { oldestLevel, release013Level } from '../../../../../src/state/machine/command-levels.ts';
 import { ApiHarness } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { blocksOf } from '../../../../support/repository/document-examples.ts';
 import { readText } from '../../../../support/repository/source-tree.ts';
-import { StateHarness } from '../../../../support/state/state-harness.ts';
 
 const head = 'name: a\nschedule: "@manually"\n';
 
@@ -33,15 +30,6 @@ describe('the partitioner of a kafka job', () => {
     expect(await notesOf(job('key: k'))).toMatch(/^Note: .*partitioner to dkron or java/);
     expect(await notesOf(job('key: k, partitioner: default'))).toBe('');
     expect(await notesOf(job('message: m'))).toBe('');
-  });
-
-  it('is refused while a server has the previous release', () => {
-    const state = new StateHarness();
-    const levelWith = (executorConfig: Record<string, string>): number => {
-      state.setJob('a', { executor: 'kafka', executorConfig });
-      return jobLevel({ ...state.job('a'), id: '' });
-    };
-    expect([levelWith({ key: 'k' }), levelWith({ partitioner: 'java' })]).toEqual([oldestLevel, release013Level]);
   });
 
   it('gets a warning if it is unknown', async () => {

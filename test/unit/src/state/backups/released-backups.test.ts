@@ -22,6 +22,7 @@ it.each([
   'a773620d0',
   'df5fa31c1',
   '306a7a79e',
+  '83e6e0b91',
 ])('a restored backup of release %s has the results of its runs', (release) => {
   const harness = new StateHarness();
   harness.nowMs = wallMs(Date.parse('2026-12-27T00:00:00Z'));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { RELEASE_08_LEVEL } from '../../../../../src/state/conversion/adopt-rules.ts';
 import type { JobRecord } from '../../../../../src/state/jobs/records.ts';
-import { release08Level } from '../../../../../src/state/machine/command-levels.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
 import { parentsOf } from '../../../../../src/state/runs/chains/after.ts';
@@ -13,7 +13,7 @@ import { unrepeatedRuns } from '../../../../../src/state/runs/unrepeated/unrepea
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
 
 const name = jobName('a');
-const previousRelease = (): StateHarness => new StateHarness(undefined, release08Level - 1);
+const previousRelease = (): StateHarness => new StateHarness(undefined, RELEASE_08_LEVEL - 1);
 
 /** Removes a child's cycles, and returns the results of its parents in the form that release 0.7 stores in the job. */
 function takeParentEnds(ledger: Ledger, child: JobRecord): readonly ParentEnd[] {

@@ -65,8 +65,7 @@ function chosenBy(dispatcher: Nodes, members: ReturnType<typeof named>, tags: St
   return dispatcher.choose(tags, () => 0).map(({ node }) => node);
 }
 
-const newDispatcher = (rule: 'all' | 'one'): Nodes =>
-  Object.assign(new Nodes({ below: () => 0 }, { hasRules: () => true }), { untagged: rule });
+const newDispatcher = (rule: 'all' | 'one'): Nodes => Object.assign(new Nodes({ below: () => 0 }), { untagged: rule });
 
 it('the selector and its indexes find the same nodes as a naive matcher, while the tags of the nodes change', () => {
   fc.assert(

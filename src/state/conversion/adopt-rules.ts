@@ -1,0 +1,45 @@
+import { type LogIndex, wallMsOf } from '../../common/units.ts';
+import { putAndNotify } from '../jobs/apply-job.ts';
+import type { Change } from '../machine/changes.ts';
+import { release014Level } from '../machine/command-levels.ts';
+import type { Ledger } from '../machine/ledger.ts';
+import { EVENTS_PER_COMMAND } from '../problems/job-events.ts';
+import { openProblems } from '../problems/problem-reads.ts';
+import { reviewCycles } from '../runs/chains/changed-joins.ts';
+import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
+import { copyResultsInSteps } from '../runs/planned/plan-holds.ts';
+import { excuseWork } from '../runs/verdict/decisions.ts';
+import { convertParentEnds } from './previous-parent-ends.ts';
+import { upgradeStoredJobs } from './upgrade-jobs.ts';
+
+export const RELEASE_08_LEVEL = 10;
+export const RELEASE_011_LEVEL = 13;
+const RELEASE_012_LEVEL = 14;
+const RELEASE_013_LEVEL = 15;
+
+/** Switches to the rules with this level, and converts what all servers must convert at the same entry of the log. */
+export function adoptRules(ledger: Ledger, level: number, out: Change[], index: LogIndex): void {
+  const before = ledger.overlay.single('ruleLevel') ?? 0;
+  const reaches = (release: number): boolean => before < release && level >= release;
+  if (reaches(RELEASE_011_LEVEL)) storeLearnedOffsets(ledger, (job) => putAndNotify(ledger, job, 'updated', out));
+  // The offsets decide which of the results that still wait belong together.
+  if (reaches(RELEASE_08_LEVEL)) leaveEarlyRules(ledger, index);
+  // Until then, runs have left out long-absent nodes without listing their parts.
+  if (reaches(RELEASE_013_LEVEL)) for (const job of ledger.nodeRows.jobs()) excuseWork(ledger, job, ledger.nowMs);
+  ledger.adoptRules(level);
+  if (reaches(RELEASE_012_LEVEL)) {
+    reviewCycles(ledger);
+    copyResultsInSteps(ledger);
+  }
+  if (reaches(release014Level)) upgradeStoredJobs(ledger, out);
+}
+
+function leaveEarlyRules(ledger: Ledger, index: LogIndex): void {
+  convertParentEnds(ledger);
+  // An alarm may have been raised long after the last launch.
+  const atMs = openProblems(ledger.problems.reads).reduce<number>(
+    (latest, { lastMs }) => Math.max(latest, lastMs),
+    wallMsOf(ledger.lastStampNs),
+  );
+  ledger.overlay.setSingle('toldBefore', { order: index * EVENTS_PER_COMMAND, atMs });
+}
