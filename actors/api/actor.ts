@@ -51,6 +51,7 @@ import { ActorRequests } from './nodes/cluster-requests.ts';
 import { KnownCluster, LeaderClient, SecretKeyWatch } from './nodes/cluster-view.ts';
 import { InboundWatch } from './nodes/inbound-watch.ts';
 import { NodeMatching } from './nodes/node-matching.ts';
+import { NodeRecords } from './nodes/node-records.ts';
 import { OutputSubscription } from './outputs/followers.ts';
 import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
@@ -303,6 +304,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #listing: JobListing;
   readonly #problemWatch: ProblemWatch;
   readonly #nodeMatching: NodeMatching;
+  readonly #nodeRecords: NodeRecords;
   readonly #unfinishedSteps: UnfinishedSteps;
   readonly #inboundWatch: InboundWatch;
   readonly #jobLoads: JobLoads;
@@ -425,6 +427,7 @@ class ApiActor implements Actor<ApiCommand> {
     const services = this.#services(ports);
     this.#problemWatch = new ProblemWatch(services);
     this.#nodeMatching = new NodeMatching(services);
+    this.#nodeRecords = new NodeRecords(services);
     this.#unfinishedSteps = new UnfinishedSteps(services);
     this.#inboundWatch = new InboundWatch(services, context.log);
     this.#crontabs = services.crontabs;
@@ -594,6 +597,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#context.gauge('event_output_bytes_kept', output);
     this.#context.gauge('event_bytes_buffered', this.#events.bufferedBytes);
     if (this.#whenStopped === null) {
+      this.#nodeRecords.check();
       this.#nodeMatching.check();
       this.#unfinishedSteps.check();
       this.#problemWatch.check();

@@ -9,7 +9,7 @@ interface FoundWorkers {
   readonly unannounced: readonly NodeName[];
   /** The tags of all nodes that belong to the cluster, including offline nodes that are expected to return. */
   readonly listed: ReadonlyMap<NodeName, StringMap>;
-  /** The listed outbound agents that have been away for so long that only jobs with `catchup` still count them. */
+  /** The listed nodes that have been away for so long that only jobs with `catchup` still count them. */
   readonly longAway: ReadonlySet<NodeName>;
 }
 

@@ -20,13 +20,16 @@ import {
   endDateTags,
   httpConnectionsTag,
   inboundUrlTag,
+  isShortLivedNode,
   kubernetesTag,
   maxExecutionsTag,
   type OwnTag,
   onlyTag,
   secretKeysTag,
   sharedSettingsTag,
+  shortLivedTag,
   silentKeeperTag,
+  stoppingTag,
   uploadErrorTag,
 } from '../../src/state/nodes/targets.ts';
 import type { ExecutorCommand, RunningCount } from '../executor/protocol.ts';
@@ -107,12 +110,6 @@ export function relinquishVote<Message>(
   attempt(MAX_TRIES);
 }
 
-/**
- * Tag of a node that is shutting down. A shutdown isn't announced as a `Stage`, because the node must still count as
- * failed if it is killed before it has stopped.
- */
-const stoppingTag = 'carillon_stopping';
-
 export function memberOf(state: MemberState): Member {
   const { name, address, port, details } = state.announcement;
   const { tags, epoch: nodeEpoch, storeId, clusterId, commandLevel } = details;
@@ -138,7 +135,9 @@ function statusOf(state: MemberState): MemberStatus {
   if (hasLeft(state)) return 'left';
   // After a shutdown, an agent counts as left. A server counts as failed, because it still has a vote in Raft.
   if (stage === 'stopped') return details.tags.server === 'true' ? 'failed' : 'left';
+  if (state.health === 'failed' && isShortLivedNode(details.tags)) return 'left';
   if (state.health === 'failed' || hasOldRelease(state.announcement.details.tags)) return 'failed';
+  // A shutdown is no `Stage`, because the node must still count as failed if it is killed before it has stopped.
   return stage === 'alive' && details.tags[stoppingTag] === 'true' ? 'leaving' : stage;
 }
 
@@ -170,6 +169,8 @@ interface OwnTagsConfig {
   readonly kubernetes?: 'off' | 'on' | 'only';
   /** Whether admins may manage the crontabs of this host. Default: false. */
   readonly managesCrontabs?: boolean;
+  /** Whether this agent owes nothing while it is away. Default: false. */
+  readonly isShortLived?: boolean;
   /** Describes the settings that must be the same on all servers. Absent on agents. */
   readonly sharedSettings?: string;
   /** Where outbound agents reach this server. Absent or empty if they can't. */
@@ -204,6 +205,7 @@ class Tags {
     if (config.kubernetes === 'on' || config.kubernetes === 'only') this.#own.set(kubernetesTag, 'on');
     if (config.kubernetes === 'only') this.#own.set(onlyTag, kubernetesTag);
     if (config.managesCrontabs === true) this.#own.set(crontabsTag, 'on');
+    if (config.isShortLived === true) this.#own.set(shortLivedTag, 'true');
   }
 
   /** All tags of this node, sorted by key as in Dkron. */

@@ -19,9 +19,9 @@ export interface Member {
    * have the status `left` too.
    */
   readonly hasLeft?: true;
-  /** True if an outbound agent only counts as left because it has been away for `--serf-reconnect-timeout`. */
+  /** True if the node only counts as left because it has been away for `--serf-reconnect-timeout`. */
   readonly isLongAway?: true;
-  /** Set if such an agent wasn't shut down. It is down until it returns or is removed. */
+  /** Set if such a node wasn't shut down. It is down until it returns or is removed. */
   readonly hasDied?: true;
   /** The epoch of the node's process. 0 until the node's executor has announced it. */
   readonly epoch: Epoch;

@@ -142,6 +142,8 @@ export interface AgentConfig {
   readonly kubernetes: KubernetesSettings;
   /** Whether admins may list the crontabs of this host, and turn their lines into comments. */
   readonly managesCrontabs: boolean;
+  /** Whether this agent owes nothing while it is away. */
+  readonly isShortLived: boolean;
   /** Whether shell and container jobs run in a keeper, if the system allows that. */
   readonly keepsJobs: boolean;
   readonly outputLimitBytes: number;

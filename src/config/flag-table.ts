@@ -258,7 +258,12 @@ export const flagTable = [
   duration(
     'serf-reconnect-timeout',
     '24h',
-    'How long to try to reconnect to a failed node before it is removed from the list of nodes.',
+    'How long runs wait for a node that is away. After this time, an agent that was shut down is removed, unless it is outbound.',
+  ),
+  bool(
+    'short-lived',
+    false,
+    'For agents that come and go, such as pods: runs [leave this node out](../operate/clusters.md#nodes-that-are-away) while it is away.',
   ),
   bool('ui', true, 'Serve the web UI.'),
   text('mail-host', '', 'host', 'Mail server. If set, the owners of jobs (`owner_email`) get an email after each run.'),

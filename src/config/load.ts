@@ -227,6 +227,7 @@ class ConfigReader {
       },
       keepsJobs: settings.boolean('keep-jobs'),
       managesCrontabs: settings.boolean('manage-crontabs'),
+      isShortLived: this.#isShortLived(isServer),
       outputLimitBytes: this.#integer('output-limit', 1, outputLimits.outputLimitBytes),
       wholeOutputBytes: this.#integer('whole-output-mib', 0, 1_000_000) * 2 ** 20,
       wholeOutputMs: this.#integer('whole-output-days', 1, 3_650) * 86_400_000,
@@ -256,6 +257,13 @@ class ConfigReader {
     this.notices.push(...worldReadableNotices(this.#host, config), ...loginNotices(config.login));
     if (this.#problems.length > 0) throw new ConfigError(this.#problems);
     return config;
+  }
+
+  #isShortLived(isServer: boolean): boolean {
+    const isShortLived = this.#settings.boolean('short-lived');
+    if (isShortLived && isServer)
+      this.#refuse('short-lived', 'only agents can be short-lived, because the cluster needs the vote of each server');
+    return isShortLived;
   }
 
   #executorMode(isServer: boolean): AgentConfig['executorMode'] {

@@ -74,6 +74,7 @@ const settingNames: Readonly<Record<keyof AgentConfig, SettingName>> = {
   kubernetes: 'the settings for Kubernetes',
   keepsJobs: 'keep-jobs',
   managesCrontabs: 'manage-crontabs',
+  isShortLived: 'short-lived',
   outputLimitBytes: 'output-limit',
   wholeOutputBytes: 'whole-output-mib',
   wholeOutputMs: 'whole-output-days',

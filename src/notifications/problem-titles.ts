@@ -107,6 +107,8 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
   planned_runs: (values) => `${values.job} ${describePlans(values)}`,
   long_shutdown: ({ server }) =>
     `Due runs don't start, because server ${server} is shutting down and still waits for its running jobs`,
+  agents_removed: ({ node, nodes }) =>
+    `${nodes === '1' ? `Agent ${node} was` : `${nodes} agents, such as ${node}, were`} shut down for longer than --serf-reconnect-timeout, and removed. Jobs no longer run there`,
   end_date: ({ thing = '', date, advice }) => `${capital(thing)} only lasts until ${date}. ${advice}`,
 };
 

@@ -4,6 +4,7 @@ import { type AskOutcome, type Context, localRef, type Ref, type Replies } from 
 import { readSealingKeyId, type SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { Cordon } from '../../../src/state/nodes/records.ts';
+import { isShortLivedNode } from '../../../src/state/nodes/targets.ts';
 import type { ClusterSituation } from '../../../src/state/runs/waiting/held-runs.ts';
 import { hasSecretKey } from '../../../src/state/secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
@@ -13,9 +14,14 @@ import type { Member, MemberStatus, MembersEvent, MembershipCommand } from '../.
 
 export interface ClusterMember
   extends Pick<Member, 'name' | 'address' | 'port' | 'tags' | 'status' | 'hasLeft' | 'isLongAway' | 'hasDied'> {
+  readonly storeId?: Member['storeId'];
   /** Set if the node may not start new executions. */
   readonly cordon?: Cordon;
 }
+
+/** Whether jobs for all matching nodes have a part for this one. */
+export const isExpected = ({ status, tags, hasLeft, isLongAway }: ClusterMember): boolean =>
+  isShortLivedNode(tags) ? status === 'alive' : hasLeft !== true || isLongAway === true;
 
 /** The information that this node has about the cluster. Reading it doesn't send any request. */
 export interface ClusterView extends ClusterSituation {

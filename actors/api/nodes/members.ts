@@ -213,11 +213,11 @@ const removeMember = route('DELETE /v1/members/:node', {
         whenDone((isRemoved) => {
           if (!isRemoved) refuseRunning();
           writes.recordAuditEntry('node_removed', name);
-          writes.propose({ type: 'releaseNode', node: found.name, nowMs: nowMs() }, () => undefined);
           // Another machine that joins with this name later must be able to run jobs.
           if (found.cordon !== undefined)
             writes.propose({ type: 'setCordon', node: found.name, value: null }, () => undefined);
-          return { removed: name };
+          const release = { type: 'releaseNode', node: found.name, nowMs: nowMs() } as const;
+          return propose(writes, release, () => ({ removed: name }));
         }),
       );
     if (found.tags.server !== 'true') return remove;

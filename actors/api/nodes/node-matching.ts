@@ -15,6 +15,7 @@ import { findPeriodReason } from '../../../src/state/runs/timing/period.ts';
 import { firstUnlaunchedTime } from '../../../src/state/runs/verdict/due-work.ts';
 import type { Services } from '../server/services.ts';
 import type { ClusterMember } from './cluster-view.ts';
+import { isExpected } from './cluster-view.ts';
 
 export const limits = {
   /** Maximum number of instances that one command creates or changes, which takes about a tenth of a second. */
@@ -138,8 +139,7 @@ export class NodeMatching {
   #membersOf(members: readonly ClusterMember[]): Members {
     const listed = new Map<NodeName, StringMap>();
     let checksum = 0;
-    for (const { name, tags, hasLeft, isLongAway } of members) {
-      if (hasLeft === true && isLongAway !== true) continue;
+    for (const { name, tags } of members.filter(isExpected)) {
       listed.set(name, tags);
       const own = this.#checksums.get(tags) ?? crc32c(Buffer.from(JSON.stringify(tags)));
       this.#checksums.set(tags, own);

@@ -2,14 +2,14 @@ import { isNodeName } from '../../../src/common/servers.ts';
 import { filterInSlices, type TimeSliced } from '../../../src/common/time-slices.ts';
 import type { NodeName, WallMs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { nodeLimits } from '../../../src/state/nodes/limits.ts';
 import type { OutboundAgent } from '../../../src/state/nodes/records.ts';
+import { isShortLivedNode, outboundTag } from '../../../src/state/nodes/targets.ts';
 import type { ClusterMember, ClusterView } from './cluster-view.ts';
 
 export const limits = {
-  /** A host whose registration token calls it short-lived is removed after this time away. */
+  /** A short-lived outbound agent is removed after this time away. */
   shortLivedAwayMs: 86_400_000,
-  /** Maximum number of hosts that are removed at a time. Each removal reads the work that is not done. */
-  removalsAtOnce: 20,
 } as const;
 
 /** Number of hosts whose records are read in one slice. */
@@ -30,8 +30,8 @@ export function* findGoneHosts(
   members: readonly ClusterMember[],
   nowMs: WallMs,
 ): TimeSliced<readonly NodeName[]> {
-  const isGone = ({ name }: ClusterMember): boolean => {
-    if (state.get('outboundAgents', name)?.isShortLived !== true) return false;
+  const isGone = ({ name, tags }: ClusterMember): boolean => {
+    if (!isShortLivedNode(tags) || !(outboundTag in tags)) return false;
     const session = state.get('agentSessions', name);
     // A restored host has no session.
     const awaySinceMs = session === undefined ? state.get('outboundAgents', name)?.taggedMs : session.end?.atMs;
@@ -39,5 +39,5 @@ export function* findGoneHosts(
   };
   const away = members.filter(({ status }) => status !== 'alive');
   const gone = yield* filterInSlices(away, HOSTS_PER_SLICE, isGone);
-  return gone.slice(0, limits.removalsAtOnce).map(({ name }) => name);
+  return gone.slice(0, nodeLimits.removalsAtOnce).map(({ name }) => name);
 }

@@ -10,6 +10,7 @@ import {
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { awaySinceMsOf } from '../../../src/state/nodes/absence.ts';
 import { outboundTag, silentKeeperTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
@@ -197,6 +198,7 @@ export class ProblemWatch {
                 ...changedReports(stored, members),
                 ...changedKeepers(stored, members),
                 ...changedReport(reportedCause(stored, 'long_shutdown'), null),
+                ...endedRemovals(open, settledMs),
                 ...ofNodes,
                 ...refusals,
                 ...ends.slice(0, limits.findingsPerEntry),
@@ -324,7 +326,7 @@ function changedNodes(
   const findings: NodeFinding[] = [];
   for (const { name: node, tags, hasDied } of members.filter(isDown)) {
     if (known.has(node)) continue;
-    const diedMs = state.get('agentSessions', node)?.end?.atMs ?? nowMs - problemLimits.longOpenMs;
+    const diedMs = awaySinceMsOf(state, node) ?? nowMs - problemLimits.longOpenMs;
     const since = hasDied ? { sinceMs: wallMs(Math.trunc(Math.min(diedMs, nowMs))) } : {};
     findings.push({ node, tags: tagsWithName(node, tags), ...since });
   }
@@ -374,6 +376,11 @@ const reportedCause = (
     ({ problem: { isReported, cause } }) =>
       isReported && cause.code === code && (key === undefined || cause.key === key),
   )?.problem.cause;
+
+const endedRemovals = (open: readonly Problem[], nowMs: WallMs): readonly ReportFinding[] =>
+  open
+    .filter(({ cause, lastMs }) => cause.code === 'agents_removed' && nowMs - lastMs > problemLimits.missedRunsMs)
+    .map(({ cause }) => ({ cause, isReported: false }));
 
 /** `cause` is null if there is no such problem now. */
 function changedReport(known: ProblemCause | undefined, cause: ProblemCause | null): readonly ReportFinding[] {

@@ -12,7 +12,7 @@ import {
 import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
-import { outboundTag } from '../../../src/state/nodes/targets.ts';
+import { isShortLivedNode, outboundTag } from '../../../src/state/nodes/targets.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { keyOfRun, type RunRef, type UnplacedWork } from '../../../src/state/runs/records.ts';
 import { releasedMsOf } from '../../../src/state/runs/timing/held-work.ts';
@@ -23,18 +23,22 @@ import type { StoredRuns, WaitingWorkInput } from './types.ts';
 import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
 
 /**
- * Returns the absent nodes that belong to a run for all matching nodes. Outbound agents are expected to be away now and
- * then. Other nodes only count during a handover, or if the job asks for it: with `catchup`, or by listing their names.
+ * Returns the absent nodes for which a run on all matching nodes waits. Only a job with `catchup` waits for one that has been
+ * away for long. A short-lived node only counts during a handover, or if the job lists its name.
  */
 export function awaitedNodes(
   absent: readonly NodeRecord[],
   job: JobRecord,
   nodes: Pick<Nodes, 'isHandingOver'>,
+  stored: Pick<StoredRuns, 'get'>,
 ): readonly NodeName[] {
-  const hasCatchup = job.catchup !== null;
   const areNamed = selectorOf(job.tags).expectsNamedNodes;
-  const isAwaited = ({ tags, isLongAway }: NodeRecord): boolean =>
-    hasCatchup || ((areNamed || tags?.[outboundTag] !== undefined) && !isLongAway);
+  const isAwaited = ({ name, tags, isLongAway }: NodeRecord): boolean => {
+    if (isShortLivedNode(tags) && !areNamed) return false;
+    // A node without a record has left before the cluster had 0.14.
+    const isExpected = areNamed || tags?.[outboundTag] !== undefined || stored.get('expectedNodes', name) !== undefined;
+    return job.catchup !== null || (isExpected && !isLongAway);
+  };
   return absent.filter((node) => isAwaited(node) || nodes.isHandingOver(node)).map(({ name }) => name);
 }
 

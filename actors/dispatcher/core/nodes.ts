@@ -5,7 +5,7 @@ import { type NodeSelector, selectorOf } from '../../../src/state/nodes/node-sel
 import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
 import { TagIndex } from '../../../src/state/nodes/tag-index.ts';
 import type { Chooser, Worker } from '../../../src/state/nodes/targets.ts';
-import { nodeTag, outboundTag } from '../../../src/state/nodes/targets.ts';
+import { isShortLivedNode, nodeTag, outboundTag } from '../../../src/state/nodes/targets.ts';
 import type { LeaseRenewal } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { Target } from '../../../src/state/runs/records.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
@@ -370,6 +370,12 @@ export class Nodes {
   lacksTags(name: NodeName, tags: StringMap): boolean {
     const own = this.#nodes.get(name)?.tags ?? null;
     return own !== null && !selectorOf(tags).matches(own);
+  }
+
+  isShortLivedAndGone(name: NodeName): boolean {
+    const node = this.of(name);
+    const isGone = node.worker === null || node.isStopping || node.worker.isLeaving === true;
+    return isShortLivedNode(node.tags) && isGone && !this.isHandingOver(node);
   }
 
   /** Whether the node can be given work, and it may be connected. */

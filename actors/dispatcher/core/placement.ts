@@ -15,8 +15,9 @@ import {
 import type { Change } from '../../../src/state/machine/changes.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { hasRun } from '../../../src/state/machine/reads.ts';
+import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { UNLIMITED } from '../../../src/state/nodes/tag-conditions.ts';
-import { neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
+import { isShortLivedNode, neededTags, type Worker } from '../../../src/state/nodes/targets.ts';
 import { getFreeCapacity } from '../../../src/state/pools/pools.ts';
 import { calledHost } from '../../../src/state/runs/calls/called-hosts.ts';
 import { findParentNodes } from '../../../src/state/runs/chains/parent-nodes.ts';
@@ -510,7 +511,7 @@ export class Placement {
         ? all
         : all.filter(({ isCordoned }) => !isCordoned);
     const job = absent.length === 0 ? undefined : this.#stored.job(name);
-    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes);
+    const absentNodes = job === undefined ? [] : awaitedNodes(absent, job, this.#nodes, this.#stored);
     if (absentNodes.length === 0) return { targets: chosen, absentNodes };
     const awaited = new Set(absentNodes);
     const targets = chosen.filter(({ node }) => !awaited.has(node));
@@ -521,7 +522,7 @@ export class Placement {
     if (!this.#nodes.hasLongAway) return {};
     const dead = this.#nodes
       .absent(tags)
-      .filter(({ name, isLongAway }) => isLongAway && !awaited.includes(name))
+      .filter(({ name, tags: own, isLongAway }) => isLongAway && !isShortLivedNode(own) && !awaited.includes(name))
       .map(({ name }) => name);
     const [first] = dead;
     if (first === undefined) return {};
@@ -745,7 +746,8 @@ export class Placement {
     const tags = this.#currentTags(waiting);
     if (waiting.placement === 'parent' && work.node === null) return { job, stamp, targets: [], followsParent: true };
     const isUnmatched = this.#isUnmatched(waiting, tags);
-    if (isUnmatched && needsItsNode === true) return { job, stamp, targets: [], isUnmatched };
+    if ((isUnmatched && needsItsNode === true) || this.#isPartOfGoneNode(waiting, tags))
+      return { job, stamp, targets: [], isUnmatched: true };
     const chosen = this.#targetsOf(waiting, tags, isUnmatched ? null : work.node);
     const isForAll = !isForOneNode(work) && chosen.length > 0;
     const { absentNodes, ...nodes } = isForAll ? this.#withAbsent(job, tags, chosen) : { ...noNodes, targets: chosen };
@@ -794,6 +796,19 @@ export class Placement {
     if (tags === null || work.node === null || placement === 'parent' || !isFirstAttempt(work.reason)) return false;
     if (!this.#nodes.lacksTags(work.node, tags)) return false;
     return this.#stored.get('runs', keyOfRun(work.job, work.runStamp))?.input?.node !== work.node;
+  }
+
+  /** Whether the work is one of several parts of a run, and its short-lived node went away before it could start. */
+  #isPartOfGoneNode({ work, needsItsNode, placement }: WaitingWorkInput, tags: StringMap | null): boolean {
+    if (needsItsNode !== true || work.node === null || placement === 'parent' || !isFirstAttempt(work.reason))
+      return false;
+    if (!this.#nodes.isShortLivedAndGone(work.node) || selectorOf(tags).expectsNamedNodes) return false;
+    const {
+      pending = 0,
+      succeeded = 0,
+      failed = 0,
+    } = this.#stored.get('runs', keyOfRun(work.job, work.runStamp)) ?? {};
+    return pending + succeeded + failed > 1;
   }
 
   /** A job with its own `catchup` has said how late its scheduled runs may start, whatever the reason is. */

@@ -10,7 +10,9 @@ import {
   maxExecutionsTag,
   type OwnTag,
   onlyTag,
+  shortLivedTag,
   silentKeeperTag,
+  stoppingTag,
   uploadErrorTag,
 } from '../../../src/state/nodes/targets.ts';
 
@@ -28,7 +30,8 @@ const reportedTags: readonly OwnTag[] = [
   kubernetesTag,
   onlyTag,
   'carillon_started',
-  'carillon_stopping',
+  shortLivedTag,
+  stoppingTag,
   silentKeeperTag,
   uploadErrorTag,
   maxExecutionsTag,

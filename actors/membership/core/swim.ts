@@ -167,7 +167,9 @@ export class SwimCore {
    */
   remove(now: MonoMs, name: NodeName, out: SwimEffect[]): boolean {
     const state = this.member(name);
-    if (state === undefined || isLive(state)) return false;
+    // Gossip forgets a node long before the cluster stops expecting it.
+    if (state === undefined) return true;
+    if (isLive(state)) return false;
     const { announcement } = state;
     const details = { ...announcement.details, tags: {} };
     const generation = announcement.generation + 1;

@@ -145,6 +145,7 @@ export const noticeCauses = [
   'end_date',
   'refusing_host',
   'long_shutdown',
+  'agents_removed',
 ] as const;
 export type NoticeCause = (typeof noticeCauses)[number];
 export type NoticeEvent = 'failure' | 'recovery' | 'missed' | 'not_run';
@@ -157,6 +158,8 @@ export function newsOfProblem(
 ): NoticeEvent | null {
   if (kindOf(problem.cause) === 'node') return newsOfNode(problem, listener, last);
   if (problem.cause.code === 'delivery_refused') return newsOfRefusal(problem, listener, last);
+  if (problem.cause.code === 'agents_removed')
+    return listener.isPerson ? newsOfRemovals(problem, listener, last) : null;
   // Programs get no new kinds of events unless they ask for them.
   if (['end_date', 'refusing_host', 'long_shutdown'].includes(problem.cause.code) && !listener.isPerson) return null;
   const isKnown = last !== undefined && !last.isOver;
@@ -183,6 +186,12 @@ function newsOfRefusal(problem: Problem, listener: Listener, last: ToldRecipient
   if (isKnown && problem.lastMs - last.sentMs <= listener.repeatMs) return null;
   if (listener.topics.has('missed')) return 'missed';
   return wantsOnlyFirstMiss(listener) ? 'not_run' : null;
+}
+
+/** There is no all-clear, because the agents stay removed. Further ones are reported once a day. */
+function newsOfRemovals(problem: Problem, listener: Listener, last: ToldRecipient | undefined): NoticeEvent | null {
+  const isKnown = last !== undefined && problem.lastMs - last.sentMs < problemLimits.missedRunsMs;
+  return problem.resolvedMs === null && !isKnown && wantsOnlyFirstMiss(listener) ? 'not_run' : null;
 }
 
 /** On-call services have one incident for all this trouble of a job, and a recovery resolves it. */

@@ -94,6 +94,7 @@ function sentenceOfSeveral(first: Notice, count: number): string {
         : `Runs ${first.event === 'recovery' ? 'no longer ' : ''}wait for ${count} hosts that refuse calls`;
     case 'other_cluster':
     case 'long_shutdown':
+    case 'agents_removed':
       return sentenceOf(first);
     default:
       return assertNever(first.code);

@@ -2,12 +2,13 @@ import { hasEarlierRelease } from '../../../src/common/old-releases.ts';
 import { epoch, type MonoMs, monoMs, type NodeName, type WallMs } from '../../../src/common/units.ts';
 import { secondOf } from '../../../src/encoding/json-time.ts';
 import { commandLevel, oldestLevel } from '../../../src/state/machine/command-levels.ts';
-import { awaySinceMsOf } from '../../../src/state/nodes/away-since.ts';
+import { disconnectedSinceMs } from '../../../src/state/nodes/absence.ts';
 import type { AgentSession, OutboundAgent } from '../../../src/state/nodes/records.ts';
 import { returnSpreadMs } from '../../../src/state/nodes/registration.ts';
-import { copyTag, outboundTag } from '../../../src/state/nodes/targets.ts';
+import { copyTag, isShortLivedNode, outboundTag, shortLivedTag } from '../../../src/state/nodes/targets.ts';
 import type { Member } from '../../membership/protocol.ts';
 import type { LinkEvent } from '../protocol.ts';
+import { statusOfAbsent } from './remembered-nodes.ts';
 
 export const limits = {
   /** An outbound agent counts as failed if it isn't back this long after its connection broke, plus the spread. */
@@ -94,7 +95,7 @@ export class Roster {
     now: { readonly monoMs: MonoMs; readonly wallMs: WallMs },
   ): void {
     // The clocks of the servers may differ, so the stored time is only used if this server hasn't seen the end itself.
-    const awaySinceMs = awaySinceMsOf(agent, session);
+    const awaySinceMs = disconnectedSinceMs(agent, session);
     const downSinceMs = awaySinceMs === undefined ? null : now.monoMs - Math.max(0, now.wallMs - awaySinceMs);
     const entry = this.#entries.get(agent.name) ?? { agent, session, downSinceMs, listed: '', linked: null };
     if (entry.session?.id !== session?.id) entry.downSinceMs = null;
@@ -179,7 +180,8 @@ export class Roster {
     const { agent, session } = entry;
     const copy =
       session?.copy == null ? {} : { [copyTag]: `${session.copy.address} at ${secondOf(session.copy.atMs)}` };
-    const own = { region: this.#options.region, [outboundTag]: session?.server ?? '', ...copy };
+    const life = agent.isShortLived === true && { [shortLivedTag]: 'true' };
+    const own = { region: this.#options.region, [outboundTag]: session?.server ?? '', ...copy, ...life };
     return {
       name: agent.name,
       address: session?.report.address || (session?.address ?? ''),
@@ -211,9 +213,11 @@ export class Roster {
     if (session === undefined && isWithin(limits.restoredReturnMs)) return { status: 'left' };
     if (session !== undefined && how !== 'stopped' && isWithin(returnMs))
       return { status: session.report.isLeaving ? 'leaving' : 'alive' };
-    if (!isWithin(this.#options.forgetFailedMs))
-      return { status: 'left', hasLeft: true, isLongAway: true, ...(how !== 'stopped' && { hasDied: true }) };
-    return { status: how === 'stopped' ? 'left' : 'failed' };
+    const isShortLived = agent.isShortLived === true || isShortLivedNode(session?.report.tags ?? null);
+    return statusOfAbsent({
+      hasDied: how !== 'stopped' && !isShortLived,
+      isLong: !isWithin(this.#options.forgetFailedMs),
+    });
   }
 }
 

@@ -7,6 +7,7 @@ import type { KeyPair, Registration } from '../../../src/outbound/registration.t
 import { Tunnel, type TunnelEvent } from '../../../src/outbound/tunnel.ts';
 import { commandLevel } from '../../../src/state/machine/command-levels.ts';
 import type { AgentReport } from '../../../src/state/nodes/records.ts';
+import { stoppingTag } from '../../../src/state/nodes/targets.ts';
 import type { Member } from '../../membership/protocol.ts';
 import { explainFailure, explainRefusal, type Failure, OTHER_IDENTITY, type Step, TIMED_OUT } from './failures.ts';
 
@@ -115,7 +116,7 @@ export class Uplink {
   setSelf({ epoch, address, status, tags }: Member): void {
     const isLeaving = status === 'leaving';
     // A drained node also shuts down in the end.
-    if (!isLeaving || tags.carillon_stopping === undefined) this.#isDraining = isLeaving;
+    if (!isLeaving || tags[stoppingTag] === undefined) this.#isDraining = isLeaving;
     if (epoch > 0) this.#report = { epoch, address, isLeaving, tags };
   }
 

@@ -1,5 +1,5 @@
 import { assert, assertNever } from '../../../src/common/assert.ts';
-import { type NodeName, nodeName } from '../../../src/common/units.ts';
+import { earliestOf, type NodeName, nodeName } from '../../../src/common/units.ts';
 import { DecodeError } from '../../../src/encoding/msgpack.ts';
 import { type RelayedMessage, splitRelayed } from '../../../src/outbound/relayed.ts';
 import type { Carry } from '../../../src/runtime/envelope.ts';
@@ -17,9 +17,10 @@ import { StateReader } from '../../../src/state/machine/state-reader.ts';
 import type { OutboundAgent } from '../../../src/state/nodes/records.ts';
 import type { StorePort } from '../../../src/store/port.ts';
 import type { HubCommand, ProbeReply } from '../../hub/protocol.ts';
-import type { MembershipCommand } from '../../membership/protocol.ts';
+import type { Member, MembershipCommand } from '../../membership/protocol.ts';
 import type { StateCommand, StateEvent } from '../../state/protocol.ts';
 import { Entrusted, hasValidNames } from '../core/own-work.ts';
+import { RememberedNodes } from '../core/remembered-nodes.ts';
 import { Roster } from '../core/roster.ts';
 import { ForbiddenAgentMessage } from '../message-codec.ts';
 import { messageCodec } from '../message-registry.ts';
@@ -42,7 +43,7 @@ const transport = localRef<TransportCommand>('transport');
 
 /**
  * Makes outbound agents look like other nodes to the actors of this server. It reports them to `membership`, and exchanges
- * their messages with the `hub` actors that hold their connections.
+ * their messages with the `hub` actors that hold their connections. It also reports the nodes that gossip has forgotten.
  */
 class RelayActor implements Actor<RelayCommand> {
   readonly #context: Context<RelayCommand>;
@@ -50,6 +51,7 @@ class RelayActor implements Actor<RelayCommand> {
   readonly #gateway: RemoteGateway;
   readonly #state: StateReader;
   readonly #roster: Roster;
+  readonly #remembered: RememberedNodes;
   readonly #entrusted = new Entrusted();
   readonly #watchers = new Map<string, Ref<LinkEvent>>();
   /** The messages of this batch, by the server that holds their agent. */
@@ -72,6 +74,7 @@ class RelayActor implements Actor<RelayCommand> {
     this.#gateway = context.gateway;
     this.#state = new StateReader(ports.store.open('state', 'read'));
     this.#roster = new Roster({ server, ...config });
+    this.#remembered = new RememberedNodes(config.forgetFailedMs);
     this.#warnings = new RepeatedWarnings(context);
     context.ready();
   }
@@ -159,11 +162,14 @@ class RelayActor implements Actor<RelayCommand> {
       if (!this.#roster.has(agent.name)) this.#newNames.push(agent.name);
       this.#roster.set(agent, this.#state.get('agentSessions', agent.name), now);
     };
+    const remember = (name: NodeName): void => this.#remembered.set(name, this.#state.get('expectedNodes', name), now);
     if (event.type === 'following') {
       const agents = this.#state.list('outboundAgents');
       this.#mayNamesDiffer = true;
       this.#roster.keepOnly(new Set(agents.map(({ name }) => name)));
       for (const agent of agents) set(agent);
+      const recorded = this.#state.list('expectedNodes').map(({ name }) => name);
+      for (const name of [...this.#remembered.names(), ...recorded]) remember(name);
       return;
     }
     for (const change of event.changes) {
@@ -171,6 +177,7 @@ class RelayActor implements Actor<RelayCommand> {
       const agent = this.#state.get('outboundAgents', change.node);
       if (agent === undefined) this.#roster.remove(change.node);
       else set(agent);
+      remember(change.node);
     }
   }
 
@@ -178,18 +185,24 @@ class RelayActor implements Actor<RelayCommand> {
     const { members, removed, links } = this.#roster.takeChanges(this.#context.monoNow());
     if (removed.length > 0 || this.#mayNamesDiffer) this.#sendNames();
     else this.#sendNewNames();
-    if (members.length + removed.length > 0) {
-      this.#context.send(membership, { type: 'outboundChanged', members, removed, isComplete: this.#isListNew });
-      this.#isListNew = false;
-    }
+    this.#publishMembers(members, removed);
     for (const event of links) {
       if (this.#entrusted.forgetAsks(event.node)) this.#gateway.nodeLost(event.node);
       for (const watcher of this.#watchers.values()) this.#context.send(watcher, event);
     }
     for (const name of removed) this.#entrusted.forget(name);
-    const deadline = this.#roster.nextDeadline();
+    const deadline = earliestOf([this.#roster.nextDeadline(), this.#remembered.nextDeadline()]);
     if (deadline === null) this.#context.disarm(TICK);
     else this.#context.arm(TICK, deadline);
+  }
+
+  #publishMembers(outbound: readonly Member[], removedOutbound: readonly NodeName[]): void {
+    const others = this.#remembered.takeChanges(this.#context.monoNow());
+    const members = [...outbound, ...others.members.filter(({ name }) => !this.#roster.has(name))];
+    const removed = [...removedOutbound, ...others.removed.filter((name) => !this.#roster.has(name))];
+    if (members.length + removed.length === 0) return;
+    this.#context.send(membership, { type: 'outboundChanged', members, removed, isComplete: this.#isListNew });
+    this.#isListNew = false;
   }
 
   #sendNames(): void {

@@ -24,7 +24,7 @@ export function addOutboundCommands(members: Command, host: CliHost): void {
   add('add <name>', 'Print the command that adds a host as an outbound agent')
     .option('--tag <key=value>', 'Tag of the node; can be repeated', addTag)
     .option('--count <number>', 'Let this many hosts register. Their names then begin with <name>', parseCount)
-    .option('--short-lived', 'Remove each of these nodes when it has been away for a day')
+    .option('--short-lived', 'Leave these nodes out while they are away, and remove each after a day away')
     .option('--expires <time>', 'Time until the token expires, such as 90d or 12h', '24h')
     .addHelpText('after', '\nIf the host was reimaged, first remove its old node: see carillon nodes remove --help\n')
     .action((name: string, options: AddOptions) => addHosts(name, options, host));

@@ -131,6 +131,7 @@ spec:
               mountPath: /data
           args:
             - agent
+            - --short-lived
             - --node-name=$(NODE_NAME)
             - "--tag=kind=worker"
             - --bind-addr=$(POD_IP)

@@ -21,7 +21,8 @@ import type { JobRecord } from '../jobs/records.ts';
 import { release014Level } from '../machine/command-levels.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import { StoredTables } from '../machine/stored-tables.ts';
-import { type OutboundRecord, outboundRecord } from '../nodes/records.ts';
+import { type ExpectedNode, type OutboundRecord, outboundRecord } from '../nodes/records.ts';
+import { isShortLivedNode } from '../nodes/targets.ts';
 import { plainOutput } from '../outputs/compressed-outputs.ts';
 import type { SchedulePause } from '../pauses/records.ts';
 import { pausedJobKey } from '../pauses/schedule-pauses.ts';
@@ -360,10 +361,14 @@ function withPossibleRate(pool: BackedUpPool): BackedUpPool {
 }
 
 function withPossibleKey(given: OutboundRecord): OutboundRecord {
-  const key =
-    given.type === 'agent' ? given.agent.name : given.type === 'token' ? given.token.hash : given.identity.fingerprint;
-  if (!isNodeName(key)) throw new BackupInvalid('the backup contains an invalid record of an outbound agent');
+  if (!isNodeName(keyOfOutbound(given))) throw new BackupInvalid('the backup contains an invalid record of an agent');
   return given;
+}
+
+function keyOfOutbound(given: OutboundRecord): string {
+  if (given.type === 'token') return given.token.hash;
+  if (given.type === 'identity') return given.identity.fingerprint;
+  return given.type === 'agent' ? given.agent.name : given.node.name;
 }
 
 /** Number of jobs to read at a time, which takes a few milliseconds. */
@@ -424,6 +429,8 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
   yield* sharedFrames(snapshot, writer);
   for (const one of outboundRecords(snapshot))
     yield writer.frame(frameKinds.outbound, outboundRecord.write(one, '') as readonly Plain[]);
+  for (const node of isPrevious ? [] : snapshot.list('expectedNodes').filter(isLastingAgent))
+    yield writer.frame(frameKinds.outbound, outboundRecord.write({ type: 'gossiping', node }, '') as readonly Plain[]);
   const attachmentsOf = attachmentsIn(snapshot);
   for (const stored of parentsFirst(snapshot)) {
     if (stored === null) {
@@ -522,6 +529,9 @@ function* sharedFrames(snapshot: StoredTables, writer: FrameWriter): Generator<U
   for (const secret of snapshot.list('secrets'))
     yield writer.frame(frameKinds.secret, secretRecord.write(secret, '') as readonly Plain[]);
 }
+
+/** A backup is restored to other servers. */
+const isLastingAgent = ({ tags }: ExpectedNode): boolean => tags.server !== 'true' && !isShortLivedNode(tags);
 
 /** Identities come last, so that agents can only connect when they are known. */
 function* outboundRecords(snapshot: StoredTables): Generator<OutboundRecord> {

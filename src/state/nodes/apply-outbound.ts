@@ -6,6 +6,7 @@ import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applySetCordon } from './apply-cordon.ts';
+import { restoreExpectedNode } from './expected-nodes.ts';
 import {
   type AgentSession,
   agentReport,
@@ -191,7 +192,8 @@ function useToken(
 /** Restores a record of a backup, unless this cluster has a record with its key, or has revoked it. */
 export function restoreOutbound(ledger: Ledger, given: OutboundRecord, out: Change[]): void {
   const { overlay, access } = ledger;
-  if (given.type === 'identity') {
+  if (given.type === 'gossiping') restoreExpectedNode(ledger, given.node, out);
+  else if (given.type === 'identity') {
     const { identity } = given;
     const identities = overlay.table('clusterIdentities');
     if (identities.get(identity.fingerprint) === undefined) identities.put(identity.fingerprint, identity);

@@ -3,9 +3,10 @@ import { type JobName, type WallMs, wallNsOf } from '../../common/units.ts';
 import { amount, flag, later, listOf, nullable, record, sortedStringMap, text } from '../../encoding/shapes.ts';
 import { matchInstances, matchRows } from '../jobs/instances/instances.ts';
 import { applyMissWithoutNodes, missWithoutNodes } from '../jobs/instances/without-nodes.ts';
+import { release014Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
-import { releaseNode } from '../runs/absences/removed-nodes.ts';
+import { releaseGoneNode, releaseNode } from '../runs/absences/removed-nodes.ts';
 import { applySetCordon } from './apply-cordon.ts';
 import {
   applyAddToken,
@@ -16,6 +17,7 @@ import {
   applySetAgentTags,
   sessionChanges,
 } from './apply-outbound.ts';
+import { deleteExpectedNode, nodeChanges, putExpectedNode } from './expected-nodes.ts';
 import { applyHandover } from './handovers.ts';
 import { clusterIdentity, cordon, handover, registrationToken } from './records.ts';
 
@@ -93,7 +95,20 @@ export const nodeCommands = {
     purpose: 'deletion',
     apply: applySessionChanges,
   }),
-  /** Follows the removal of a node that isn't registered in the state. */
+  recordNodes: command({
+    code: 127,
+    fields: nodeChanges,
+    level: release014Level,
+    purpose: 'end',
+    isRequested: false,
+    apply(ledger, { nowMs, changed, drained, gone }, out, index) {
+      for (const node of changed) putExpectedNode(ledger, node, out);
+      for (const name of drained) deleteExpectedNode(ledger, name, out);
+      for (const name of gone) releaseGoneNode(ledger, name, nowMs, out, index);
+      return DONE;
+    },
+  }),
+  /** Follows the removal of a node that gossips. */
   releaseNode: command({
     code: 190,
     fields: record({ node: text<NodeName>(), nowMs: amount<WallMs>() }),

@@ -25,4 +25,6 @@ export const nodeLimits = {
   leaderSilenceMs: 3_000,
   /** Maximum number of registered outbound agents. Each server keeps all of them in memory. */
   outboundAgents: 10_000,
+  /** Maximum number of absent nodes that the leader removes at a time. Each removal reads the work that is not done. */
+  removalsAtOnce: 20,
 } as const;

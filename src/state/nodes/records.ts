@@ -51,7 +51,7 @@ export const registrationToken = record({
   uses: count(),
   createdAtMs: amount<WallMs>(),
   expiresAtMs: amount<WallMs>(),
-  /** Whether its hosts are removed after a day away. */
+  /** Whether its hosts are treated as if they had `--short-lived`. */
   isShortLived: later(flag),
 });
 export type RegistrationToken = Static<typeof registrationToken>;
@@ -120,11 +120,28 @@ export const agentSession = record({
 });
 export type AgentSession = Static<typeof agentSession>;
 
-/** The records about outbound agents that a backup contains. */
+/** A node that gossips. It owes its part of runs until it is drained or removed, long after gossip has forgotten it. */
+export const expectedNode = record({
+  name: text<NodeName>(),
+  address: text(),
+  port: count(),
+  /** Without the tags that only describe its current process. */
+  tags: sortedStringMap,
+  /** When it last got other tags, or became a member. Runs from before then didn't have to include it. */
+  taggedMs: amount<WallMs>(),
+  /** Identifies a server that has got another name. Null for agents. */
+  storeId: nullable(text()),
+  /** Null while it runs. A stopped server counts as dead, because the cluster lacks its vote. */
+  away: nullable(record({ sinceMs: amount<WallMs>(), hasDied: flag })),
+});
+export type ExpectedNode = Static<typeof expectedNode>;
+
+/** The records about agents that a backup contains. */
 export const outboundRecord = tagged({
   agent: [1, record({ agent: outboundAgent })],
   token: [2, record({ token: registrationToken })],
   identity: [3, record({ identity: clusterIdentity })],
+  gossiping: [4, record({ node: expectedNode })],
 });
 export type OutboundRecord = Static<typeof outboundRecord>;
 

@@ -4,6 +4,7 @@ import {
   clusterIdentity,
   cordon,
   endlessLease,
+  expectedNode,
   handover,
   outboundAgent,
   registrationToken,
@@ -22,6 +23,8 @@ export const nodeTables = {
   agentSessions: table(133, fields(agentSession), clusterInternals),
   /** Short-lived hosts that were removed for their absence, and may return while their token lasts. Keys: the name. */
   lapsedAgents: table(134, fields(outboundAgent), notInBackups('these hosts were removed')),
+  /** Backups only contain the agents. Keys: the name of the node. */
+  expectedNodes: table(135, fields(expectedNode), inBackups),
   /** Keys: the name of the node. */
   handovers: table(180, fields(handover), clusterInternals),
   /** Keys: the name of the node. */

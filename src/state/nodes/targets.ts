@@ -60,6 +60,14 @@ export const copyTag = 'carillon_copy';
 /** The tag in which a server announces the URL at which outbound agents reach it. */
 export const inboundUrlTag = 'carillon_inbound';
 
+/** The tag of a node that is shutting down. */
+export const stoppingTag = 'carillon_stopping';
+
+/** The tag of agents that come and go. Such a node owes nothing while it is away. */
+export const shortLivedTag = 'carillon_short_lived';
+
+export const isShortLivedNode = (tags: StringMap | null): boolean => tags?.[shortLivedTag] !== undefined;
+
 /** Binds an instance of a job with `per_node` to its node. Unlike the tag `node`, it can't be configured, and no node announces it. */
 export const bindingTag = 'carillon_node';
 
@@ -79,7 +87,8 @@ const reservedTags = [
   outboundTag,
   sharedSettingsTag,
   'carillon_started',
-  'carillon_stopping',
+  shortLivedTag,
+  stoppingTag,
   silentKeeperTag,
   uploadErrorTag,
   'dc',
@@ -92,6 +101,21 @@ const reservedTags = [
   'version',
 ] as const;
 export const isReservedTag = (name: string): boolean => reservedTags.some((tag) => tag === name);
+
+const tagsOfProcess: ReadonlySet<string> = new Set([
+  ...Object.values(endDateTags),
+  inboundUrlTag,
+  secretKeysTag,
+  sharedSettingsTag,
+  silentKeeperTag,
+  'carillon_started',
+  stoppingTag,
+  uploadErrorTag,
+]);
+
+/** Leaves out the tags that are only true of the node's current process. */
+export const lastingTags = (tags: StringMap): StringMap =>
+  Object.fromEntries(Object.entries(tags).filter(([name]) => !tagsOfProcess.has(name)));
 
 /** All tags that nodes set themselves. Users can configure the last two on nodes that don't set them. */
 export const ownTags = [...reservedTags, maxExecutionsTag, 'cert_until'] as const;

@@ -3,7 +3,7 @@ import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { type Change, isLateStart } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { isAwayAsPlanned } from '../nodes/planned-absence.ts';
+import { isAwayAsPlanned } from '../nodes/absence.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { activePauses } from '../pauses/pause-rules.ts';

@@ -1,9 +1,9 @@
-import type { ExecutionId, JobName, WallMs } from '../../common/units.ts';
+import type { ExecutionId, JobName, NodeName, WallMs } from '../../common/units.ts';
 import { nodeOf, stampOf } from '../../common/units.ts';
 import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { causeOf, kindOf } from './causes.ts';
+import { causeOf, kindOf, namedValuesOf } from './causes.ts';
 import { correctOutage, findDownNode, findReturnedNode } from './choose-problem.ts';
 import { noteAlarmOfInstance, relieveJob } from './instance-problems.ts';
 import { ALARMS_PER_JOB, problemLimits } from './limits.ts';
@@ -39,6 +39,14 @@ export function applyReportFinding({ problems }: Ledger, { cause, isReported }: 
   const problem = isReported ? problems.withCause(cause, nowMs) : problems.latest(cause);
   if (problem !== undefined && (isReported || problem.isReported))
     problems.put({ ...problem, isReported, lastMs: nowMs }, nowMs);
+}
+
+/** All agents that are removed for their absence share one problem. The leader ends it a day after the last one. */
+export function reportRemovedAgent(ledger: Ledger, node: NodeName, nowMs: WallMs): void {
+  const known = ledger.problems.latest(causeOf('agents_removed', {}, ''));
+  const { node: first = node, nodes = '0' } = known?.isReported === true ? namedValuesOf(known.cause) : {};
+  const cause = causeOf('agents_removed', { node: first, nodes: String(Number(nodes) + 1) }, '');
+  applyReportFinding(ledger, { cause, isReported: true }, nowMs);
 }
 
 /** Whether a run waits for a node. The node may be alive, because it needs some time to get ready after its return. */

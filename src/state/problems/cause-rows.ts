@@ -94,6 +94,8 @@ export const causeRows = {
   long_shutdown: { kind: 'late', values: ['server'] },
   /** Work was due, and has left no trace. */
   unaccounted: { kind: 'unaccounted', values: [] },
+  /** Agents that were shut down, and haven't returned in time. `node` is the first of the `nodes`. */
+  agents_removed: { kind: 'cannot_run', values: ['node', 'nodes'] },
 } as const satisfies Record<string, CauseRow>;
 
 export type CauseCode = keyof typeof causeRows;

@@ -3,7 +3,7 @@ import { noNode } from '../inbound/records.ts';
 import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { isAwayAsPlanned } from '../nodes/planned-absence.ts';
+import { isAwayAsPlanned } from '../nodes/absence.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { emptyTotals } from '../runs/node-rows/records.ts';

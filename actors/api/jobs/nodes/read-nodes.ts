@@ -18,6 +18,7 @@ import { rowsOf } from '../../../../src/state/runs/node-rows/row-reads.ts';
 import { isFailing } from '../../../../src/state/runs/node-rows/spread.ts';
 import { judgeJob, judgeNodesOf, type VerdictSources } from '../../../../src/state/runs/verdict/judge.ts';
 import type { ClusterMember, ClusterView } from '../../nodes/cluster-view.ts';
+import { isExpected } from '../../nodes/cluster-view.ts';
 import { membersByName } from '../../nodes/member-views.ts';
 import {
   type Absence,
@@ -134,7 +135,7 @@ function missingRows(job: JobRecord, rows: readonly NodeRow[], members: readonly
 export function matchingMembers(job: JobRecord, members: readonly ClusterMember[]): readonly NodeName[] {
   const wanted = selectorOf(neededTags(job));
   return members
-    .filter(({ hasLeft, isLongAway }) => hasLeft !== true || isLongAway === true)
+    .filter(isExpected)
     .filter(({ name, tags }) => wanted.matches(tagsWithName(name, tags)))
     .map(({ name }) => name);
 }

@@ -1,9 +1,20 @@
-import { type JobName, type LogIndex, type NodeName, type WallNs, wallMsOf } from '../../../common/units.ts';
+import {
+  type JobName,
+  type LogIndex,
+  type NodeName,
+  type WallMs,
+  type WallNs,
+  wallMsOf,
+  wallNsOf,
+} from '../../../common/units.ts';
 import { scanUnrepeatedOfNode } from '../../jobs/instances/instance-reads.ts';
 import { removeInstancesOn } from '../../jobs/instances/instances.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { applyNodeFinding, endMissesOf } from '../../problems/apply-findings.ts';
+import { applySetCordon } from '../../nodes/apply-cordon.ts';
+import { deleteExpectedNode } from '../../nodes/expected-nodes.ts';
+import { isShortLivedNode } from '../../nodes/targets.ts';
+import { applyNodeFinding, endMissesOf, reportRemovedAgent } from '../../problems/apply-findings.ts';
 import { dropRows } from '../../problems/spreading-failures.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { because } from '../reasons/reasons.ts';
@@ -12,6 +23,7 @@ import { withdrawPart } from './absent-parts.ts';
 
 /** Called when a user has removed a node. Nothing waits for its parts any longer, and they are no longer owed. */
 export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: Change[], index: LogIndex): void {
+  deleteExpectedNode(ledger, node, out);
   removeInstancesOn(ledger, node, { nowMs: wallMsOf(nowNs), index, out });
   const parts = ledger.partsByNode.of(node);
   for (const part of parts) withdrawPart(ledger, part, because('node_removed', node), nowNs, out);
@@ -25,4 +37,13 @@ export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: 
   });
   for (const job of settlePartsOfNode(ledger, node, listing))
     if (ledger.job(job)?.unrepeated === null) endMissesOf(ledger, job, wallMsOf(nowNs));
+}
+
+/** Removes a node that won't return by itself. Nobody has asked for that, so people are told, unless it is short-lived. */
+export function releaseGoneNode(ledger: Ledger, node: NodeName, nowMs: WallMs, out: Change[], index: LogIndex): void {
+  const known = ledger.overlay.table('expectedNodes').get(node);
+  if (known === undefined) return;
+  releaseNode(ledger, node, wallNsOf(nowMs), out, index);
+  applySetCordon(ledger, { node, value: null }, out);
+  if (known.storeId === null && !isShortLivedNode(known.tags)) reportRemovedAgent(ledger, node, nowMs);
 }

@@ -1,7 +1,7 @@
 import { type JobName, type NodeName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { awaySinceMsOf } from '../../nodes/away-since.ts';
+import { awaySinceMsOf } from '../../nodes/absence.ts';
 import { childrenOf } from '../chains/after.ts';
 import { partsEnded } from '../chains/partly-done-steps.ts';
 import { isEarlierWork, isPart, isSameWork, sourceOf } from '../launch/purposes.ts';
@@ -118,7 +118,7 @@ const LONG_AWAY_MS = 86_400_000;
 function longAwayNodes(ledger: Ledger, { absentNodes = [], deadNodes = [] }: EndedRun): ReadonlySet<NodeName> {
   const { reads, nowMs } = ledger;
   const isLongAway = (node: NodeName): boolean => {
-    const sinceMs = awaySinceMsOf(reads.get('outboundAgents', node), reads.get('agentSessions', node));
+    const sinceMs = awaySinceMsOf(reads, node);
     return sinceMs !== undefined && nowMs - sinceMs >= LONG_AWAY_MS;
   };
   const awaited = absentNodes.length > deadNodes.length ? absentNodes : [];

@@ -7,7 +7,8 @@ import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
-import { neededTags, outboundTag, tagsWithName } from '../../nodes/targets.ts';
+import type { ExpectedNode } from '../../nodes/records.ts';
+import { isShortLivedNode, neededTags, outboundTag, tagsWithName } from '../../nodes/targets.ts';
 import { lateLaunches, withDefaultWindow } from '../../schedules/catchup.ts';
 import { zoneSinceMs } from '../../settings/records.ts';
 import { awaitsAll, parentsOf, startsChild } from '../chains/after.ts';
@@ -126,19 +127,22 @@ function hasOnlySucceeded(parent: JobRecord): boolean {
   );
 }
 
-/** Whether a run on all matching nodes needed a part for this one. Only outbound agents are expected while they are away. */
+/** Whether a run on all matching nodes needed a part for this one. */
 export function isNodeExpected(state: StateReads, job: JobRecord, node: NodeName, forMs: WallMs): boolean {
+  const known = followsParentNodes(job) ? undefined : (state.get('expectedNodes', node) ?? outboundNodeOf(state, node));
+  if (known === undefined || isShortLivedNode(known.tags) || known.taggedMs >= forMs - TAG_DELAY_MS) return false;
+  return selectorOf(neededTags(job)).matches(tagsWithName(node, known.tags));
+}
+
+/** Undefined unless the node is an outbound agent that is expected while it is away. */
+function outboundNodeOf(state: StateReads, node: NodeName): Pick<ExpectedNode, 'tags' | 'taggedMs'> | undefined {
   const agent = state.get('outboundAgents', node);
-  if (agent === undefined || followsParentNodes(job)) return false;
+  if (agent === undefined || agent.isShortLived === true) return undefined;
   const session = state.get('agentSessions', node);
-  if (session?.end?.how === 'left' || (agent.taggedMs ?? 0) >= forMs - TAG_DELAY_MS) return false;
   const ownTags = session?.report.tags ?? (agent.restored?.hasLeft === false ? agent.restored.tags : undefined);
-  return (
-    ownTags !== undefined &&
-    selectorOf(neededTags(job)).matches(
-      tagsWithName(node, { ...ownTags, ...agent.tags, [outboundTag]: session?.server ?? '' }),
-    )
-  );
+  if (ownTags === undefined || session?.end?.how === 'left') return undefined;
+  const tags = { ...ownTags, ...agent.tags, [outboundTag]: session?.server ?? '' };
+  return { tags, taggedMs: agent.taggedMs ?? wallMs(0) };
 }
 
 /** The leader selects nodes by its list of members, which follows the log with a delay. */

@@ -28,6 +28,7 @@ spec:
         - {{ include "carillon.container" $context | indent 10 | trim }}
           args:
             - agent
+            - --short-lived
             - --node-name=$(NODE_NAME)
             {{- range $key, $value := $role.tags }}
             - {{ printf "--tag=%s=%s" $key (toString $value) | quote }}

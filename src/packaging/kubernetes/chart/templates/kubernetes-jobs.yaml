@@ -78,6 +78,7 @@ spec:
         - {{ include "carillon.container" $context | indent 10 | trim }}
           args:
             - agent
+            - --short-lived
             - --node-name=$(POD_NAME)
             - --kubernetes=only
             {{- include "carillon.args" $context | nindent 12 }}

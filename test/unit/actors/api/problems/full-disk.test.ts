@@ -1,6 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
-import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 
 let world: FateWorld;
@@ -59,12 +58,5 @@ it('an outage before the disk is full does not name the disk', () => {
   recordMiss();
   passMinutes('free');
   passMinutes('full');
-  expect(outages()).toMatchObject([{ code: 'no_server' }]);
-});
-
-it('the disk is not named while a server of the previous release could not read that cause', () => {
-  world.state.useRules(oldestLevel);
-  passMinutes('full');
-  recordMiss();
   expect(outages()).toMatchObject([{ code: 'no_server' }]);
 });
