@@ -36,6 +36,10 @@ export const isForPeople = ({ url, headers, body }: Omit<NamedWebhook, 'name'>):
   /\.(?:Headline|Message|SlackText|Text|Title)\b/.test(body) &&
   !/\.(?:JobName|Event)\b/.test([url, ...headers, body].join('\n'));
 
+/** Whether a recovery looks different from a failure. The default body always names its event. */
+export const showsEvent = ({ url, headers, body }: Omit<NamedWebhook, 'name'>): boolean =>
+  body === '' || /\.(?:Event|IsProblem)\b/.test([url, ...headers, body].join('\n'));
+
 /**
  * Fills in the templates of a webhook. Placeholders for secrets are converted to template variables first. This way,
  * placeholders in a job's output or in the value of a secret are never replaced. Throws `TemplateError`.

@@ -61,6 +61,8 @@ export interface Notification {
   readonly thread?: MailThread;
   /** The name that the job had when it began to fail, if it was renamed since. On-call services find incidents by it. */
   readonly knownAs?: JobName;
+  /** Set if the message opens or resolves the one incident of a whole problem. Its name is in `knownAs`. */
+  readonly isIncident?: true;
   /** Whether this is a test message, whose job doesn't exist. */
   readonly isTest?: true;
   /** Set if the message is about a problem that affects no run. It replaces the name of the job in texts. */

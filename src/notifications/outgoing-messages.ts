@@ -73,7 +73,8 @@ interface DeliveryContext {
 const untilSuccess: readonly ReportedEvent[] = ['failure', 'overdue', 'deadline', 'recovery', 'success'];
 
 /** Whether the event is trouble that the next success of the job ends, or is such a success. */
-function endsWithSuccess({ event, problems = [], subject }: Notification): boolean {
+function endsWithSuccess({ event, problems = [], subject, isIncident }: Notification): boolean {
+  if (isIncident === true) return true;
   if (event !== 'missed' && event !== 'not_run') return untilSuccess.includes(event);
   // A skipped run has no problem, and no success ends that of a refused webhook.
   return problems.length > 0 && subject === undefined;

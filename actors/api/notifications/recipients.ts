@@ -7,6 +7,7 @@ import {
 } from '../../../src/state/notifications/default-recipients.ts';
 import {
   failureWays,
+  getsFailures,
   recipientSourceOf,
   recipientSources,
   recipientsOfJob,
@@ -51,17 +52,20 @@ const listJobRecipients = route('GET /v1/jobs/:job/recipients', {
         source: {
           ...oneOf(recipientSources),
           description:
-            'Where they come from: `notify.to` of the job, its `owner_email`, or the default recipients. `none`: the job has opted out.',
+            'Who gets the events in `notify.on`: `notify.to` of the job, its `owner_email`, or the default recipients. `none`: the job has opted out.',
         },
-        recipients: listOf(objectOf({ to: text, undelivered: undeliveredSchema })),
+        recipients: listOf(objectOf({ to: text, gets_failures: flag, undelivered: undeliveredSchema })),
       }),
     ],
   },
   errors: ['job_not_found'],
   handle({ path }, services: Pick<Services, 'state'>) {
     const job = findJob(services, path.job);
-    const recipients = recipientsOfJob(job, defaultRecipientsIn(services.state)).map((to) => ({
+    const defaults = defaultRecipientsIn(services.state);
+    const eventsOf = (to: string) => (defaults.includes(to) ? ['failure'] : (job.notify?.on ?? ['failure']));
+    const recipients = recipientsOfJob(job, defaults).map((to) => ({
       to: withoutUrlPath(to),
+      gets_failures: getsFailures(to, eventsOf(to)),
       undelivered: undeliveredReason(services.state, channelsOfList([to])),
     }));
     return { source: recipientSourceOf(job), recipients };
@@ -71,13 +75,13 @@ const listJobRecipients = route('GET /v1/jobs/:job/recipients', {
 /** Returns the `failureWays` that lead to somebody. Null if a channel gets the failures of all jobs anyway. */
 function workingWays(defaults: readonly string[], configured: readonly NotificationChannel[]): number | null {
   const has = (wanted: NotificationChannel['kind']): boolean => configured.some(({ kind }) => kind === wanted);
-  const getsFailures = (text: string): boolean => {
+  const works = (text: string): boolean => {
     const read = readRecipient(text);
     return read.ok && (read.event ?? 'failure') === 'failure' && (read.recipient.type !== 'mail' || has('mail'));
   };
   if (has('webhook') || has('cronitor')) return null;
   const byMail = has('mail') ? failureWays.mailServer : 0;
-  return failureWays.direct | byMail | (defaults.some(getsFailures) ? failureWays.defaults : 0);
+  return failureWays.direct | byMail | (defaults.some(works) ? failureWays.defaults : 0);
 }
 
 const NAMED_JOBS = 5;

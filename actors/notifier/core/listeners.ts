@@ -1,11 +1,6 @@
 import { hashOf, labelOf } from '../../../src/state/notifications/channels.ts';
-import { type Addressee, DEFAULT, recipientSourceOf } from '../../../src/state/notifications/job-recipients.ts';
-import {
-  alarmEvents,
-  eventsForAll,
-  type ReportedEvent,
-  recoveryForPeople,
-} from '../../../src/state/notifications/notify-policy.ts';
+import { type Addressee, defaultEventsOf, recipientSourceOf } from '../../../src/state/notifications/job-recipients.ts';
+import { alarmEvents, type ReportedEvent } from '../../../src/state/notifications/notify-policy.ts';
 import {
   isMailbox,
   type Recipient,
@@ -17,9 +12,9 @@ import { repeatMsOf } from './durations.ts';
 
 /**
  * `hang`: a run of a job without `slow_after` seems to hang. `unlaunched`: no leader has launched a run in time. `absence`:
- * like `not_run`, but only for problems.
+ * like `not_run`, but only for problems. `incident`: a program gets one event for each problem with such work.
  */
-type Topic = ReportedEvent | 'hang' | 'unlaunched' | 'absence';
+type Topic = ReportedEvent | 'hang' | 'unlaunched' | 'absence' | 'incident';
 
 /** A recipient of one job, with what it wants to hear. */
 export interface Listener {
@@ -42,6 +37,8 @@ export interface Listener {
 
 export interface Channels {
   isChat(recipient: Recipient): boolean;
+  /** Whether a program can tell a recovery from a failure. */
+  showsEvent(recipient: Recipient): boolean;
   /** Whether the owner of a job without `notify` gets its failures here. Otherwise, a template reports each run. */
   combinesOwnerMails(): boolean;
   /** The default recipients, each with the index of the log entry that has added it. */
@@ -97,12 +94,7 @@ function listenersOf(job: Addressee, channels: Channels): readonly Listener[] {
   };
   return [...all].map(([hash, { recipient, topics: wanted, addedOrder }]) => {
     const isPerson = recipient.type === 'mail' || channels.isChat(recipient);
-    const topics = new Set(wanted);
-    // A job that hangs or doesn't start never fails. Programs only get the events that they have asked for.
-    if (isPerson && topics.has('failure')) topics.add('hang');
-    // Only recipients without a prefix have the topic `absence`. The others ignore `notify.on`.
-    if (isPerson && topics.has('absence') && job.notify?.on.includes(recoveryForPeople)) topics.add('recovery');
-    if (!isPerson) topics.delete('absence');
+    const topics = withImpliedTopics(recipient, isPerson, wanted, channels);
     return {
       recipient,
       hash,
@@ -116,34 +108,39 @@ function listenersOf(job: Addressee, channels: Channels): readonly Listener[] {
   });
 }
 
+/** Whoever hears of failures hears of all work that isn't done, and of its end. */
+function withImpliedTopics(
+  recipient: Recipient,
+  isPerson: boolean,
+  wanted: readonly Topic[],
+  channels: Channels,
+): ReadonlySet<Topic> {
+  const topics = new Set(wanted);
+  if (isPerson && topics.has('failure')) topics.add('hang');
+  // Only recipients without a prefix have the topic `absence`. A ping can't say which event it stands for.
+  const hearsOfAll = topics.has('absence') && recipient.type !== 'ping';
+  if (!isPerson) topics.delete('absence');
+  if (hearsOfAll && !isPerson) topics.add('incident');
+  if (hearsOfAll && (isPerson || channels.showsEvent(recipient))) topics.add('recovery');
+  return topics;
+}
+
 function subscriptionsOf(job: Addressee, channels: Channels): readonly Subscription[] {
-  const { on: written = ['failure'], to = [] } = job.notify ?? {};
-  const on = eventsForAll(written);
-  switch (recipientSourceOf(job)) {
-    case 'job':
-      return to.flatMap((text) =>
-        text === DEFAULT ? defaultSubscriptions(on, channels) : readSubscription(text, on, 0),
-      );
-    case 'owner': {
-      const dkronTopics = channels.combinesOwnerMails() ? topicsOf(usualEvents) : [];
-      const topics = job.notify === null ? (['unlaunched', ...dkronTopics] as const) : topicsOf(on);
-      return [{ recipient: { type: 'mail', to: job.ownerEmail }, topics, addedOrder: 0 }];
-    }
-    case 'default':
-      return defaultSubscriptions(on, channels);
-    default:
-      return [];
-  }
+  const events = defaultEventsOf(job);
+  const defaults = events.length === 0 ? [] : Object.entries(channels.defaultRecipients());
+  return [
+    ...ownSubscriptionsOf(job, channels),
+    ...defaults.flatMap(([text, index]) => readSubscription(text, events, index * EVENTS_PER_COMMAND)),
+  ];
 }
 
-function defaultSubscriptions(on: readonly ReportedEvent[], channels: Channels): readonly Subscription[] {
-  // A job that only sets an alarm has the default of `notify.on`. An on-call service must still get its recoveries.
-  const events = on.join() === 'failure' ? usualEvents : on;
-  const defaults = Object.entries(channels.defaultRecipients());
-  return defaults.flatMap(([text, index]) => readSubscription(text, events, index * EVENTS_PER_COMMAND));
+function ownSubscriptionsOf(job: Addressee, channels: Channels): readonly Subscription[] {
+  const { on = ['failure'], to = [] } = job.notify ?? {};
+  if (recipientSourceOf(job) !== 'owner') return to.flatMap((text) => readSubscription(text, on, 0));
+  const dkronTopics = channels.combinesOwnerMails() ? topicsOf(on) : [];
+  const topics = job.notify === null ? (['unlaunched', ...dkronTopics] as const) : topicsOf(on);
+  return [{ recipient: { type: 'mail', to: job.ownerEmail }, topics, addedOrder: 0 }];
 }
-
-const usualEvents: readonly ReportedEvent[] = ['failure', 'recovery'];
 
 /** Returns the topics of a recipient without a prefix. */
 function topicsOf(events: readonly ReportedEvent[]): readonly Topic[] {

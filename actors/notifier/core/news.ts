@@ -77,10 +77,10 @@ export function concerns(event: TroubleEvent, { topics, afterFailures, isPerson 
     case 'missed': {
       const code = event.evidence.reason?.code;
       if (topics.has('unlaunched') && (code === 'not_in_time' || code === 'rolled_back')) return true;
-      // A disabled job has no problems, but its application still counts on the runs that it has planned.
-      const isMissedPlan = event.evidence.reason?.request === 'plan' && event.isSkipped !== true;
+      // A disabled job has no problems, but somebody still counts on the runs that it has accepted.
+      const wasAccepted = event.evidence.reason?.request === 'plan' || (code === 'disabled' && event.evidence.reason?.isOwed === true);
       const isProblem = event.problem !== undefined && event.evidence.absent?.counting !== 0;
-      if (topics.has('absence') && (isProblem || isMissedPlan)) return true;
+      if (topics.has('absence') && (isProblem || (wasAccepted && event.isSkipped !== true))) return true;
       return topics.has('missed') || (topics.has('not_run') && event.isSkipped !== true);
     }
     case 'slow':
@@ -160,7 +160,7 @@ export function newsOfProblem(
   if (problem.cause.code === 'delivery_refused') return newsOfRefusal(problem, listener, last);
   if (problem.cause.code === 'agents_removed')
     return listener.isPerson ? newsOfRemovals(problem, listener, last) : null;
-  // Programs get no new kinds of events unless they ask for them.
+  // These are early warnings, for which nobody must be paged.
   if (['end_date', 'refusing_host', 'long_shutdown'].includes(problem.cause.code) && !listener.isPerson) return null;
   const isKnown = last !== undefined && !last.isOver;
   if (problem.resolvedMs === null) return !isKnown && listener.topics.has('failure') ? 'failure' : null;
@@ -171,10 +171,15 @@ export function newsOfProblem(
 function newsOfNode(problem: Problem, listener: Listener, last: ToldRecipient | undefined): NoticeEvent | null {
   const isKnown = last !== undefined && !last.isOver;
   if (problem.downTags === null) return isKnown ? 'recovery' : null;
-  // An earlier release has reported this node when it died. The weekly summary reminds of it.
-  if (problem.lastMs - openSince(problem) >= problemLimits.longOpenMs) return null;
-  return !isKnown && listener.isPerson && wantsOnlyFirstMiss(listener) ? 'failure' : null;
+  return !isKnown && hasDiedRecently(problem) && wantsOnlyFirstMiss(listener) ? 'failure' : null;
 }
+
+/** A host that only reboots is back within this time. If it has a job for each minute, the missed run is reported first. */
+export const NODE_DOWN_MS = 125_000;
+
+/** A node that has been down for long was reported when it died. The weekly summary reminds of it. */
+export const hasDiedRecently = (problem: Problem): boolean =>
+  problem.downTags !== null && problem.lastMs - openSince(problem) < problemLimits.longOpenMs;
 
 /**
  * A refused webhook is a run that didn't take place. There is no all-clear, because the problem expires whether or not the

@@ -7,7 +7,7 @@ import { DueProblems } from './due-problems.ts';
 import type { AddressedLetter } from './effects.ts';
 import { LONGEST_PAUSE_MS, pauseAfter } from './job-lists.ts';
 import type { Listener } from './listeners.ts';
-import { type NoticeCause, newsOfProblem, noticeCauses } from './news.ts';
+import { NODE_DOWN_MS, type NoticeCause, newsOfProblem, noticeCauses } from './news.ts';
 import { type Notice, writeNotices } from './notice-texts.ts';
 import { PendingMessages } from './pending-messages.ts';
 import { messagesInRow } from './problem-news.ts';
@@ -15,9 +15,6 @@ import type { NewsSources } from './untold-events.ts';
 
 /** A person gets at most one message for each code in this time, even if the URLs of many jobs fail one after the other. */
 const PERSON_PAUSE_MS = 30_000;
-
-/** A host that only reboots is back within this time. If it has a job for each minute, the missed run is reported first. */
-const NODE_DOWN_MS = 125_000;
 
 /** The notices with one code that are due for a listener. */
 interface Batch {
@@ -103,6 +100,8 @@ export class NoticeMessages {
     const channels = code === 'undelivered' ? channelsOf(listener.recipient) : [];
     if (channels.some(({ key }) => key === cause.key) || this.pending.sending(id, listener.hash) !== undefined)
       return null;
+    // Programs hear of dead nodes as incidents.
+    if (code === 'node_down' && !listener.isPerson) return null;
     const last = this.#sources.recipients.last(id, recordedHashOf(code, listener));
     // Whoever only knows of a dead node from its jobs must also learn that it was removed or forgotten.
     const known = problem.nodeEnd === null ? last : (last ?? this.#sources.recipients.last(id, listener.hash));

@@ -30,22 +30,22 @@ export function writeNotices(notices: readonly Notice[]): Notification {
         first,
         troubles.length || notices.filter(({ problem }) => problem.nodeEnd === first.problem.nodeEnd).length,
       );
-  // Messages begin with the name of their job. Here, the first noun of the sentence takes its place.
-  const [subject = ''] = /^(?:A |All |The |\d+ )?\S+/.exec(sentence) ?? [];
-  const summary = sentence.slice(subject.length + 1);
   const lines = isSingle ? [] : notices.map(sentenceOf);
   const page = isSingle ? pageOfProblem(first.problem.id) : 'ui/problems';
   return {
     event: first.event,
     job: jobOf(first),
-    subject,
-    summary,
-    headline: () => summary,
-    output: '',
-    run: null,
+    ...writeSentence(sentence, page, lines),
     problems: notices.map(({ problem }) => problem.id),
-    list: { title: subject, jobs: [], lines, headlines: [], count: lines.length, page },
   };
+}
+
+/** Messages begin with the name of their job. If there is none, the first noun of the sentence takes its place. */
+export function writeSentence(sentence: string, page: string, lines: readonly string[] = []) {
+  const [subject = ''] = /^(?:A |All |The |\d+ )?\S+/.exec(sentence) ?? [];
+  const summary = sentence.slice(subject.length + 1);
+  const list = { title: subject, jobs: [], lines, headlines: [], count: lines.length, page };
+  return { subject, summary, headline: () => summary, output: '', run: null, list };
 }
 
 /** On-call services have one incident for each job, so each problem without a job needs another name. */

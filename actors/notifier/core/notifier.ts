@@ -13,7 +13,7 @@ import {
 import { withFields } from '../../../src/common/with-fields.ts';
 import { ownOutputOf } from '../../../src/notifications/failure-reason.ts';
 import type { JobLabel } from '../../../src/notifications/message-texts.ts';
-import { isForPeople } from '../../../src/notifications/named-webhooks.ts';
+import { isForPeople, showsEvent } from '../../../src/notifications/named-webhooks.ts';
 import type { Notification, NotifiedExecution } from '../../../src/notifications/notification.ts';
 import {
   cpuNotification,
@@ -65,6 +65,7 @@ import type { AddressedLetter, Effect, Letter } from './effects.ts';
 import { EventMessages } from './event-messages.ts';
 import { concernsJob, idOf, notificationOf, outputText, soleExecution, withOutput } from './executions.ts';
 import { type GeneralChannel, generalChannels } from './handed-messages.ts';
+import { IncidentMessages } from './incident-messages.ts';
 import { GATHER_MS } from './job-lists.ts';
 import { eachAddressOf, hasSeenStart, type Listener, Listeners } from './listeners.ts';
 import type { Knowledge } from './news.ts';
@@ -130,6 +131,7 @@ export class NotifierCore {
   readonly health: ChannelHealth;
   readonly #problems: ProblemMessages;
   readonly #notices: NoticeMessages;
+  readonly #incidents: IncidentMessages;
   readonly #events: EventMessages;
   readonly #withheld: WithheldRecoveries;
   /** Only set while the messages about many problems are written. */
@@ -167,6 +169,7 @@ export class NotifierCore {
     this.#withheld = new WithheldRecoveries(reads.tables);
     this.#listeners = new Listeners({
       isChat: (one) => this.#isChat(one),
+      showsEvent: (one) => this.#showsEvent(one),
       // Without any mail server, the email fails, which the default recipients then learn.
       combinesOwnerMails: () =>
         this.#settings.mail === null ? !reads.hasChannelElsewhere('mail-host') : this.#combinesOwnerMails,
@@ -201,6 +204,7 @@ export class NotifierCore {
     this.health = new ChannelHealth(reads.tables, uses);
     const defaultListeners = (): readonly Listener[] => this.#listeners.of({ ownerEmail: '', notify: null });
     this.#weekly = new WeeklySummary({ ...sources, defaultListeners });
+    this.#incidents = new IncidentMessages({ ...sources, defaultListeners });
     this.#notices = new NoticeMessages({
       ...sources,
       defaultListeners,
@@ -209,7 +213,7 @@ export class NotifierCore {
   }
 
   get #dueProblems(): readonly DueProblems[] {
-    return [this.#problems.due, this.#events.due, this.#notices.due];
+    return [this.#problems.due, this.#events.due, this.#notices.due, this.#incidents.due];
   }
 
   /** A configured template describes a single run, so these emails can't be combined. */
@@ -233,6 +237,7 @@ export class NotifierCore {
   #endPauses(): void {
     this.#problems.pending.endPauses();
     this.#notices.pending.endPauses();
+    this.#incidents.pending.endPauses();
   }
 
   /** Returns the messages that are due. Must be called every second. */
@@ -247,13 +252,16 @@ export class NotifierCore {
       this.#problems.end();
       this.#events.end();
       this.#notices.due.takeAll();
+      this.#incidents.end();
     }
     this.#combineProblems(() => this.#problems.takeDue(nowMs, isClockSettled));
     return [
       ...retries,
       ...this.#notifyPeople(this.#combined.check(nowMs)),
       ...this.#events.takeDue(nowMs, isClockSettled),
-      ...this.#notices.takeDue(nowMs, isClockSettled).map((letter): Effect => ({ ...letter, type: 'notify' })),
+      ...[...this.#notices.takeDue(nowMs, isClockSettled), ...this.#incidents.takeDue(nowMs, isClockSettled)].map(
+        (letter): Effect => ({ ...letter, type: 'notify' }),
+      ),
       ...(isLeader && isClockSettled ? this.#weekly.takeDue(nowMs) : []).map(
         (letter): Effect => ({ ...letter, type: 'notify' }),
       ),
@@ -318,7 +326,8 @@ export class NotifierCore {
         this.#occurred(step, change.event);
         return;
       case 'problemChanged':
-        for (const { due } of [this.#problems, this.#notices]) due.examineAt(change.id, step.nowMs + GATHER_MS);
+        for (const { due } of [this.#problems, this.#notices, this.#incidents])
+          due.examineAt(change.id, step.nowMs + GATHER_MS);
         return;
       case 'jobDeleted':
       case 'jobRenamed':
@@ -658,6 +667,11 @@ export class NotifierCore {
       };
       return { ...letter, type: 'notify', notification, current: threaded };
     });
+  }
+
+  #showsEvent(recipient: Recipient): boolean {
+    const webhook = recipient.type === 'namedWebhook' ? this.#options.reads.webhook(recipient.name) : undefined;
+    return webhook === undefined || showsEvent(webhook);
   }
 
   #isChat(recipient: Recipient): boolean {

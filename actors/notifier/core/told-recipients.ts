@@ -26,6 +26,13 @@ export class ToldRecipients {
     return stored.revision > own.revision ? stored : own;
   }
 
+  /** Returns the jobs under which programs know the open incidents of a problem. */
+  incidentJobs(problem: string): readonly JobName[] {
+    const told = [...this.#unsaved.values()].filter((one) => one.problem === problem);
+    this.#state.scan('toldRecipients', partKey(problem), (_, one) => told.push(one) > 0);
+    return told.flatMap(({ incident, isOver }) => (isOver ? [] : (incident ?? [])));
+  }
+
   /** `job`: one of the jobs in the message. */
   record(told: ToldRecipient, recipient: Recipient, job?: JobName): void {
     const shown = { label: labelOf(recipient), ...(job !== undefined && { job }) };

@@ -1,7 +1,6 @@
 import type { JsonObject } from '../../encoding/json-object.ts';
+import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
-import { describeLostDefaults, selectFailureRecipients } from '../../state/notifications/failure-recipients.ts';
 import { type ApiClient, listOf, objectIn, objectsOf } from '../client/api-client.ts';
 import { jobPath } from '../runs/execution-requests.ts';
 import { quantity } from '../show/words.ts';
@@ -21,20 +20,12 @@ export async function readUnheardText(client: ApiClient): Promise<string> {
 
 /** Says who hears of the job's failures. Empty if neither the job nor the cluster has any recipients. */
 export async function readFailureLines(client: ApiClient, shown: JsonObject): Promise<readonly string[]> {
-  const decoded = decodeJob(new TextEncoder().encode(JSON.stringify(shown)));
-  if (!decoded.ok) return [];
-  const job = submittedJob(decoded.value);
-  const answer = await client.send({ method: 'GET', path: jobPath(job.name, '/recipients'), about: 'the recipients' });
-  const all = answer.status === 200 ? objectsOf(objectIn(answer), 'recipients').map(({ to }) => to) : [];
+  const path = jobPath(textOf(shown, 'name'), '/recipients');
+  const answer = await client.send({ method: 'GET', path, about: 'the recipients' });
+  const all = answer.status === 200 ? objectsOf(objectIn(answer), 'recipients') : [];
   if (all.length === 0) return [];
-  const note = describeLostDefaults(job);
-  if (note !== null && (await hasDefaultRecipients(client))) return [`Note: ${note}`];
-  return [`Failures are reported to: ${selectFailureRecipients(job, all).join(', ') || 'none of its recipients'}`];
-}
-
-async function hasDefaultRecipients(client: ApiClient): Promise<boolean> {
-  const answer = await client.send({ method: 'GET', path: 'v1/settings', about: 'the settings' });
-  return answer.status === 200 && listOf(objectIn(answer), 'default_recipients').length > 0;
+  const told = all.flatMap(({ to, gets_failures: getsFailures }) => (getsFailures ? to : []));
+  return [`Failures are reported to: ${told.join(', ') || 'none of its recipients'}`];
 }
 
 /** Returns a line for each recipient of the job whose messages don't arrive. */

@@ -1,4 +1,4 @@
-import type { NotifyPolicy } from './notify-policy.ts';
+import type { NotifiedEvent, NotifyPolicy } from './notify-policy.ts';
 import { readAddresses } from './recipients.ts';
 
 /** The part of a job that determines who is notified about it. */
@@ -15,7 +15,7 @@ export const DEFAULT = 'default';
 
 export const namesDefault = ({ notify }: Pick<Addressee, 'notify'>): boolean => notify?.to.includes(DEFAULT) === true;
 
-/** Where the recipients of a job come from: its `notify.to`, its `owner_email`, or the default recipients of the cluster. */
+/** Who gets the events in `notify.on`: its `notify.to`, its `owner_email`, or the default recipients of the cluster. */
 export const recipientSources = ['job', 'owner', 'default', NOBODY] as const;
 export type RecipientSource = (typeof recipientSources)[number];
 
@@ -26,18 +26,34 @@ export function recipientSourceOf({ ownerEmail, notify }: Addressee): RecipientS
   return ownerEmail === '' ? 'default' : 'owner';
 }
 
+type Policy = Readonly<Record<'on' | 'to', readonly string[]>>;
+
+const usualPolicy: Policy = { on: ['failure'], to: [] };
+
+/** Whether an entry of `notify.to` gets the failures of its job. */
+export function getsFailures(entry: string, on: Policy['on']): boolean {
+  const [, event] = /^([a-z_]+):(?:mail|webhook|ping|slack):/.exec(entry) ?? [];
+  return event === undefined ? on.includes('failure') : event === 'failure';
+}
+
+/** The default recipients only lose the failures of a job that names somebody else for them, or nobody. */
+function reachesDefaults({ on, to }: Policy): boolean {
+  return to.includes(DEFAULT) || !to.some((entry) => entry === NOBODY || getsFailures(entry, on));
+}
+
+/** Returns the events that the default recipients get for a job. */
+export function defaultEventsOf(job: Addressee): readonly NotifiedEvent[] {
+  if (job.notify !== null && !reachesDefaults(job.notify)) return [];
+  const isChosen = namesDefault(job) || recipientSourceOf(job) === 'default';
+  return ['failure', ...(isChosen ? (job.notify?.on ?? []) : [])];
+}
+
 /** Returns the recipients of a job, written as in `notify.to`. */
 export function recipientsOfJob(job: Addressee, defaults: readonly string[]): readonly string[] {
-  switch (recipientSourceOf(job)) {
-    case 'job':
-      return [...new Set(job.notify?.to.flatMap((to) => (to === DEFAULT ? defaults : to)))];
-    case 'owner':
-      return readAddresses(job.ownerEmail).addresses.map((address) => `mail:${address}`);
-    case 'default':
-      return defaults;
-    default:
-      return [];
-  }
+  const source = recipientSourceOf(job);
+  const owners = source === 'owner' ? readAddresses(job.ownerEmail).addresses.map((address) => `mail:${address}`) : [];
+  const named = source === 'job' ? (job.notify?.to ?? []).flatMap((to) => (to === DEFAULT ? defaults : to)) : [];
+  return [...new Set([...owners, ...named, ...(defaultEventsOf(job).length > 0 ? defaults : [])])];
 }
 
 /** The processors that report the results of a job to somebody, without `notify`. */
@@ -47,19 +63,15 @@ export const reportingProcessors: readonly string[] = ['email', 'slack', 'webhoo
 export const failureWays = { direct: 1, mailServer: 2, defaults: 4 } as const;
 
 /** Returns the `failureWays` of a job. One that has opted out counts as `direct`, because it lacks nothing. */
-export function failureWaysOf(
-  hasOwnerEmail: boolean,
-  notify: Readonly<Record<'on' | 'to', readonly string[]>> | null,
-): number {
-  const { on = ['failure'], to = [] } = notify ?? {};
+export function failureWaysOf(hasOwnerEmail: boolean, notify: Policy | null): number {
+  const { on, to } = notify ?? usualPolicy;
   const wayOf = (entry: string): number => {
-    const [, event, kind] = /^(?:([a-z_]+):)??(mail|webhook|ping|slack):/.exec(entry) ?? [];
+    const [, kind] = /^(?:[a-z_]+:)??(mail|webhook|ping|slack):/.exec(entry) ?? [];
     // A monitoring service notices that its ping is missing.
     if (entry === NOBODY || kind === 'ping') return failureWays.direct;
-    if (event === undefined ? !on.includes('failure') : event !== 'failure') return 0;
-    if (entry === DEFAULT) return failureWays.defaults;
+    if (entry === DEFAULT || !getsFailures(entry, on)) return 0;
     return kind === 'mail' ? failureWays.mailServer : failureWays.direct;
   };
-  if (to.length === 0) return wayOf(hasOwnerEmail ? 'mail:' : DEFAULT);
-  return to.reduce((ways, entry) => ways | wayOf(entry), 0);
+  const own = to.length === 0 && hasOwnerEmail ? ['mail:'] : to;
+  return own.reduce((ways, entry) => ways | wayOf(entry), reachesDefaults({ on, to }) ? failureWays.defaults : 0);
 }

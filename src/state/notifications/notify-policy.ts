@@ -18,18 +18,12 @@ export type NotifiedEvent = (typeof notifiedEvents)[number];
 export const alarmEvents = ['slow', 'overdue', 'deadline', 'memory', 'cpu', 'fast'] as const;
 export type ReportedEvent = NotifiedEvent | (typeof alarmEvents)[number];
 
-/**
- * In `notify.on`, this is `recovery` for emails and chats only. A job can't name these recipients instead, because only
- * the template of a channel shows whether it is a chat or a program.
- */
-export const recoveryForPeople = 'recovery_for_people';
-
 export interface NotifyPolicy {
-  readonly on: readonly (NotifiedEvent | typeof recoveryForPeople)[];
+  readonly on: readonly NotifiedEvent[];
   /**
    * Recipients such as `mail:…`, `webhook:…`, `ping:…` or `slack:…`. With a prefix such as `start:`, a recipient is
-   * only notified of that event. If the list is empty, the owner gets an email or, without
-   * `owner_email`, the default recipients are notified.
+   * only notified of that event. If the list is empty, the owner gets an email. See `defaultEventsOf` for
+   * the default recipients.
    */
   readonly to: readonly string[];
   /**
@@ -64,7 +58,3 @@ export const hasNotificationFor = (notify: NotifyPolicy | null, event: NotifiedE
 /** Whether the job's `notify` setting limits the memory, processor time or duration of a run. */
 export const hasRunAlarm = (notify: NotifyPolicy | null): boolean =>
   (notify?.memoryOver ?? notify?.cpuOver ?? notify?.fasterThan ?? null) !== null;
-
-/** Returns the events of `notify.on` that apply to every kind of recipient. */
-export const eventsForAll = (on: NotifyPolicy['on']): readonly NotifiedEvent[] =>
-  on.filter((event) => event !== recoveryForPeople);

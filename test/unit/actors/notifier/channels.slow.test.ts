@@ -244,5 +244,5 @@ it("the default recipients learn that a job's owner can't be told of its failure
   run('a');
   await world.pass(70);
   const told = [expect.stringContaining('there is no mail server')];
-  expect([channelProblems(), world.chats]).toEqual([told, told]);
+  expect([channelProblems(), world.chats]).toEqual([told, [expect.stringContaining('*a* failed'), ...told]]);
 });

@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { wallMs } from '../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../src/state/jobs/records.ts';
-import { readJob } from '../../../../src/state/jobs/spelling/read-job.ts';
 import { onlyInFull } from '../../../support/sample.ts';
 import { NotifiedWorld } from '../../../support/state/notified-world.ts';
 import type { StateHarness } from '../../../support/state/state-harness.ts';
@@ -51,7 +50,6 @@ describe('default recipients', () => {
 
   it.each<[string, Partial<SubmittedJob>, readonly string[]]>([
     ['notify.to', { notify: { on: ['failure'], to: ['mail:ann@b.c'] } }, ['ann@b.c']],
-    ['owner_email', { ownerEmail: 'ann@b.c' }, ['ann@b.c']],
     ['none', { ownerEmail: 'ann@b.c', notify: { on: ['failure'], to: ['none'] } }, []],
   ])('are not notified about a job with %s', async (_, fields, notified) => {
     create('a', fields);
@@ -75,7 +73,7 @@ describe('default recipients', () => {
     run('a');
     run('a', null);
     await world.pass(4);
-    expect(events()).toEqual(['failure', 'success']);
+    expect(events()).toEqual(['failure', 'recovery', 'success']);
   });
 });
 
@@ -84,7 +82,8 @@ describe('a run that finds no node', () => {
     ['mail:ann@b.c', 1],
     ['slack:http://chat/', 1],
     ['failure:mail:ann@b.c', 0],
-    ['webhook:http://pager/', 0],
+    ['webhook:http://pager/', 1],
+    ['failure:webhook:http://pager/', 0],
   ])('is reported to %s, which gets failures, in %i messages', async (to, messages) => {
     create('a', { tags: { kind: 'web' }, notify: { on: ['failure'], to: [to] } });
     for (const _ of [1, 2]) {
@@ -142,13 +141,12 @@ describe('new default recipients', () => {
   });
 });
 
-it('a job file that only names its recipients sends the recovery to people, and not to programs', async () => {
+it('a job file that only names its recipients sends the recovery to people and to programs', async () => {
   const to = ['mail:ann@b.c', 'failure:mail:bob@b.c', 'webhook:http://pager/'];
-  const notify = { on: ['failure', 'recovery_for_people'], to } as const;
-  expect(readJob({ notify: { to } }).job).toEqual({ notify });
+  const notify = { on: ['failure'], to } as const;
   create('a', { notify });
   run('a');
   await world.pass(4);
   run('a', null);
-  expect([await world.pass(4), events()]).toEqual([['a succeeded again on n0'], ['failure']]);
+  expect([await world.pass(4), events()]).toEqual([['a succeeded again on n0'], ['failure', 'recovery']]);
 });

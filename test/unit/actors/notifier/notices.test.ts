@@ -92,7 +92,7 @@ describe('a node that is down while none of its jobs is due', () => {
     world.state.apply({ type: 'recordFindings', nowMs: world.state.nowMs, nodes, reports: [], jobs: [], expired: [] });
   }
 
-  it('is reported once to the default emails and chats, and so is its return', async () => {
+  it('is reported once to the default recipients, and so is its return', async () => {
     const recipients = ['mail:ops@b.c', 'failure:mail:bob@b.c', 'webhook:http://pager/'];
     world.state.apply({ type: 'setDefaultRecipients', recipients });
     find(['web1'], true);
@@ -101,7 +101,7 @@ describe('a node that is down while none of its jobs is due', () => {
     expect(await world.pass(700)).toEqual([]);
     find(['web1'], false);
     expect(await world.pass(6)).toEqual(['Node web1 is no longer down']);
-    expect(world.attempts).toEqual(['ops@b.c', 'ops@b.c']);
+    expect(world.attempts).toEqual(['ops@b.c', 'http://pager/', 'ops@b.c', 'http://pager/']);
   });
 
   it('is not reported if it only reboots', async () => {

@@ -342,7 +342,7 @@ describe('the notifier', () => {
     async (leader) => {
       // Without --mail-host and webhooks for all jobs, the notifier isn't told about successful runs.
       const selects = isTroubleChange;
-      state.setJob('backup', { notify: { on: ['failure', 'not_run'], to: ['slack:ops'] } });
+      state.setJob('backup', { notify: { on: ['not_run'], to: ['slack:ops'] } });
       const alert = [expect.stringContaining('*backup* did not run at')];
       state.launch('backup', 10, []);
       expect(await told({ selects })).toEqual(alert);

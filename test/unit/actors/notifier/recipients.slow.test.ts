@@ -205,7 +205,7 @@ describe('a run that hangs', () => {
   it.each([
     [['failure', 'recovery', 'not_run'], 1],
     [['not_run'], 0],
-  ] as const)('with `on: %j` causes %i email, and no request to a program', async (on, count) => {
+  ] as const)('with `on: %j` causes %i email, and as many requests to a program', async (on, count) => {
     create('a', { on });
     start('a');
     const [{ stamp, node } = { stamp: 0n, node: '' }] = state.running('a');
@@ -216,7 +216,7 @@ describe('a run that hangs', () => {
     world.killLeader();
     expect([[...news, ...(await world.pass(15))], events()]).toEqual([
       ['a has been running on n0 for more than 1 h'].slice(0, count),
-      [],
+      ['slow'].slice(0, count),
     ]);
   });
 });
@@ -235,7 +235,7 @@ describe('a monitor of a job that polls', () => {
   });
 
   it('is the only recipient of the success of a run with nothing to do', async () => {
-    create('poll', { on: ['failure', 'success'], to: [...monitor(), 'webhook:http://hc/hook', 'ping:http://kuma/'] });
+    create('poll', { on: ['success'], to: [...monitor(), 'webhook:http://hc/hook', 'ping:http://kuma/'] });
     run('poll', refused);
     await world.pass(4);
     pings();
@@ -401,7 +401,7 @@ describe('a new leader', () => {
     expect([await world.pass(70), events()]).toEqual([[], []]);
     run('a');
     happen();
-    expect([(await world.pass(5)).length, events()]).toEqual([1, [event]]);
+    expect([(await world.pass(5)).length, events()]).toEqual([1, event === 'failure' ? ['recovery', event] : [event]]);
   });
 });
 

@@ -71,7 +71,7 @@ describe('the setting default_recipients', () => {
     create('b', { notify: { to: ['none'] } });
     expect(send('GET', '/v1/jobs/a/recipients').body).toEqual({
       source: 'default',
-      recipients: [{ to: 'mail:ann@b.c' }],
+      recipients: [{ to: 'mail:ann@b.c', gets_failures: true }],
     });
     expect(send('GET', '/v1/jobs/b/recipients').body).toEqual({ source: 'none', recipients: [] });
     expect(send('GET', '/v1/jobs').text).not.toContain('ann@b.c');
@@ -101,8 +101,8 @@ describe('the jobs that notify nobody', () => {
   });
 
   it.each([
-    [{ on: ['output'], to: ['ann@b.c'] }, 1, 1],
-    [{ on: ['success'] }, 1, 1],
+    [{ on: ['output'], to: ['ann@b.c'] }, 1, 0],
+    [{ on: ['success'] }, 1, 0],
     [{ to: ['default', 'output:mail:ann@b.c'] }, 1, 0],
     [{ to: ['default', 'ann@b.c'] }, 0, 0],
     [{ on: ['success'], to: ['ping:https://monitor.example/'] }, 0, 0],
