@@ -2,13 +2,7 @@
 # Process 1 of the container image: passes signals on to Carillon, ends with its exit code, and reaps processes that
 # jobs leave behind, which Node.js doesn't do.
 
-# The default command starts a new cluster like `npm start`. A command that the user writes keeps Dkron's defaults.
-if [ $# -eq 0 ]; then
-  set -- agent --server --bootstrap-expect=1
-  export CARILLON_UNTAGGED_JOBS_DEFAULT="${CARILLON_UNTAGGED_JOBS_DEFAULT:-one}"
-  export CARILLON_CLOCK_CHANGE_DEFAULT="${CARILLON_CLOCK_CHANGE_DEFAULT:-once}"
-  export CARILLON_CATCHUP_WINDOW_DEFAULT="${CARILLON_CATCHUP_WINDOW_DEFAULT:-half_interval}"
-fi
+[ $# -gt 0 ] || set -- agent --server --bootstrap-expect=1
 
 # Jobs start in /jobs, away from the link to the data. But if a volume was created while they started in this directory,
 # their commands may depend on it. DKRON_JOB_DIR has a lower precedence than CARILLON_JOB_DIR.

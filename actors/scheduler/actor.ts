@@ -123,6 +123,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   readonly #zone: DefaultZone;
   readonly #zoneRules: ZoneRuleKeeper | undefined;
   readonly #rules: RuleAdoption;
+  readonly #zones: ClusterZones;
   readonly #pauseEnds: PauseEnds;
   readonly #bulkChanges: BulkChanges;
   readonly #duePlans: DuePlanSearch;
@@ -159,6 +160,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     this.#awaited = new AwaitedDeadlines(this.#reader);
     const reader = this.#reader;
     const zones = new ClusterZones(ports.zones, () => this.#zone.current, storedZones(reader));
+    this.#zones = zones;
     const { nodeName: node, isInEtcd = false } = config;
     const host = ports.hostRules;
     this.#zoneRules = host && new ZoneRuleKeeper({ context, reader, node, host, zones, isInEtcd });
@@ -229,7 +231,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     if (waitMs <= 0) this.#step({ type: 'time', nowMs });
     const level = this.#leadership?.commandLevel ?? commandLevel;
     // The dispatcher may wait for this, so it doesn't depend on `#ledTerm`.
-    if (this.#isUpToDateLeader) this.#maintain(this.#rules.takeDue(level, atMs));
+    if (this.#isUpToDateLeader) this.#maintain(this.#rules.takeDue(level, this.#zones, nowMs, atMs));
     if (this.#ledTerm !== null) {
       // Executions are only deleted while the clock is stable. If it is ahead for a moment, all of them seem to be old.
       if (this.#clockTrust.isSettled(atMs)) this.#pruneHistories(nowMs);

@@ -8,10 +8,11 @@ import type { DeletedJobRecord } from '../../src/state/jobs/history-records.ts';
 import { lastDueMs } from '../../src/state/jobs/instances/instance-reads.ts';
 import { definitionChecksum, readVersion } from '../../src/state/jobs/job-changes.ts';
 import { hasNewerFeatures } from '../../src/state/jobs/newer-features.ts';
-import type { JobRecord } from '../../src/state/jobs/records.ts';
+import type { JobDefinition, JobRecord } from '../../src/state/jobs/records.ts';
 import { isUpgradingFrom013 } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
+import { effectsOfEdit } from '../../src/state/schedules/edit-effects.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import { planMove } from '../../src/state/schedules/moves.ts';
 import { schedulerLimits } from './core/limits.ts';
@@ -125,11 +126,26 @@ export class BulkChanges {
         next,
         definition,
         replaces: definitionChecksum(job),
-        ...(move === null ? {} : { move }),
+        ...(move === null ? this.#effectsOf(job, timed, nowMs) : { move }),
       });
       characters += JSON.stringify(definition).length;
     }
     return { items, handledTo };
+  }
+
+  #effectsOf(
+    job: JobRecord,
+    edited: JobDefinition & { readonly anchorMs: WallMs },
+    nowMs: WallMs,
+  ): Pick<BulkChangeItem, 'effects'> {
+    const effects = effectsOfEdit(
+      this.#reader,
+      this.#rules,
+      job,
+      { job: edited, anchorMs: edited.anchorMs, rules: this.#rules },
+      nowMs,
+    );
+    return effects === null ? {} : { effects };
   }
 
   /** A command with such a job could not be proposed, so the bulk change would never get to the other jobs. */

@@ -3,16 +3,17 @@ import type { Context } from '../../src/runtime/types.ts';
 import type { ScheduleInterner } from '../../src/schedule/schedule.ts';
 import { type ClockChangeRule, isNameOfUtc } from '../../src/schedule/zone-table.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
+import { isUpgradingFrom013 } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
 import { scheduleLimits } from '../../src/state/schedules/limits.ts';
 import type { CatchupWindow, DefaultTimezone } from '../../src/state/settings/records.ts';
 import { findCorrection, NextRunCorrections } from './core/next-run-corrections.ts';
 
-type Reader = Pick<StateReader, 'timezone' | 'job' | 'meta'>;
+type Reader = Pick<StateReader, 'timezone' | 'job' | 'single'>;
 type ZoneContext = Pick<Context<never>, 'log'>;
 
-/** The rules that apply if this server is the first leader of a new cluster. */
+/** The rules that this server proposes if it leads a cluster that has none. */
 export interface InitialRules {
   readonly clockChange?: ClockChangeRule;
   readonly catchupWindow?: CatchupWindow;
@@ -70,7 +71,8 @@ export class DefaultZone {
    * Must be called regularly while this server leads.
    */
   takeDue(schedules: ScheduleInterner, nowMs: WallMs, atMs: MonoMs): MaintenanceCommand | null {
-    if (this.#current === null) return this.#takeOwnZone(atMs);
+    const lacksRules = this.#current?.clockChange === undefined || this.#current.catchupWindow === undefined;
+    if (this.#current === null || (lacksRules && !isUpgradingFrom013(this.#reader))) return this.#takeOwnZone(atMs);
     const items = this.#corrections.takeDue(atMs, (name: JobName) => {
       const job = this.#reader.job(name);
       return job === undefined ? null : findCorrection(job, schedules, this.#current, nowMs);
@@ -87,14 +89,8 @@ export class DefaultZone {
   #takeOwnZone(atMs: MonoMs): MaintenanceCommand | null {
     if (atMs < this.#proposeAtMs) return null;
     this.#proposeAtMs = atMs + scheduleLimits.dueRetryMs;
-    // The earliest releases have stored no time zone either, and their jobs must keep their times.
-    const { origin, jobCount } = this.#reader.meta();
-    const { clockChange = 'wall_clock', catchupWindow = 'minute' } =
-      origin === 0 || jobCount === 0 ? this.#initial : {};
-    if (catchupWindow !== 'minute')
-      return { type: 'adoptScheduleDefaults', timezone: this.#localZone, clockChange, catchupWindow };
-    if (clockChange === 'once')
-      return { type: 'setClockChange', clockChange: 'once', timezone: this.#localZone, isChosen: false };
-    return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };
+    if (isUpgradingFrom013(this.#reader)) return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };
+    const { clockChange = 'once', catchupWindow = 'half_interval' } = this.#initial;
+    return { type: 'adoptScheduleDefaults', timezone: this.#localZone, clockChange, catchupWindow };
   }
 }

@@ -1,5 +1,7 @@
-import { type MonoMs, monoMs, nodeName } from '../../src/common/units.ts';
+import { type MonoMs, monoMs, nodeName, type WallMs, wallMs } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
+import type { ZoneSource } from '../../src/schedule/zone-table.ts';
+import { movesToOwnZone, type ZonesAtUpgrade } from '../../src/state/conversion/upgrade-times.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';
@@ -10,7 +12,7 @@ import type { OriginReply, StateCommand } from '../state/protocol.ts';
 /** Interval at which the leader checks whether the cluster can adopt newer rules, which may take long during an upgrade. */
 const CHECK_MS = 500;
 
-type Reader = Pick<StateReader, 'single' | 'meta' | 'hasUnknownRules'>;
+type Reader = Pick<StateReader, 'single' | 'meta' | 'hasUnknownRules' | 'eachJob'>;
 
 /** Requests that the cluster applies the newest rules that all its servers know. The command can get lost, so it is repeated. */
 export class RuleAdoption {
@@ -32,7 +34,7 @@ export class RuleAdoption {
   }
 
   /** Returns the command if it is due. Must be called regularly while this server leads. `level`: that of all servers. */
-  takeDue(level: number, atMs: MonoMs): MaintenanceCommand | null {
+  takeDue(level: number, zones: ZoneSource, nowMs: WallMs, atMs: MonoMs): MaintenanceCommand | null {
     if (this.#isDone) return null;
     const adopted = this.#reader.single('ruleLevel') ?? 0;
     this.#isDone = adopted >= commandLevel;
@@ -40,7 +42,22 @@ export class RuleAdoption {
     if (this.#reader.hasUnknownRules() && !this.#isStateShared(atMs)) return null;
     this.#requested = level;
     this.#repeatAtMs = monoMs(atMs + scheduleLimits.dueRetryMs);
-    return { type: 'adoptRules', level };
+    const atUpgrade = level === commandLevel ? this.#readZones(zones, nowMs) : null;
+    return { type: 'adoptRules', level, ...(atUpgrade && { atUpgrade }) };
+  }
+
+  /** Null if no job moves to its own zone. */
+  #readZones(zones: ZoneSource, nowMs: WallMs): ZonesAtUpgrade | null {
+    const names = new Set<string>();
+    this.#reader.eachJob((job) => {
+      if (movesToOwnZone(job)) names.add(job.timezone);
+    });
+    const offsetMsOf = (name: string): number => {
+      const found = zones.find(name);
+      return found.ok ? found.zone.offsetAt(Math.floor(nowMs / 1_000)) * 1_000 : 0;
+    };
+    const found = [...names].map((name) => ({ name, laterMs: offsetMsOf('') - offsetMsOf(name) }));
+    return found.length === 0 ? null : { nowMs: wallMs(Math.trunc(nowMs)), zones: found };
   }
 
   /** Returns in how many milliseconds `takeDue` must be called again. */

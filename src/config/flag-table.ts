@@ -224,13 +224,13 @@ export const flagTable = [
   ),
   choice(
     'clock-change',
-    'wall_clock',
+    'once',
     ['once', 'wall_clock'],
     'In a new cluster, the `clock_change` of jobs that set none. To change this later, use `carillon settings --clock-change`.',
   ),
   choice(
     'catchup-window',
-    'minute',
+    'half_interval',
     ['minute', 'half_interval'],
     'In a new cluster, how late jobs without `catchup` may start. To change this later, use `carillon settings --catchup-window`.',
   ),

@@ -10,10 +10,6 @@ x-node: &node
     CARILLON_ENCRYPT: ${CARILLON_ENCRYPT:?set it to a key from `carillon keys generate`}
     CARILLON_RETRY_JOIN: server1,server2,server3
     CARILLON_RETRY_INTERVAL: 1s
-    # A new cluster gets the same settings as with `npm start`.
-    CARILLON_UNTAGGED_JOBS_DEFAULT: one
-    CARILLON_CLOCK_CHANGE_DEFAULT: once
-    CARILLON_CATCHUP_WINDOW_DEFAULT: half_interval
   restart: unless-stopped
   # A core dump would hold the secrets of jobs.
   ulimits: { core: 0 }

@@ -31,7 +31,7 @@ if [ "${1-}" != inside ]; then
   sed -i 's/^Version: .*/Version: 0.2.0~before/' "$work/old/DEBIAN/control"
   touch "$work/old/usr/lib/carillon/gone"
   mkdir -p "$work/old/etc/carillon"
-  grep -v '^untagged-jobs:' "$work/old/usr/share/carillon/carillon.yml" >"$work/old/etc/carillon/carillon.yml"
+  grep -v '^#' "$work/old/usr/share/carillon/carillon.yml" >"$work/old/etc/carillon/carillon.yml"
   chmod 640 "$work/old/etc/carillon/carillon.yml"
   rm -rf "$work/old/usr/share/carillon/carillon.yml" "$work/old/etc/needrestart" "$work/old/DEBIAN/postrm"
   echo /etc/carillon/carillon.yml >"$work/old/DEBIAN/conffiles"

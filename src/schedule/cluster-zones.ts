@@ -5,6 +5,7 @@ interface ZoneDefaults {
   readonly name: string;
   readonly clockChange?: ClockChangeRule;
   /** Changes with the stored rules. Absent if the cluster has none. */
+  readonly hasEarlierRules?: true;
   readonly rules?: { readonly index: number };
   /** The default time zones that jobs have recently left, oldest first. */
   readonly left?: readonly { readonly name: string; readonly untilMs: number }[];
@@ -48,9 +49,13 @@ export class ClusterZones implements ZoneSource {
     return this.#readDefault()?.clockChange ?? 'wall_clock';
   }
 
+  hasEarlierRules(): boolean {
+    return this.#readDefault()?.hasEarlierRules === true;
+  }
+
   revision(): string {
     const defaults = this.#readDefault();
-    return `${defaults?.name} ${defaults?.rules?.index} ${defaults?.left?.at(-1)?.untilMs}`;
+    return `${defaults?.name} ${defaults?.rules?.index} ${defaults?.left?.at(-1)?.untilMs} ${defaults?.hasEarlierRules}`;
   }
 
   #named(name: string): ZoneLookup {

@@ -375,10 +375,7 @@ export type ParsedSpec =
       readonly type: 'cron';
       readonly fields: readonly CronFields[];
       readonly zoneName: string | null;
-      /**
-       * Whether the schedule contains times of day. If so, the job's time zone applies, even though the schedule starts
-       * with `@`.
-       */
+      /** Upgrading from 0.13: whether the schedule starts with `@`, but contains times of day. */
       readonly isByClock: boolean;
     };
 

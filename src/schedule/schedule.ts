@@ -219,10 +219,7 @@ function offsetText(zones: ZoneSource, timezone: string, local: string): string 
   return (seconds < 0 ? '-' : '+') + parts.join(':');
 }
 
-/**
- * Compiles a single schedule. As in Dkron, the job's time zone only applies to schedules with cron fields and without a
- * `TZ=` prefix.
- */
+/** Compiles a single schedule. A `TZ=` prefix takes precedence over the job's time zone. */
 function compileOne(spec: ScheduleSpec, { jobName, zones, extensions, calendars }: CompileOptions): CompileResult {
   const split = splitWeeks(spec.schedule);
   if (!split.ok) return split;
@@ -234,7 +231,7 @@ function compileOne(spec: ScheduleSpec, { jobName, zones, extensions, calendars 
   const { value } = parsed;
   const isByDescriptor = replaced.startsWith('@') && !(value.type === 'cron' && value.isByClock);
   const zoneName = value.type === 'cron' && value.zoneName !== null ? utcIfEmpty(value.zoneName) : null;
-  const name = zoneName ?? (value.type === 'cron' && isByDescriptor ? '' : spec.timezone);
+  const name = zoneName ?? (value.type === 'cron' && isByDescriptor && zones.hasEarlierRules?.() ? '' : spec.timezone);
   const found = zones.find(name);
   if (!found.ok) return found;
   const rule = spec.calendars ?? null;
@@ -255,7 +252,7 @@ function compileOne(spec: ScheduleSpec, { jobName, zones, extensions, calendars 
 }
 
 export const clockChangeOf = ({ clockChange }: Pick<ScheduleSpec, 'clockChange'>, zones: ZoneSource): ClockChangeRule =>
-  clockChange ?? zones.defaultClockChange?.() ?? 'wall_clock';
+  clockChange ?? zones.defaultClockChange?.() ?? 'once';
 
 function cronSchedule(
   fields: readonly CronFields[],

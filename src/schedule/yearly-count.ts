@@ -40,6 +40,13 @@ export function countYearly(schedule: string): number {
   return count;
 }
 
+/** Whether a schedule has regular due times, but never two on one day. */
+export function isAtMostDaily(schedule: string): boolean {
+  const yearly = countYearly(schedule);
+  const compiled = yearly > 0 && yearly <= DAYS ? compileSchedule({ schedule, timezone: '' }, options) : null;
+  return compiled?.ok === true && referenceYear.every((day) => countOf(compiled.schedule, [day]) <= 1);
+}
+
 /** Like `countYearly`, for a schedule that is only due on these days. It averages over the months from the first to the last one. */
 export function countYearlyOn(schedule: string, given: readonly number[]): number {
   const days = [...new Set(given)].sort((a, b) => a - b);

@@ -141,8 +141,10 @@ export type ClockChangeRule = (typeof clockChangeRules)[number];
 /** Finds time zones by name. Names are case-sensitive. '' and `Local` stand for the default time zone. */
 export interface ZoneSource {
   find(name: string): ZoneLookup;
-  /** The rule for schedules that have none. `wall_clock` if this method is missing. */
+  /** The rule for schedules that have none. `once` if this method is missing. */
   defaultClockChange?(): ClockChangeRule;
+  /** Upgrading from 0.13: whether schedules such as `@daily` still ignore the time zone of their job. */
+  hasEarlierRules?(): boolean;
   /** Changes when `find` may return something else. Without this method, it never does. */
   revision?(): string;
 }

@@ -1,10 +1,10 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
+import { effectsOfEdit } from '../../../src/state/schedules/edit-effects.ts';
 import type { Services } from '../server/services.ts';
 
-type CalendarServices = Pick<Services, 'rules' | 'nowMs'> & {
-  readonly state: Pick<Services['state'], 'job' | 'jobsNaming'>;
-};
+export type CalendarReads = Pick<Services['state'], 'get' | 'scan' | 'single' | 'job' | 'jobsNaming'>;
+type CalendarServices = Pick<Services, 'rules' | 'nowMs'> & { readonly state: CalendarReads };
 
 /**
  * Returns the command that sets the days of a calendar, or deletes it if `days` is null. The command contains the next
@@ -14,9 +14,11 @@ export function calendarChange(services: CalendarServices, name: string, days: S
   const { state } = services;
   const nowMs = services.nowMs();
   const rules = services.rules.withCalendar({ name, days: days ?? {} });
-  const next = state.jobsNaming('calendarUsers', name).flatMap((user) => {
-    const job = state.job(user);
-    return job === undefined ? [] : [{ job: user, next: rules.next(job, job.anchorMs, nowMs) }];
+  const users = state.jobsNaming('calendarUsers', name).flatMap((user) => state.job(user) ?? []);
+  const next = users.map((job) => ({ job: job.name, next: rules.next(job, job.anchorMs, nowMs) }));
+  const affected = users.flatMap((job) => {
+    const effects = effectsOfEdit(state, services.rules, job, { job, anchorMs: job.anchorMs, rules }, nowMs);
+    return effects === null ? [] : { job: job.name, effects };
   });
-  return { type: 'setCalendar', nowMs, name, days, next };
+  return { type: 'setCalendar', nowMs, name, days, next, ...(affected.length > 0 && { affected }) };
 }

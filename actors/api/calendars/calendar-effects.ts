@@ -24,6 +24,8 @@ export function calendarEffects(
     if (effects.length === limits.describedJobs) return [...effects, 'further jobs may repeat or leave out a run too'];
     const job = state.job(jobName(nameForTimes(state, name)));
     if (job === undefined || job.disabled || job.parentJob !== '' || !countsWorkingDays(job.schedule)) continue;
+    // If each run counts, none is repeated, and a dropped one is listed.
+    if (job.latestOnly === false) continue;
     const effect = describeMovedWorkingDays({
       job,
       zone: zoneOfJob(rules, job),

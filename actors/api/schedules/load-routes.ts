@@ -252,7 +252,7 @@ const planLoad = route('POST /v1/forecast/plan', {
           const finish = (moves: readonly number[]): void => {
             const moved = movable.map(({ name, chain, load }, at) => {
               const minutes = moves[at] ?? 0;
-              const result = moveSchedule(movedText(load, services), minutes);
+              const result = moveSchedule(load.schedule, minutes);
               const schedule = 'schedule' in result ? result.schedule : load.schedule;
               if ('problem' in result) problems.push({ job: name, problem: result.problem });
               forecast.load.add(chain, 1, 'schedule' in result ? minutes : 0);
@@ -291,13 +291,6 @@ interface MovableChain {
   readonly chain: PlannedChain;
   readonly load: JobLoad;
 }
-
-/**
- * The schedule from which the new one is derived. Abbreviations such as `@daily` always use the default time zone, so the
- * new schedule must contain it if the job has another one.
- */
-const movedText = ({ schedule, timezone }: JobLoad, { rules }: Pick<Services, 'rules'>): string =>
-  schedule.startsWith('@') && timezone !== '' ? `TZ=${rules.defaultTimezone()} ${schedule}` : schedule;
 
 /** Finds the chains that these jobs start. Jobs that can't be moved are listed in `problems`. */
 function selectChains({ chains, loads }: Forecast, caller: Caller | null, jobs: readonly string[]) {

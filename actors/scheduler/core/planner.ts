@@ -14,6 +14,7 @@ import { isSeenAhead } from '../../../src/state/schedules/clock-ahead.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
+import type { CatchupWindow } from '../../../src/state/settings/records.ts';
 import { type DefaultTimezone, zoneSinceMs } from '../../../src/state/settings/records.ts';
 import {
   type AnchoredSchedule,
@@ -440,6 +441,11 @@ export class Planner {
     }
   }
 
+  #catchupWindowOf({ isFromCrontab }: JobSchedule): CatchupWindow {
+    // Upgrading from 0.13: an imported line isn't caught up yet.
+    return isFromCrontab && this.#zone?.hasEarlierRules ? 'minute' : catchupWindowOf(this.#zone);
+  }
+
   /** `share`: the number of launches that the job may have in this turn. */
   #handOver(entry: Entry, nowMs: WallMs, share: number, batch: Batch): void {
     const { schedule, job } = entry;
@@ -451,7 +457,7 @@ export class Planner {
       shutdownWait: this.shutdownWait,
       isFromCrontab: job.isFromCrontab,
       startsOnlyNewest: job.startsOnlyNewest,
-      catchupWindow: job.isFromCrontab ? 'minute' : catchupWindowOf(this.#zone),
+      catchupWindow: this.#catchupWindowOf(job),
       isSkipped: (atMs: WallMs) => this.#isSkipped(name, atMs),
     });
     const plan = isDueAfterEnd(job.schedule) ? planDueAfterEnd : planDue;

@@ -244,7 +244,7 @@ function notifyOf(line: TrackedValue, user: string, kind: CronKind): JsonObject 
 export const zoneOf = (variable: string | undefined, { kind, timezone }: CronSettings): string =>
   (kind === 'cronie' && variable) || timezone;
 
-/** Converts schedules such as `@daily` to fields. A job's time zone would have no effect on the short form. */
+/** Converts schedules such as `@daily` to fields. */
 export const zonedSchedule = (schedule: string): string => descriptors.get(schedule) ?? schedule;
 
 /** Home directories of accounts such as `nobody`. They never exist, or are not a directory. */

@@ -6,14 +6,6 @@ server: true
 # connect: https://jobs.example.com
 # register: TOKEN
 
-# In a new cluster, a job without tags runs on one node, as with cron. `all` runs it on every node, as Dkron does.
-untagged-jobs: one
-
-# In a new cluster, a job runs once if daylight saving time skips or repeats its time, as with cron. `wall_clock` is as in Dkron.
-clock-change: once
-# In a new cluster, a run that was due during a reboot may start up to an hour late.
-catchup-window: half_interval
-
 # `json` is for programs that collect the log.
 log-format: text
 

@@ -223,9 +223,6 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - { name: CARILLON_UNTAGGED_JOBS_DEFAULT, value: one }
-            - { name: CARILLON_CLOCK_CHANGE_DEFAULT, value: once }
-            - { name: CARILLON_CATCHUP_WINDOW_DEFAULT, value: half_interval }
             - name: CARILLON_SECRETS_KEY
               valueFrom: { secretKeyRef: { name: carillon, key: secrets-key, optional: true } }
             - name: POD_IP

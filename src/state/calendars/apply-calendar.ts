@@ -1,5 +1,6 @@
+import type { JobName } from '../../common/units.ts';
 import { type LogIndex, ZERO_INSTANT } from '../../common/units.ts';
-import { listOf, nullable, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
+import { later, listOf, nullable, record, type Static, sortedStringMap, text } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { withInstances } from '../jobs/instances/instance-reads.ts';
 import { jobOfInstance } from '../jobs/instances/names.ts';
@@ -8,6 +9,8 @@ import { wallMs } from '../machine/command-fields.ts';
 import { type CommandResult, DONE, refusedInUse } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { rewindItem } from '../schedules/command-fields.ts';
+import { editEffects } from '../schedules/edit-effects.ts';
+import { applyEditEffects } from '../schedules/passed-times.ts';
 
 export const setCalendarFields = record({
   nowMs: wallMs,
@@ -16,6 +19,8 @@ export const setCalendarFields = record({
   days: nullable(sortedStringMap),
   /** For each job that uses the calendar, its next run after this change. */
   next: listOf(rewindItem),
+  /** The jobs for which the change would repeat or drop a run that counts. */
+  affected: later(listOf(record({ job: text<JobName>(), effects: editEffects }))),
 });
 export type SetCalendar = Static<typeof setCalendarFields>;
 
@@ -25,7 +30,7 @@ export type SetCalendar = Static<typeof setCalendarFields>;
  */
 export function applySetCalendar(
   ledger: Ledger,
-  { nowMs, name, days, next }: SetCalendar,
+  { nowMs, name, days, next, affected = [] }: SetCalendar,
   out: Change[],
   index: LogIndex,
 ): CommandResult {
@@ -46,5 +51,6 @@ export function applySetCalendar(
     };
     putAndNotify(ledger, changed, 'updated', out);
   }
+  for (const { job, effects } of affected) applyEditEffects(ledger, job, effects, nowMs, out);
   return DONE;
 }

@@ -1,4 +1,5 @@
 import { type LogIndex, wallMsOf } from '../../common/units.ts';
+import { count, later, record, type Static } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
 import { release014Level } from '../machine/command-levels.ts';
@@ -10,15 +11,23 @@ import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { copyResultsInSteps } from '../runs/planned/plan-holds.ts';
 import { excuseWork } from '../runs/verdict/decisions.ts';
 import { convertParentEnds } from './previous-parent-ends.ts';
-import { upgradeStoredJobs } from './upgrade-jobs.ts';
+import { upgradePause, upgradeStoredJobs } from './upgrade-jobs.ts';
+import { moveToOwnZones, upgradeTimeRules, zonesAtUpgrade } from './upgrade-times.ts';
 
 export const RELEASE_08_LEVEL = 10;
 export const RELEASE_011_LEVEL = 13;
 const RELEASE_012_LEVEL = 14;
 const RELEASE_013_LEVEL = 15;
 
+export const ruleAdoption = record({ level: count(), atUpgrade: later(zonesAtUpgrade) });
+
 /** Switches to the rules with this level, and converts what all servers must convert at the same entry of the log. */
-export function adoptRules(ledger: Ledger, level: number, out: Change[], index: LogIndex): void {
+export function adoptRules(
+  ledger: Ledger,
+  { level, atUpgrade }: Static<typeof ruleAdoption>,
+  out: Change[],
+  index: LogIndex,
+): void {
   const before = ledger.overlay.single('ruleLevel') ?? 0;
   const reaches = (release: number): boolean => before < release && level >= release;
   if (reaches(RELEASE_011_LEVEL)) storeLearnedOffsets(ledger, (job) => putAndNotify(ledger, job, 'updated', out));
@@ -31,7 +40,12 @@ export function adoptRules(ledger: Ledger, level: number, out: Change[], index: 
     reviewCycles(ledger);
     copyResultsInSteps(ledger);
   }
-  if (reaches(release014Level)) upgradeStoredJobs(ledger, out);
+  if (reaches(release014Level)) {
+    upgradeTimeRules(ledger, index, out);
+    upgradeStoredJobs(ledger, out);
+    for (const pause of ledger.pauses.all) ledger.pauses.put(upgradePause(pause));
+    if (atUpgrade !== undefined) moveToOwnZones(ledger, atUpgrade, index, out);
+  }
 }
 
 function leaveEarlyRules(ledger: Ledger, index: LogIndex): void {

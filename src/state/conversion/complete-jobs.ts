@@ -65,7 +65,9 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
   if (lastPlan !== null) ledger.overlay.setSingle('convertedPlan', lastPlan);
   const isComplete = jobs === 0 && lastPlan === null;
   const { tables, singles } = ledger.drain();
-  const counters = { ...(singles.counters ?? reader.meta()), ...(isComplete && { origin, format: STATE_FORMAT }) };
+  const before = singles.counters ?? reader.meta();
+  const timezone = before.timezone && { ...before.timezone, hasEarlierRules: true as const };
+  const counters = { ...before, ...(isComplete && { origin, format: STATE_FORMAT, timezone }) };
   // The hash is computed anew after the conversion.
   const deleted = isComplete
     ? (['check', 'convertedJob', 'convertedPlan', 'convertedWork', 'lacksProblems'] as const)

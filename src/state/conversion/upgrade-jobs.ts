@@ -1,13 +1,29 @@
 import type { JobName } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
+import { impliesEachRun } from '../jobs/definition/counted-days.ts';
+import { instanceNames } from '../jobs/instances/instance-reads.ts';
 import type { JobDefinition } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { type SchedulePause, usualHold } from '../pauses/records.ts';
+import { defaultWindow } from '../schedules/limits.ts';
 
 /** Returns the keys with which a job of a release before 0.14 keeps its behaviour. Null if it needs none. */
 type JobUpgrade = (job: JobDefinition) => Partial<JobDefinition> | null;
 
-const upgrades: readonly JobUpgrade[] = [];
+/** Whoever gets failures now gets their recoveries. */
+const dropRecoveryForPeople: JobUpgrade = ({ notify }) => {
+  const on = notify?.on.filter((event: string) => event !== 'recovery_for_people');
+  return notify === null || on === undefined || on.length === notify.on.length ? null : { notify: { ...notify, on } };
+};
+
+const countEachRun: JobUpgrade = (job) => (impliesEachRun(job) ? { latestOnly: false } : null);
+
+/** This window has no effect, but a file without it would differ from the stored job. */
+const dropUnusedWindow: JobUpgrade = ({ catchup }) =>
+  catchup?.policy === 'skip' && catchup.window === '60s' ? { catchup: { ...catchup, window: defaultWindow } } : null;
+
+const upgrades: readonly JobUpgrade[] = [dropRecoveryForPeople, countEachRun, dropUnusedWindow];
 
 /** Converts a job that was saved under the defaults of a release before 0.14. Returns the job itself if nothing changes. */
 export function upgradeJob<Job extends JobDefinition>(job: Job): Job {
@@ -28,6 +44,17 @@ export function upgradeStoredJobs(ledger: Ledger, out: Change[]): void {
   });
   for (const name of names) {
     const job = ledger.job(name);
-    if (job !== undefined) putAndNotify(ledger, upgradeJob(job), 'updated', out);
+    if (job === undefined) continue;
+    const upgraded = upgradeJob(job);
+    putAndNotify(ledger, upgraded, 'updated', out);
+    if (job.perNode !== true || upgraded.latestOnly === job.latestOnly) continue;
+    // An instance states this key even if its job doesn't.
+    for (const instance of instanceNames(ledger.reads, name).flatMap((one) => ledger.job(one) ?? []))
+      putAndNotify(ledger, { ...instance, latestOnly: upgraded.latestOnly }, 'updated', out);
   }
+  ledger.changes.convertVersions(upgradeJob);
 }
+
+/** Pauses hold planned runs now. */
+export const upgradePause = (pause: SchedulePause): SchedulePause =>
+  pause.holdsPlanned === true || pause.isEnded ? pause : { ...pause, ...usualHold };

@@ -42,12 +42,13 @@ export const defaultWindowMs = (gapMs: number): number =>
 /** The same for the last due time of a schedule. No later run takes its place, so late is better than never. */
 export const lastWindowMs = (graceMs = 0): number => Math.max(LONGEST_DEFAULT_WINDOW_MS, graceMs);
 
-/** Cron never starts a job late, and its jobs may rely on that. */
+/** After a slow shutdown, such a job only starts for its latest due time, because cron never repeats a line. */
 export const isFromCrontab = ({ metadata }: Pick<JobRecord, 'metadata'>): boolean =>
   metadata?.[crontabKey] !== undefined;
 
 const hasMinuteWindow = (job: JobRecord, defaults: DefaultTimezone | null): boolean =>
-  catchupWindowOf(defaults) === 'minute' || job.parentJob !== '' || isFromCrontab(job);
+  catchupWindowOf(defaults) === 'minute' ||
+  (defaults?.hasEarlierRules === true && (job.parentJob !== '' || isFromCrontab(job)));
 
 /** Returns `windowMs` for the record of a run that becomes due. `gapMs` is infinite for the last due time. */
 export function windowOfRun(job: JobRecord, defaults: DefaultTimezone | null, gapMs: number): number | undefined {

@@ -28,11 +28,8 @@ export function zoneOfJob(
   return { name, offsetMs: (atMs) => rules.offsetSeconds(name, instantOfMs(wallMs(atMs))) * 1_000 };
 }
 
-/**
- * Whether the schedule only consists of abbreviations such as `@monthly` that are due at midnight. As in Dkron, this is
- * midnight in the default time zone, even if the job has a time zone.
- */
-export const isDueInDefaultZone = (schedule: string): boolean =>
+/** Whether the schedule only consists of abbreviations such as `@monthly` that are due at midnight. */
+export const isAtNamedMidnights = (schedule: string): boolean =>
   schedule.split(';').every((part) => /^@(?:yearly|annually|monthly|weekly|daily|midnight)\b/.test(part.trim()));
 
 /**

@@ -3,6 +3,7 @@ import { shiftLimits } from '../../schedule/zone-shifts.ts';
 import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { Change } from '../machine/changes.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { firstKeys } from '../runs/planned/find-plan.ts';
@@ -41,7 +42,8 @@ export function changeTimezone(ledger: Ledger, index: LogIndex, name: string, si
   const former =
     stored !== null && hasJobs(ledger) ? withFormerZone(stored.former ?? null, stored.name, name, sinceMs) : null;
   const { left: _, ...kept } = stored ?? {};
-  ledger.timezone = { ...kept, ...(former && { former }), name, isChosen: true, sinceMs, index };
+  const rules = isUpgradingFrom013(ledger) && { hasEarlierRules: true as const };
+  ledger.timezone = { ...kept, ...rules, ...(former && { former }), name, isChosen: true, sinceMs, index };
   out.push({ type: 'timezoneSet', timezone: name });
 }
 
@@ -51,7 +53,8 @@ export function changeTimezone(ledger: Ledger, index: LogIndex, name: string, si
  */
 export function adoptTimezone(ledger: Ledger, index: LogIndex, name: string, out: Change[]): void {
   if (ledger.timezone !== null) return;
-  ledger.timezone = { name, isChosen: false, sinceMs: wallMs(0), index };
+  const rules = isUpgradingFrom013(ledger) && { hasEarlierRules: true as const };
+  ledger.timezone = { name, isChosen: false, sinceMs: wallMs(0), index, ...rules };
   out.push({ type: 'timezoneSet', timezone: name });
 }
 

@@ -45,7 +45,7 @@ export const settingCommands = {
       return DONE;
     },
   }),
-  /** The first leader of a new cluster proposes its configuration. It replaces nothing that is already set. */
+  /** The leader proposes its configuration if the cluster lacks one of these. It replaces nothing that is already set. */
   adoptScheduleDefaults: command({
     code: 192,
     fields: record({

@@ -1,5 +1,16 @@
 import type { LogIndex, WallMs } from '../../common/units.ts';
-import { amount, count, flag, later, listOf, oneOf, record, type Static, text } from '../../encoding/shapes.ts';
+import {
+  amount,
+  constant,
+  count,
+  flag,
+  later,
+  listOf,
+  oneOf,
+  record,
+  type Static,
+  text,
+} from '../../encoding/shapes.ts';
 import { zoneOffsets } from '../../schedule/zone-offsets.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
 import { formerZones } from './former-zones.ts';
@@ -29,11 +40,11 @@ export const defaultTimezone = record({
   sinceMs: amount<WallMs>(),
   /** Index of the log entry that last changed the time zone or a rule. */
   index: count<LogIndex>(),
-  /** Absent if it was never set, which means `wall_clock`. */
+  /** Absent until the leader has set it. Releases before 0.14 left it out for `wall_clock`. */
   clockChange: later(oneOf(...clockChangeRules)),
   /** Like `isChosen`, for `clockChange`. */
   isClockChangeChosen: later(flag),
-  /** Absent if it was never set, which means `minute`. */
+  /** Absent until the leader has set it. Releases before 0.14 left it out for `minute`. */
   catchupWindow: later(record({ rule: oneOf(...catchupWindows), isChosen: flag })),
   former: later(formerZones),
   /** The last of `former` that a user has changed, rather than a restore. See `src/schedule/zone-shifts.ts`. */
@@ -43,6 +54,8 @@ export const defaultTimezone = record({
    * recorded under other rules.
    */
   rules: later(record({ index: count<LogIndex>(), sinceMs: amount<WallMs>() })),
+  /** Upgrading from 0.13: `@daily` still ignores the zone of its job, and steps and crontab lines have a window of a minute. */
+  hasEarlierRules: later(constant(true)),
 });
 export type DefaultTimezone = Static<typeof defaultTimezone>;
 

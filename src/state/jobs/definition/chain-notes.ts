@@ -1,4 +1,5 @@
 import type { StringMap } from '../../../common/string-map.ts';
+import { hasLocalFiles, isCommandForAnyNode } from '../../nodes/any-node.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import { nodeTag } from '../../nodes/targets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
@@ -19,14 +20,13 @@ function targetsOf({ tags }: PlacedJob, { nodes, untagged }: Cluster) {
   return { matching, isEach: query.maxNodes(untagged) >= matching.length };
 }
 
-const hasLocalFiles = ({ executor }: PlacedJob): boolean => executor === 'shell' || executor === 'container';
-
 /**
  * Whether a child may run on a node that lacks the files of its parent, although nothing shows that this is intended. A
  * child that names its node, or whose tags exclude all nodes of its parent, is meant to run elsewhere.
  */
 export function mayMissParentsNode(child: PlacedJob, parent: PlacedJob, cluster: Cluster): boolean {
   if (!hasLocalFiles(child) || !hasLocalFiles(parent) || child.placement === 'parent') return false;
+  if ([child, parent].every((job) => isCommandForAnyNode(job, cluster.untagged))) return false;
   if ([child, parent].every(({ tags }) => selectorOf(tags).requires(nodeTag))) return false;
   const own = targetsOf(child, cluster);
   const parents = targetsOf(parent, cluster);

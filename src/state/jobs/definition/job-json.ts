@@ -16,6 +16,7 @@ import { withRecipientKind } from '../../notifications/recipients.ts';
 import { awaitedParents } from '../../runs/chains/after.ts';
 import { type FieldType, keyOf, type NamedField, namedFields, type Part } from '../job-fields.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord, type SubmittedJob } from '../records.ts';
+import { impliesEachRun } from './counted-days.ts';
 import { shownKeys } from './defined-part.ts';
 import { describeWrongValue, type WrongValue } from './wrong-values.ts';
 
@@ -212,7 +213,8 @@ export function submittedJob(draft: JobDraft): SubmittedJob {
   const submitted = job as unknown as SubmittedJob;
   const { after } = submitted;
   // Dkron's clients only know a single parent, so they get the first one.
-  return after === null ? submitted : { ...submitted, parentJob: after.jobs[0] ?? '' };
+  if (after !== null) return { ...submitted, parentJob: after.jobs[0] ?? '' };
+  return impliesEachRun(submitted) ? { ...submitted, latestOnly: false } : submitted;
 }
 
 function submittedValue(type: FieldType, value: unknown): unknown {

@@ -79,6 +79,8 @@ export interface JobRules {
   defaultTimezone(): string;
   /** The rule of jobs without `clock_change`. */
   defaultClockChange(): ClockChangeRule;
+  /** Upgrading from 0.13: see `ZoneSource`. */
+  hasEarlierRules?(): boolean;
   /** Returns the first clock change within a year that skips or repeats a time of the schedule. Null if there is none. */
   affectingClockChange(timing: Omit<Timing, 'startsAt' | 'clockChange'>, nowMs: WallMs): WallMs | null;
   /** Returns Go's error message if the time zone is unknown. Otherwise, returns null. */
@@ -110,7 +112,7 @@ export interface JobRules {
    */
   addDueMinutes(counts: Float64Array, jobs: TimedJobs, fromMs: WallMs): number;
   /** Returns a copy of these rules that uses the given version of a calendar. */
-  withCalendar(calendar: CalendarRecord): Pick<JobRules, 'next' | 'dueTimes'>;
+  withCalendar(calendar: CalendarRecord): JobRules;
   /** Returns the UTC offset in seconds, positive east of Greenwich. An empty time zone means UTC. */
   offsetSeconds(timezone: string, at: Instant): number;
 }

@@ -5,7 +5,6 @@ import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { goDurationMs, parseGoBool, parseGoInteger } from '../../../encoding/go-text.ts';
 import { calendarEndWarning } from '../../../schedule/calendars.ts';
 import { hasDueTimes, hasFixedDueTimes } from '../../../schedule/kinds.ts';
-import { descriptors } from '../../../schedule/parse.ts';
 import { durationMsOf } from '../../../schedule/spelled-durations.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
 import { crontabKey } from '../../crontabs/crontab-key.ts';
@@ -15,15 +14,13 @@ import { hasCountInside } from '../../nodes/tag-conditions.ts';
 import { spellingHints } from '../../nodes/tag-spellings.ts';
 import { neededTags, outboundTag } from '../../nodes/targets.ts';
 import { describeCaseMismatch, findLeftOutAgents, kubernetesProblem } from '../../nodes/unmatched-nodes.ts';
-import { describeLostDefaults } from '../../notifications/failure-recipients.ts';
 import { namesDefault, recipientSourceOf } from '../../notifications/job-recipients.ts';
-import { alarmEvents, eventsForAll, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
+import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
 import { mailAddressesIn, readAddresses, readRecipient } from '../../notifications/recipients.ts';
 import { describeRetiredUrl } from '../../notifications/retired-urls.ts';
 import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
 import { runLimits } from '../../runs/limits.ts';
 import { periodOf } from '../../runs/timing/period.ts';
-import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
@@ -181,7 +178,6 @@ export function locateWarnings(
     ...everywhere.map((text) => ({ text, field: 'tags', untagged: true })),
     ...warningsAbout('notify', recipients),
     ...(hasDefaultRecipients === false ? nobodyWarnings(job) : []),
-    ...(hasDefaultRecipients === true ? lostDefaultsNotes(job) : []),
     ...warningsAbout(
       'pool',
       job.pool === null || hasSize === undefined || hasSize(job.pool) ? [] : [unsized(job.pool)],
@@ -204,10 +200,8 @@ export function locateWarnings(
  */
 export function clusterWarnings(job: CheckedJob, context: WarningContext): readonly JobWarning[] {
   const anywhere = new Set(jobWarnings(job, { rules: context.rules, nowMs: context.nowMs, nodes: null }));
-  // The cluster lacks nothing here: the job's own settings cause this note.
-  const aboutDefaults = describeLostDefaults(job);
   const lacking = locateWarnings(job, context).filter(
-    ({ text, field }) => !anywhere.has(text) && text !== aboutDefaults && field !== 'schedule' && field !== 'tags',
+    ({ text, field }) => !anywhere.has(text) && field !== 'schedule' && field !== 'tags',
   );
   return [...lacking, ...leftOutNotes(job, context.nodes)];
 }
@@ -365,9 +359,8 @@ function* unheardWarnings(notify: NotifyPolicy): Generator<string> {
     if (!isOn && prefixes.includes(event))
       yield `the recipient that begins with "${event}:" is never notified: set ${key}`;
   }
-  // A job that only reports its start or success to a monitor still has the default of `notify.on`.
-  const events = eventsForAll(notify.on);
-  const chosen = events.join() === 'failure' ? [] : events;
+  // Failures that no entry gets go to the default recipients.
+  const chosen = notify.on.filter((event) => event !== 'failure');
   for (const event of chosen.filter(isUnheard)) yield unheard(`${event} in notify.on`, event);
 }
 
@@ -380,11 +373,6 @@ function nobodyWarnings(job: CheckedJob): readonly JobWarning[] {
   if (job.notify !== null) return [{ text: `notify has no recipient: ${remedy}`, field: 'notify' }];
   if (job.heartbeat === null) return [];
   return [{ text: `nobody is notified if a ping is missing: ${remedy}`, field: 'notify', isNote: true }];
-}
-
-function lostDefaultsNotes(job: CheckedJob): readonly JobWarning[] {
-  const text = describeLostDefaults(job);
-  return text === null ? [] : [{ text, field: 'notify', isNote: true }];
 }
 
 /**
@@ -595,10 +583,6 @@ function* scheduleWarnings(job: CheckedJob, rules: JobRules, nowMs: WallMs): Gen
   const [firstDueMs] = rules.dueTimes(job, nowMs, startMs);
   if (firstDueMs === undefined && rules.scheduleError(job) === null)
     yield `the schedule ${JSON.stringify(schedule)} has no future run times, so the job will not run`;
-  if (isDueInDefaultZone(schedule) && job.timezone !== '' && job.timezone !== rules.defaultTimezone()) {
-    const meant = schedule.replace(/@\w+/g, (name) => descriptors.get(name) ?? name);
-    yield `${schedule} is due at midnight in the default time zone of the cluster, not in ${job.timezone}: did you mean ${JSON.stringify(meant)}?`;
-  }
   if (schedule.startsWith('@')) return;
   const isValid = (meant: string): boolean => rules.scheduleError({ ...job, schedule: meant }) === null;
   yield* findScheduleMistakes(schedule, { isValid, today: Math.floor(nowMs / 1000 / SECONDS_PER_DAY) });

@@ -1,7 +1,6 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { dateFormatError } from '../../runs/placeholders/run-dates.ts';
 import { hasRunFacts } from '../../runs/placeholders/run-facts.ts';
-import { isDueInDefaultZone } from '../../schedules/local-time.ts';
 import { hasPlaceholdersOff, placeholderModeKey } from '../executor-keys.ts';
 import { findPlaceholders, hasPlaceholders, type Placeholder } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
@@ -32,12 +31,11 @@ export function isBasicPlaceholder({ key, kind, name }: Placeholder, params: rea
 export function findStrictPlaceholder(job: CheckedJob): string | null {
   const params = job.params ?? [];
   const names = params.map(({ name }) => name);
-  const hasTwoZones = job.timezone !== '' && isDueInDefaultZone(job.schedule);
   const inSettings = findPlaceholders(job.executorConfig ?? {}).filter(
     (one) => hasPlaceholders(job.executor, one.key) && !isBasicPlaceholder(one, names),
   );
   const inDefaults = findPlaceholders(Object.fromEntries(params.map((one) => [one.name, one.default ?? '']))).filter(
-    ({ kind, text }) => hasRunFacts(text) || (kind === 'run' && (hasTwoZones || dateFormatError(text) !== null)),
+    ({ kind, text }) => hasRunFacts(text) || (kind === 'run' && dateFormatError(text) !== null),
   );
   return (inSettings[0] ?? inDefaults[0])?.text ?? null;
 }

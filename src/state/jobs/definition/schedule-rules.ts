@@ -71,6 +71,10 @@ export class ScheduleRules implements JobRules {
     return found.ok ? found.zone.name : 'UTC';
   }
 
+  hasEarlierRules(): boolean {
+    return this.#zones.hasEarlierRules?.() === true;
+  }
+
   defaultClockChange(): ClockChangeRule {
     return clockChangeOf({}, this.#zones);
   }

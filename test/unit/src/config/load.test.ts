@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { withReloadedSettings } from '../../../../src/config/agent-config.ts';
 import { type LoadedConfig, loadConfig } from '../../../../src/config/load.ts';
@@ -61,23 +60,10 @@ describe('jobs without tags', () => {
     expect(await ruleWith({ config: 'c.yml' }, { files: { '/work/c.yml': 'untagged-jobs: one\n' } })).toBe('one');
     expect(await problems({ 'untagged-jobs': 'some' })).toEqual([expect.stringContaining('untagged-jobs')]);
   });
-
-  it('clock changes neither skip nor repeat runs in a cluster from a package', async () => {
-    const packaged = { files: { '/work/c.yml': readFileSync('src/packaging/debian/carillon.yml', 'utf8') } };
-    expect((await load({ config: 'c.yml' }, packaged)).config.clockChange).toBe('once');
-    expect((await load({})).config.clockChange).toBe('wall_clock');
-  });
-
-  it('jobs without tags run on one node if the cluster is started by `npm start` or from an installed package', async () => {
-    const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: { start: string } };
-    expect(scripts.start.split(' ')).toContain('--untagged-jobs=one');
-    const packaged = readFileSync('src/packaging/debian/carillon.yml', 'utf8');
-    expect(await ruleWith({ config: 'c.yml' }, { files: { '/work/c.yml': packaged } })).toBe('one');
-  });
 });
 
 describe('the default settings', () => {
-  it('the default settings are those of Dkron, except for the HTTP address and the data directory', async () => {
+  it('the default settings are those of Dkron, except for the HTTP address, the data directory and the rules for times', async () => {
     const { config, notices } = await load();
     expect(config).toEqual({
       nodeName: 'belfry',
@@ -98,8 +84,9 @@ describe('the default settings', () => {
       advertiseRpcPort: 6868,
       expectsOthers: false,
       untaggedJobs: 'all',
-      clockChange: 'wall_clock',
-      catchupWindow: 'minute',
+      clockChange: 'once',
+      catchupWindow: 'half_interval',
+      isShortLived: false,
       join: { targets: [], retry: null },
       joinToken: null,
       joinTokenFile: '',

@@ -66,9 +66,11 @@ const cases: readonly (readonly [zone: string, spec: string, from: string, ...ti
 ];
 
 describe('due times around daylight saving changes', () => {
-  test.each(cases)('match Dkron in %s for %s after %s', (zone, spec, from, ...times) => {
+  test.each(cases)('match Dkron with wall_clock in %s for %s after %s', (zone, spec, from, ...times) => {
     const expected = times.map((time) => new Date(time).toISOString().replace('.000Z', 'Z'));
-    expect(nextTimes(compiled(spec, { timezone: zone }), from, times.length)).toEqual(expected);
+    expect(nextTimes(compiled(spec, { timezone: zone, clockChange: 'wall_clock' }), from, times.length)).toEqual(
+      expected,
+    );
   });
 
   test('due times of @every are based on elapsed time', () => {
@@ -87,7 +89,7 @@ describe('due times around daylight saving changes', () => {
   });
 
   test('due times skip a day that a time zone omitted, where robfig/cron loops forever', () => {
-    const schedule = compiled('0 0 5 * * FRI', { timezone: 'Pacific/Apia' });
+    const schedule = compiled('0 0 5 * * FRI', { timezone: 'Pacific/Apia', clockChange: 'wall_clock' });
     expect(nextTimes(schedule, '2011-12-28T12:00:00Z', 1)).toEqual(['2012-01-05T15:00:00Z']);
     expect(nextTimes(compiled('0 0 0 1 * *', { timezone: 'Pacific/Apia' }), '2011-12-20T12:00:00Z', 1)).toEqual([
       '2011-12-31T10:00:00Z',

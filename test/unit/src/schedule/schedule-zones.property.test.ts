@@ -200,7 +200,7 @@ describe('due times around changes of the UTC offset', () => {
       const near = fc.tuple(fc.constantFrom(...changes), fc.integer({ min: -7200, max: 7200 }));
       fc.assert(
         fc.property(spec, fc.oneof(start, near), (wanted, [change, distance]) => {
-          const schedule = compiled(`CRON_TZ=${name} ${textOf(wanted)}`);
+          const schedule = compiled(`CRON_TZ=${name} ${textOf(wanted)}`, { clockChange: 'wall_clock' });
           const after = change + distance;
           const dueMs = nextDueMs(schedule, wallMs(after * 1000), wallMs(0));
           const expected = robfigNext(wanted, clock, after);

@@ -15,7 +15,7 @@ describe('due times recorded from robfig/cron', () => {
     const vectors = linesOf(`cron-vectors/${file}`).map((line) => JSON.parse(line));
     expect(vectors).toHaveLength(count);
     const different = vectors.filter(({ spec, zone, from, next }) => {
-      const schedule = compiled(`CRON_TZ=${zone} ${spec}`);
+      const schedule = compiled(`CRON_TZ=${zone} ${spec}`, { clockChange: 'wall_clock' });
       return nextTimes(schedule, from, next.length).join() !== next.join();
     });
     expect(different).toEqual([]);

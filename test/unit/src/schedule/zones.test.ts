@@ -124,8 +124,8 @@ describe('the timezone of a job', () => {
     expect(nextTimes(schedule, from, 1)).toEqual(['2024-01-15T15:00:00Z']);
   });
 
-  test("the timezone of a job doesn't apply to descriptors such as @daily", () => {
-    expect(nextTimes(compiled('@daily', { timezone: 'America/New_York' }), from, 1)).toEqual(['2024-01-16T00:00:00Z']);
+  test('the timezone of a job applies to descriptors such as @daily', () => {
+    expect(nextTimes(compiled('@daily', { timezone: 'America/New_York' }), from, 1)).toEqual(['2024-01-16T05:00:00Z']);
   });
 
   test("the timezone of a job is rejected if it doesn't exist", () => {

@@ -224,7 +224,7 @@ describe('the agenda', () => {
     const send = (path: string, body: object): void => {
       expect(world.api.send('POST', path, { body: JSON.stringify(body) }).status).toBe(201);
     };
-    send('/v1/schedule-pauses', { until: '2027-03-26T13:30:00Z', reason: 'upgrade' });
+    send('/v1/schedule-pauses', { until: '2027-03-26T13:30:00Z', reason: 'upgrade', hold_planned: false });
     send('/v1/jobs/manual/planned-runs', { at: '2027-03-26T13:00:00Z' });
     const { entries } = ask('2027-03-26T12:00:00Z', '2027-03-26T14:30:00Z');
     expect(entries).toMatchObject([

@@ -208,10 +208,10 @@ it('moves jobs by a fixed time', () => {
   expect(json.after.peak.runs).toBe(3);
 });
 
-it('keeps the default time zone of abbreviations, which do not use the time zone of the job', () => {
+it('moves an abbreviation within the time zone of the job', () => {
   world.set('daily', { schedule: '@daily', timezone: 'America/New_York' });
   const { json } = send('POST', '/v1/forecast/plan', { jobs: ['daily'], move_minutes: 90 });
-  expect(json.each).toEqual({ daily: { schedule: 'TZ=UTC 0 30 1 * * *' } });
+  expect(json.each).toEqual({ daily: { schedule: '0 30 1 * * *' } });
 });
 
 it('leaves out jobs that do not have to move', () => {

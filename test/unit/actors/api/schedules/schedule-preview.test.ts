@@ -72,8 +72,7 @@ describe('a schedule preview', () => {
     expect(next({ spec: 'TZ=Asia/Tokyo 0 0 12 * * *', tz: 'Europe/Berlin', from, n: '1' })).toEqual([
       '2026-03-29T12:00:00+09:00',
     ]);
-    // As in Dkron, descriptors such as `@daily` ignore the time zone of the job.
-    expect(next({ spec: '@daily', tz: 'Europe/Berlin', from, n: '1' })).toEqual(['2026-03-29T00:00:00Z']);
+    expect(next({ spec: '@daily', tz: 'Europe/Berlin', from, n: '1' })).toEqual(['2026-03-29T00:00:00+01:00']);
     expect(next({ spec: '@every 1h', tz: 'Europe/Berlin', from, n: '1' })).toEqual(['2026-03-28T14:00:00+01:00']);
   });
 

@@ -11,9 +11,6 @@ carillon_gossip_keys:
   retry-join: "{{ carillon_servers | map('extract', hostvars, 'carillon_address') | list }}"
 carillon_server_keys:
   bootstrap-expect: "{{ carillon_servers | length }}"
-  untagged-jobs: one
-  clock-change: once
-  catchup-window: half_interval
 
 # The contents of the configuration file. `lookup` only evaluates the keys that this node needs.
 carillon_configuration: >-
