@@ -15,7 +15,7 @@ import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
 import { describeSelector, selectorSchema } from '../../../src/state/jobs/job-selector.ts';
 import type { ActivePause } from '../../../src/state/jobs/left-pauses.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { resumeRules, type SchedulePause } from '../../../src/state/pauses/records.ts';
+import { dropsPlanned, resumeRules, type SchedulePause } from '../../../src/state/pauses/records.ts';
 import { selectorJson } from '../jobs/job-selection.ts';
 
 export const limits = {
@@ -33,7 +33,7 @@ export const resumeRule = {
 export const holdPlanned = {
   ...flag,
   description:
-    'Whether planned runs and their retries wait too. Afterwards they all start or, with `skip`, are listed as not done.',
+    'Whether planned runs and their retries wait too, as they do by default. Afterwards they all start. Only if this is given together with `skip`, they are listed as not done instead.',
 };
 
 export const pauseSchema = objectOf({
@@ -45,7 +45,8 @@ export const pauseSchema = objectOf({
   reason: pauseReason,
   by: { ...text, description: 'Name of the token that created the pause.' },
   on_resume: resumeRule,
-  hold_planned: optional(holdPlanned),
+  hold_planned: optional({ ...flag, description: 'Whether planned runs and their retries wait too.' }),
+  drops_planned: optional({ ...flag, description: 'Whether they are listed as not done when the pause ends.' }),
   planned_runs: optional({
     ...count,
     description:
@@ -71,9 +72,10 @@ export const pauseSchema = objectOf({
 
 /** Formats a pause for the API. With `rules`, times are in the default time zone, otherwise in UTC. */
 export function pauseJson(
-  { id, selector, fromMs, untilMs, reason, by, onResume, isEnded, holdsPlanned }: SchedulePause,
+  pause: SchedulePause,
   rules?: Pick<JobRules, 'defaultTimezone' | 'offsetSeconds'>,
 ): ValueOf<typeof pauseSchema> {
+  const { id, selector, fromMs, untilMs, reason, by, onResume, isEnded, holdsPlanned } = pause;
   const timeOf = (atMs: WallMs): string => {
     const at = instantOfMs(atMs);
     return formatInstant(at, rules?.offsetSeconds(rules.defaultTimezone(), at));
@@ -88,6 +90,7 @@ export function pauseJson(
     by,
     on_resume: onResume,
     ...(holdsPlanned && { hold_planned: true }),
+    ...(dropsPlanned(pause) && { drops_planned: true }),
     ended: isEnded,
   };
 }

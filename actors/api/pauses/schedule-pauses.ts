@@ -4,8 +4,10 @@ import { flag, listOf, objectOf, optional, text, time } from '../../../src/encod
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import { withInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { everyJob, givenSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
+import { isUpgradingFrom013 } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
+import { usualHold } from '../../../src/state/pauses/records.ts';
 import { findRunAfterPause, workAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { nextDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
@@ -188,6 +190,7 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
       untilMs,
       isEnded: false,
       ...(holdsPlanned && { holdsPlanned }),
+      ...(holdsPlanned === undefined && !isUpgradingFrom013(state) && usualHold),
     };
     return propose(writes, { type: 'pauseSchedules', pause }, () => ({ answer }) => {
       const shown = { ...pauseJson(pause, rules), ...countUnstoppable(state, pause) };

@@ -36,7 +36,7 @@ interface PauseOptions extends SelectedOptions {
   readonly until?: string;
   readonly reason?: string;
   readonly onResume?: string;
-  readonly holdPlanned?: true;
+  readonly holdPlanned?: boolean;
 }
 
 export function addPauseCommands(program: Command, host: CliHost): void {
@@ -47,8 +47,9 @@ export function addPauseCommands(program: Command, host: CliHost): void {
     .option('--until <time>', 'When the pause ends: 2h, 06:00 in the time zone of the cluster, or 2026-12-24T06:00:00Z')
     .option(
       '--hold-planned',
-      'Also hold back planned runs and their retries. Afterwards they all start or, with --on-resume skip, are not done',
+      'With --on-resume skip: list the planned runs of the pause as not done, instead of starting them afterwards',
     )
+    .option('--no-hold-planned', 'Let planned runs and their retries start during the pause')
     .option('--reason <text>', 'Reason for the pause, shown to other users')
     .option(
       '--on-resume <rule>',
@@ -115,20 +116,18 @@ async function begin(job: string | undefined, options: PauseOptions, host: CliHo
 function describePlannedRuns({
   hold_planned: isHeld,
   planned_runs: count,
-  on_resume: rule,
+  drops_planned: areDropped,
 }: Listed<'GET /v1/schedule-pauses'>): string {
-  if (isHeld)
-    return `Planned runs wait, and ${rule === 'skip' ? 'are listed as not done' : 'start'} when the pause ends.\n`;
-  return count === undefined
-    ? ''
-    : `${quantity(count, 'planned run')} will still start when due. To hold planned runs too, pause with --hold-planned.\n`;
+  if (count === undefined && !areDropped) return '';
+  if (isHeld) return `Planned runs wait, and ${areDropped ? 'are listed as not done' : 'start'} when the pause ends.\n`;
+  return `${quantity(count ?? 0, 'planned run')} will still start when due.\n`;
 }
 
 const describe = (pause: Listed<'GET /v1/schedule-pauses'>): string => visible(textOf(pause, 'jobs'));
 
 const rowOf = (pause: Listed<'GET /v1/schedule-pauses'>) => [
   textOf(pause, 'id'),
-  textOf(pause, 'jobs') + (pause.hold_planned ? ', with planned runs' : ''),
+  textOf(pause, 'jobs') + (pause.hold_planned ? '' : ', without planned runs'),
   pause.ended === true ? 'now' : shownTime(textOf(pause, 'until')),
   ...(['on_resume', 'by', 'reason'] as const).map((key) => textOf(pause, key)),
 ];
@@ -166,13 +165,11 @@ async function end(target: string | undefined, options: SelectedOptions, host: C
 }
 
 function describeRelease({
-  hold_planned: wasHeld,
-  on_resume: rule,
+  drops_planned: areDropped,
   still_paused_by: others,
 }: Listed<'GET /v1/schedule-pauses'>): string {
-  if (!wasHeld) return '';
-  const fate = rule === 'skip' ? 'are listed as not done' : 'start';
-  return `Planned runs that are due ${fate} now${others === undefined ? '' : ', unless another pause of their job has --hold-planned too'}.\n`;
+  if (!areDropped) return '';
+  return `Planned runs that are due are listed as not done now${others === undefined ? '' : ', unless another pause of their job holds them too'}.\n`;
 }
 
 async function endPause(id: string, client: ApiClient, holdsJob: (pause: ActivePause) => boolean) {

@@ -34,8 +34,16 @@ export const schedulePause = record({
   isEnded: flag,
   /** Set if planned runs wait too. */
   holdsPlanned: later(constant(true)),
+  /** Set if they start afterwards even with `skip`, because nobody has asked to drop them. */
+  keepsPlanned: later(constant(true)),
 });
 export type SchedulePause = Static<typeof schedulePause>;
+
+export const dropsPlanned = ({ holdsPlanned, keepsPlanned, onResume }: SchedulePause): boolean =>
+  holdsPlanned === true && keepsPlanned !== true && onResume === 'skip';
+
+/** What a pause does with planned runs unless somebody chooses. */
+export const usualHold = { holdsPlanned: true, keepsPlanned: true } as const;
 
 export const NO_NOTE = stamp(0n);
 

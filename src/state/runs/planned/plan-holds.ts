@@ -4,7 +4,7 @@ import { type SelectableJob, selectsJob } from '../../jobs/job-selector.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
-import type { SchedulePause } from '../../pauses/records.ts';
+import { dropsPlanned, type SchedulePause } from '../../pauses/records.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isEarlierWork, planKeyOf } from '../launch/purposes.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
@@ -104,7 +104,7 @@ export function stopDuePlans(ledger: Ledger, job: JobName, nowMs: WallMs): void 
 export function releasePlansOfPause(ledger: Ledger, pause: SchedulePause): void {
   if (pause.holdsPlanned !== true) return;
   const { reads } = ledger.runs;
-  const { untilMs, onResume } = pause;
+  const { untilMs } = pause;
   const names = new Set<JobName>();
   reads.scan('planHolds', '', (_, { job, releasedMs }) => {
     if (releasedMs === null) names.add(job);
@@ -115,7 +115,7 @@ export function releasePlansOfPause(ledger: Ledger, pause: SchedulePause): void 
   const skipped = { reason: because('paused', pause.reason), dueUntilMs: untilMs - 1, retriesUntilMs: untilMs - 1 };
   for (const job of [...names].flatMap((name) => ledger.job(name) ?? [])) {
     if (!selectsJob(pause.selector, job) || ledger.pauses.all.some((other) => holdsPlansOf(other, job))) continue;
-    releasePlans(ledger, job.name, onResume === 'skip' ? skipped : undefined);
+    releasePlans(ledger, job.name, dropsPlanned(pause) ? skipped : undefined);
   }
 }
 

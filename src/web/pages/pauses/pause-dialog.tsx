@@ -47,7 +47,7 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
         until: new Date(until).toISOString(),
         reason,
         on_resume: rule,
-        hold_planned: holdsPlanned,
+        ...(!holdsPlanned && { hold_planned: false }),
       };
       await request('POST /v1/schedule-pauses', { body });
       client.invalidateQueries({ queryKey: ['GET /v1/schedule-pauses'] }).catch(() => undefined);
@@ -77,7 +77,9 @@ export default function PauseDialog({ selection: initial, onClose }: Props) {
             <input type="checkbox" checked={holdsPlanned} onChange={({ target }) => setHoldsPlanned(target.checked)} />
             <span>
               Also hold planned runs, such as reminders
-              <span className="quiet small">{holdsPlanned ? afterHold[rule] : 'They start during the pause'}</span>
+              <span className="quiet small">
+                {holdsPlanned ? 'They start when the pause ends' : 'They start during the pause'}
+              </span>
             </span>
           </label>
         </div>
@@ -232,11 +234,6 @@ const rules = [
   ['run-once', 'Run once when resumed', 'One run per job, however many were due'],
   ['skip', 'Skip', 'Marked as skipped'],
 ] as const;
-
-const afterHold: Readonly<Record<Rule, string>> = {
-  'run-once': 'They all start when resumed',
-  skip: 'Those that were due are listed as not done when resumed',
-};
 
 function RuleField({ value, set }: { readonly value: Rule; readonly set: (rule: Rule) => void }) {
   const id = useId();

@@ -190,13 +190,14 @@ it.each([
 it('with two pauses, each command says whether planned runs are held', async () => {
   api.create({ name: 'remind', executor_config: { command: 'true' } });
   await api.cli(['run', 'remind', '--at', '30m']);
-  await api.cli(['pause', 'remind', '--until', '2h', '--hold-planned']);
+  await api.cli(['pause', 'remind', '--until', '2h']);
   expect((await api.cli(['status', 'remind'])).out).toContain('1 for later. A pause holds them');
   api.harness.uuid = '2de66b1e-5ac7-07e6-3630-439294d5d3a1';
-  expect((await api.cli(['pause', '--jobs', 'rem', '--until', '1h'])).out).not.toContain('will still start');
+  expect((await api.cli(['pause', '--jobs', 'rem', '--until', '1h', '--no-hold-planned'])).out).not.toContain(
+    'will still start',
+  );
   expect(await api.cli(['resume', 'remind'])).toMatchObject({
     out: expect.stringContaining('Still paused by'),
-    error: expect.stringContaining('Planned runs that are due start now'),
   });
   expect((await api.cli(['status', 'remind'])).out).toContain('1 for later\n');
 });
