@@ -5,7 +5,9 @@ import { needsDeletionSteps } from '../../../src/state/jobs/instances/delete-in-
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
+import { timeKey } from '../../../src/state/machine/keys.ts';
 import { rerunKey } from '../../../src/state/reruns/step-keys.ts';
+import { isShortOfSpace } from '../problems/disk-watch.ts';
 import type { Done } from '../server/outcomes.ts';
 import type { Services } from '../server/services.ts';
 
@@ -76,6 +78,7 @@ export class UnfinishedSteps {
   readonly #deleting = new Set<JobName>();
   readonly #starting = new Set<number>();
   #isForgetting = false;
+  #isDropping = false;
 
   constructor(services: Stepping & Pick<Services, 'cluster'>) {
     this.#services = services;
@@ -84,7 +87,9 @@ export class UnfinishedSteps {
   /** Must be called every second. */
   check(): void {
     const { cluster, state } = this.#services;
-    if (!cluster.isLeader() || !cluster.isReady()) return;
+    if (!cluster.isReady()) return;
+    if (!this.#isDropping) this.#dropKeptRuns();
+    if (!cluster.isLeader()) return;
     for (const { name } of state.list('jobDeletions')) if (!this.#deleting.has(name)) this.#delete(name);
     for (const id of state.list('startingReruns')) {
       if (this.#starting.has(id)) continue;
@@ -92,6 +97,24 @@ export class UnfinishedSteps {
       startRemaining(this.#services, id, () => this.#starting.delete(id));
     }
     if (!this.#isForgetting) this.#forgetNext();
+  }
+
+  /** Each server looks at its own disk. */
+  #dropKeptRuns(): void {
+    const { cluster, state, writes } = this.#services;
+    const nowMs = this.#services.nowMs();
+    const firstKeyOf = (table: 'jobsForUndo' | 'expiriesForUndo'): string | undefined => {
+      const keys: string[] = [];
+      state.scan(table, '', (key) => keys.push(key) < 1);
+      return keys[0];
+    };
+    const needsSpace = firstKeyOf('jobsForUndo') !== undefined && isShortOfSpace(state.space());
+    const expiry = cluster.isLeader() ? firstKeyOf('expiriesForUndo') : undefined;
+    this.#isDropping = needsSpace || (expiry !== undefined && expiry < timeKey(nowMs));
+    if (!this.#isDropping) return;
+    writes.submit({ type: 'dropKeptRuns', ...(!needsSpace && { nowMs }) }, () => {
+      this.#isDropping = false;
+    });
   }
 
   #forgetNext(): void {

@@ -73,6 +73,10 @@ export class DiskWatch {
 const isLow = ({ freeBytes, totalBytes }: StoreSpace, isOpen: boolean): boolean =>
   freeBytes < totalBytes * (isOpen ? limits.recoveredDiskShare : limits.lowDiskShare);
 
+/** Whether the runs of deleted jobs have to go. This is the case well before the server refuses changes. */
+export const isShortOfSpace = (space: StoreSpace | null): boolean =>
+  space !== null && isLow(space, false) && space.freeBytes < 2 * limits.lowDiskBytes;
+
 export function* measureOutputs(state: StateReads): TimeSliced<Outputs> {
   let bytes = 0;
   let growthBytes = 0;

@@ -6,6 +6,7 @@ import { type CommandResult, DONE, refused } from '../machine/command-results.ts
 import type { Ledger } from '../machine/ledger.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
 import { keepRuns } from '../schedules/keep-moved-runs.ts';
+import { applyEditEffects } from '../schedules/passed-times.ts';
 import { applyDeleteJob, applySetDisabled, applySetJob } from './apply-job.ts';
 import { type BulkChange, needsBulkChange } from './bulk-changes.ts';
 import type { BulkChangeItem, ContinueBulkChange } from './command-fields.ts';
@@ -98,7 +99,7 @@ type ItemResult = 'changed' | 'unneeded' | 'unfinished' | { readonly problem: st
 function changeJob(
   ledger: Ledger,
   change: BulkChange,
-  { job: name, next, position, definition, problem, move }: BulkChangeItem & { readonly position: number },
+  { job: name, next, position, definition, problem, move, effects }: BulkChangeItem & { readonly position: number },
   nowMs: WallMs,
   out: Change[],
   index: LogIndex,
@@ -150,6 +151,7 @@ function changeJob(
     if (result.type === 'refused') return { problem: result.message };
     const moved = ledger.job(name);
     if (move !== undefined && moved !== undefined) ledger.putJob({ ...moved, movedUntilMs: move.untilMs });
+    if (effects !== undefined) applyEditEffects(ledger, name, effects, nowMs, out);
     ledger.changes.changed(index, change.by, { job, id: '' }, ledger.job(name), change.id);
     return 'changed';
   }

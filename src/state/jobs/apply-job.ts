@@ -21,6 +21,7 @@ import { awaitResult } from '../inbound/deadlines.ts';
 import { recountDeliveries } from '../inbound/deliveries.ts';
 import { forgetInbound, restoreUrl } from '../inbound/job-records.ts';
 import type { Change, JobChange } from '../machine/changes.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, type Refused, refused } from '../machine/command-results.ts';
 import { type Ledger, recountJob } from '../machine/ledger.ts';
 import { keepPlanFailures } from '../problems/plan-problems.ts';
@@ -31,8 +32,9 @@ import { keepRemainingResults } from '../runs/chains/changed-parents.ts';
 import { reviewLearnedOffsets, withLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { forgetSteps } from '../runs/chains/step-inputs.ts';
 import { forgetCycles } from '../runs/chains/stored-cycles.ts';
-import { endWithJob, keepLost } from '../runs/history/deleted-runs.ts';
+import { endWithJob, forgetLost, keepLost } from '../runs/history/deleted-runs.ts';
 import { dropSurplus } from '../runs/history/retention.ts';
+import { keepRunsForUndo, restoreKeptRuns } from '../runs/history/runs-for-undo.ts';
 import { hasSameTiming, rememberJobOfRuns } from '../runs/launch/ephemeral-jobs.ts';
 import { isExclusive } from '../runs/launch/launch-rules.ts';
 import { forgetRunKeys } from '../runs/launch/run-keys.ts';
@@ -171,6 +173,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     submitted === command.job ? command.encodedDefinition : undefined,
   );
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
+  if (stored === undefined) takeBackRuns(ledger, job.name);
   if (stored === undefined && command.url !== undefined) restoreUrl(ledger, job.name, command.url);
   const isUndone = stored === undefined && isRestored;
   const mayHavePlans = isUndone || (stored === undefined && isInstanceName(job.name));
@@ -189,6 +192,14 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
   if (stored !== undefined && isExclusive(stored) && !isExclusive(job))
     ledger.reruns.jobChanged(job.name, wallNsOf(command.nowMs));
   return DONE;
+}
+
+function takeBackRuns(ledger: Ledger, name: JobName): void {
+  const job = restoreKeptRuns(ledger, name) ? ledger.job(name) : undefined;
+  if (job === undefined) return;
+  // Late results now find their attempts with the job.
+  forgetLost(ledger, name);
+  ledger.putJob(recountJob(ledger, job));
 }
 
 /**
@@ -364,7 +375,7 @@ export const stopRequester = (ledger: Ledger): Pick<ExecutionRecord, 'stoppedBy'
  */
 type RunningRule = 'kept' | 'stopped' | 'forgotten';
 
-/** Deletes a job and all its records, except for running executions that are still tracked. */
+/** Deletes a job and all its records, except for running executions that are still tracked, and for what an undo needs. */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
 export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRule, out: Change[]): CommandResult {
   const job = ledger.job(name);
@@ -376,6 +387,7 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
   keepPlanFailures(ledger, job);
   rememberJobOfRuns(ledger, job);
   keepWorkOfDeleted(ledger, job);
+  const areRunsKept = keepRunsForUndo(ledger, job);
   const kept = new Map<Stamp, number>();
   const executions = ledger.runs.executions(name);
   for (const runStamp of new Set(executions.flatMap((one) => (firstResultOf(one) === 'lost' ? one.runStamp : [])))) {
@@ -390,7 +402,8 @@ export function applyDeleteJob(ledger: Ledger, name: JobName, running: RunningRu
       if (running === 'stopped') stopExecution(ledger, execution, 'request', out);
       continue;
     }
-    ledger.runs.deleteExecution(execution);
+    if (areRunsKept && !isRunning) ledger.runs.deleteWithoutOutput(execution);
+    else ledger.runs.deleteExecution(execution);
     if (isRunning) out.push({ type: 'executionDropped', id: executionId(execution.stamp, execution.node), job: name });
   }
   const work = ledger.workOf(name);
@@ -484,14 +497,17 @@ function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
   const stored = ledger.job(name);
   if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
   for (const child of childrenOf(ledger, stored)) forgetSteps(ledger, child.name);
+  const executions = ledger.runs.executions(name);
+  const running = executions.filter(({ state }) => state.result === 'running');
+  // A late success still decides when its surplus retry ends.
+  const undecided = new Set(running.flatMap(({ isSurplus, runStamp }) => (isSurplus === true ? runStamp : [])));
   let kept = 0;
-  for (const execution of ledger.runs.executions(name)) {
-    if (execution.state.result !== 'running') {
-      ledger.runs.deleteExecution(execution);
-      continue;
-    }
-    kept += 1;
-    ledger.runs.putExecution({ ...execution, wiped: true });
+  for (const execution of executions) {
+    const isNeeded =
+      execution.state.result === 'running' || (undecided.has(execution.runStamp) && !isUpgradingFrom013(ledger));
+    if (isNeeded) ledger.runs.putExecution({ ...execution, wiped: true });
+    else ledger.runs.deleteExecution(execution);
+    kept += Number(isNeeded);
   }
   ledger.runs.deleteAbsences(name);
   ledger.stats.forget(name);
@@ -504,7 +520,7 @@ function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
     lastSuccess: null,
     lastError: null,
     executionsKept: kept,
-    executionsRunning: kept,
+    executionsRunning: running.length,
     notesKept: 0,
   };
   ledger.putJob(job);

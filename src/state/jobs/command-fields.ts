@@ -3,6 +3,7 @@ import { amount, flag, later, listOf, nullable, oneOf, record, type Static, text
 import { job, next, wallMs } from '../machine/command-fields.ts';
 import { oldestLevel, release014Level } from '../machine/command-levels.ts';
 import { problemRange } from '../problems/records.ts';
+import { editEffects } from '../schedules/edit-effects.ts';
 import { moveEffects } from '../schedules/records.ts';
 import { submittedJob } from './job-codec.ts';
 import { hasNewerFeatures } from './newer-features.ts';
@@ -23,7 +24,19 @@ const url = later(text());
 /** Set if the definition comes from a file of `apply`. */
 const isApplied = later(flag);
 
-export const setJobFields = record({ nowMs: wallMs, job: submittedJob, next, replaces, jobId, url, isApplied });
+/** Set if the edit would repeat or drop a run that counts. */
+const effects = later(editEffects);
+
+export const setJobFields = record({
+  nowMs: wallMs,
+  job: submittedJob,
+  next,
+  replaces,
+  jobId,
+  url,
+  isApplied,
+  effects,
+});
 export type SetJob = Static<typeof setJobFields> & EncodedDefinition;
 
 /** Returns the bytes of the job's definition. The cursor must be at the fields of a `setJob` command. */
@@ -69,6 +82,7 @@ const bulkChangeItem = record({
   problem: later(text()),
   /** Only if the new definition moves the job to another time. */
   move: later(moveEffects),
+  effects,
 });
 export type BulkChangeItem = Static<typeof bulkChangeItem>;
 

@@ -1,9 +1,10 @@
 import { record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { isUpgradingFrom013, oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { childrenOf } from '../runs/chains/after.ts';
+import { applyEditEffects, runForPassedTime } from '../schedules/passed-times.ts';
 import { applyBeginBulkChange, applyContinueBulkChange } from './apply-bulk-change.ts';
 import { applySetDisabled, applySetJob } from './apply-job.ts';
 import { applyRenameJob, renameJobFields } from './apply-rename.ts';
@@ -30,7 +31,17 @@ export const jobCommands = {
     jobs: ({ job }) => [job.name],
     audit: ({ job }) => ({ action: 'job_set', about: job.name }),
     isRoutine: ({ job }, ledger) => job.ephemeral && ledger.job(job.name)?.ephemeral !== false,
-    apply: applySetJob,
+    apply(ledger, edit, out, index) {
+      const { job, nowMs, effects, jobId } = edit;
+      const before = ledger.job(job.name);
+      const result = applySetJob(ledger, edit, out, index);
+      if (result.type === 'refused' || isUpgradingFrom013(ledger)) return result;
+      if (effects !== undefined) applyEditEffects(ledger, job.name, effects, nowMs, out);
+      // A job that returns, or comes from elsewhere with its counters, has had its run.
+      const hasPast = before === undefined && (jobId !== undefined || job.successCount + job.errorCount > 0);
+      if (job.schedule !== before?.schedule && !hasPast) runForPassedTime(ledger, job.name, nowMs, out);
+      return result;
+    },
   }),
   deleteJob: command({
     code: 2,

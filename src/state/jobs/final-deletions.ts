@@ -3,6 +3,7 @@ import type { JobName } from '../../common/units.ts';
 import { forgetDeliveries } from '../inbound/deliveries.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { forgetRunsOfJob } from '../runs/history/runs-for-undo.ts';
 import { erasePlans } from '../runs/planned/plans-of-job.ts';
 import { jobIdIn, takePieces } from '../runs/unrepeated/deleted-work.ts';
 import { jobLimits } from './limits.ts';
@@ -29,6 +30,7 @@ export function forgetFinalDeletions(ledger: Ledger): void {
     for (const [id, job] of kept) {
       takePieces(ledger, job, id);
       forgetDeliveries(ledger, id);
+      forgetRunsOfJob(ledger, job, id);
     }
     if (next !== null) unfinished.put(jobId, { jobId, name, next });
   }

@@ -42,7 +42,7 @@ type DeletedJobsSize = Static<typeof deletedJobsSize>;
 /** Returns the storage key of a change: the index of its log entry, zero-padded so that keys sort by number. */
 export const changeKey = (index: number): string => String(index).padStart(16, '0');
 
-/** Results of a deleted job, which are restored together with it. Its executions aren't restored. */
+/** Results of a deleted job, which are restored together with it. */
 type KeptResults = Pick<JobRecord, 'successCount' | 'errorCount' | 'lastSuccess' | 'lastError' | 'status'>;
 
 /**
@@ -255,6 +255,32 @@ export class JobChangeLedger {
       count: size.count - 1,
       characters: size.characters - record.former.length,
     });
+  }
+
+  /** Rewrites all previous versions and deleted jobs, so that they still behave as they did when somebody restores them. */
+  convertVersions(convert: (job: SubmittedJob) => SubmittedJob): void {
+    const converted = (text: string): string => {
+      const job = readVersion(text);
+      const result = convert(job);
+      return result === job ? text : JSON.stringify({ ...JSON.parse(text), ...definitionOf(result) });
+    };
+    const rewrite = <Version extends { readonly former: string | null }>(table: OverlayTable<Version>): number => {
+      const changed = new Map<string, Version>();
+      let addedCharacters = 0;
+      table.visit('', (key, record) => {
+        if (record.former === null) return true;
+        const former = converted(record.former);
+        if (former !== record.former) changed.set(key, { ...record, former });
+        addedCharacters += former.length - record.former.length;
+        return true;
+      });
+      for (const [key, record] of changed) table.put(key, record);
+      return addedCharacters;
+    };
+    rewrite(this.#changes);
+    const addedCharacters = rewrite(this.#deleted);
+    const size = this.#overlay.single('deleted');
+    if (size != null) this.#overlay.setSingle('deleted', { ...size, characters: size.characters + addedCharacters });
   }
 
   forget(job: JobName): void {

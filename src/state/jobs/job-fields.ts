@@ -1,7 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { Instant } from '../../common/units.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
-import { notifiedEvents, recoveryForPeople } from '../notifications/notify-policy.ts';
+import { notifiedEvents } from '../notifications/notify-policy.ts';
 import { runLimits } from '../runs/limits.ts';
 import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';
 import { jobLimits } from './limits.ts';
@@ -289,8 +289,7 @@ export const jobFields: Fields = {
         },
         window: {
           type: { ...duration(0), word: defaultWindow },
-          default: `${scheduleLimits.catchupWindowMs / 1000}s`,
-          unset: `\`default\`, but \`${scheduleLimits.catchupWindowMs / 1000}s\` if an API request in the long spelling has \`catchup\` without it`,
+          default: defaultWindow,
           about:
             'how long after its due time a missed run may still be started, such as `90s` or `1h30m`. `default` is the window of the cluster: usually half the time until the next run, between a minute and an hour',
         },
@@ -369,15 +368,15 @@ export const jobFields: Fields = {
       kind: 'parts',
       parts: {
         on: {
-          type: someOf([...notifiedEvents, recoveryForPeople]),
+          type: someOf(notifiedEvents),
           default: ['failure'],
           about:
-            '`failure`: a run has failed or was lost, after all retries; `recovery`: the first success after that; `recovery_for_people`: the same, but only for emails and chats that get failures; `missed`: a due time was missed or skipped; `not_run`: a due time was missed, or there was no node for it, which is not repeated until the job has run again; `stopped`: a user has stopped a run, or a newer run has replaced it; `late`: a run started more than 10 s after its due time; `output`: a run wrote any output; `start`; `success`',
+            '`failure`: all work that is not done, and its recovery; `recovery`: the first success after a failure; `missed`: a due time was missed or skipped; `not_run`: a due time was missed, or there was no node for it, which is not repeated until the job has run again; `stopped`: a user has stopped a run, or a newer run has replaced it; `late`: a run started more than 10 s after its due time; `output`: a run wrote any output; `start`; `success`',
         },
         to: {
           type: texts,
           default: [],
-          unset: "the job's `owner_email`, or else the default recipients of the cluster",
+          unset: "the job's `owner_email`, and the default recipients of the cluster",
           about: `a list of \`mail:ADDRESS\`, \`webhook:NAME\`, \`webhook:URL\`, \`ping:URL\`, \`slack:URL\` and \`slack:TEAM\`, each optionally with an event as a prefix, such as \`failure:mail:ADDRESS\`; at most ${jobLimits.recipientsPerJob}. With \`none\`, nobody is notified`,
         },
         repeat: {

@@ -1,5 +1,5 @@
 import type { JobName, WallMs, WallNs } from '../../common/units.ts';
-import { amount, constant, later, listOf, long, record, text } from '../../encoding/shapes.ts';
+import { amount, constant, count, later, listOf, long, record, text } from '../../encoding/shapes.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { deleteExecutionsFields } from '../jobs/command-fields.ts';
 import { applyContinueFinalDeletion } from '../jobs/final-deletions.ts';
@@ -33,6 +33,7 @@ import {
   stopRunFields,
 } from './command-fields.ts';
 import { applyPrune } from './history/retention.ts';
+import { applyDropKeptRuns } from './history/runs-for-undo.ts';
 import { applyLaunch, applyMissed } from './launch/apply-launch.ts';
 import { applyRun } from './launch/apply-run.ts';
 import { applyPlanRun, applySetPlannedRun, applySetPlannedRuns } from './planned/apply-planned-run.ts';
@@ -61,6 +62,14 @@ export const runCommands = {
     purpose: 'deletion',
     isRequested: false,
     apply: applyContinueFinalDeletion,
+  }),
+  /** Deletes runs that were kept for the undo of a deletion. */
+  dropKeptRuns: command({
+    code: 243,
+    fields: record({ nowMs: later(count<WallMs>()) }),
+    purpose: 'deletion',
+    isRequested: false,
+    apply: applyDropKeptRuns,
   }),
   /** Launches scheduled jobs. All jobs that are due at the same time are in one command. */
   launch: command({

@@ -1,5 +1,5 @@
 import type { WallMs } from '../../common/units.ts';
-import { amount, count, flag, listOf, record } from '../../encoding/shapes.ts';
+import { amount, count, flag, listOf, nullable, record, text } from '../../encoding/shapes.ts';
 import {
   clusterInternals,
   derivedData,
@@ -29,6 +29,8 @@ import { decodeRun, encodeRun, executionCodec } from './storage/run-codec.ts';
 import { undoneTotals, unrepeatedRun } from './unrepeated/records.ts';
 import { backedUpWork, finalDeletion } from './unrepeated/saved-records.ts';
 
+const ofDeletedJobs = notInBackups("a backup doesn't contain deleted jobs");
+
 export const runTables = {
   /** Keys: see `keyOfRun`, `absentRuns`, `planKey` and `lostRunKey`. */
   runs: table(102, { encode: encodeRun, decode: decodeRun }, inBackups),
@@ -51,7 +53,7 @@ export const runTables = {
   /** See `DayLedger`. Not hashed, because the days depend on the server's data about time zones. */
   jobDays: unhashed(192, field(dayLines), inBackups),
   /** The deleted jobs that may still have lines in `jobDays`. Keys: the time of the deletion, and the job. */
-  daysOfDeleted: unhashed(193, keyOnly, notInBackups("a backup doesn't contain deleted jobs")),
+  daysOfDeleted: unhashed(193, keyOnly, ofDeletedJobs),
   /** See timeline.ts. */
   timeline: unhashed(105, textList, derivedData),
   minutes: table(10, field(minuteStats), pastActivity),
@@ -99,11 +101,19 @@ export const runTables = {
    */
   parentCycles: table(57, field(parentCycle), inBackups),
   /** What deleted jobs owe, while their deletion can be undone. Keys: the job, its permanent ID, and a number. */
-  deletedWork: table(190, fields(backedUpWork), notInBackups("a backup doesn't contain deleted jobs")),
+  deletedWork: table(190, fields(backedUpWork), ofDeletedJobs),
+  /** The runs of deleted jobs; see runs-for-undo.ts. Keys: the job, and otherwise those of the original tables. */
+  jobsForUndo: table(150, fields(record({ jobId: text(), ageMs: nullable(count()) })), ofDeletedJobs),
+  runsForUndo: table(151, { encode: encodeRun, decode: decodeRun }, ofDeletedJobs),
+  attemptsForUndo: table(152, executionCodec, ofDeletedJobs),
+  historyForUndo: unhashed(153, fields(historyRecord), ofDeletedJobs),
+  daysForUndo: unhashed(154, field(dayLines), ofDeletedJobs),
+  /** Keys: the time at which an attempt expires, and its key. The value is that key. */
+  expiriesForUndo: table(155, field(text()), ofDeletedJobs),
   /** The deleted jobs whose pieces are still being deleted. Keys: the permanent ID. */
   finalDeletions: table(222, fields(finalDeletion), unfinishedWork),
   /** The runs of parents that this work needs. Keys: the permanent IDs of the parent and of the deleted job. */
-  keptResults: table(191, field(listOf(runRef)), notInBackups("a backup doesn't contain deleted jobs")),
+  keptResults: table(191, field(listOf(runRef)), ofDeletedJobs),
 } as const;
 
 export const runSingles = {

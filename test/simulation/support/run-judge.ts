@@ -138,7 +138,7 @@ class RunJudge {
   #takeCommand({ command, result }: Applied): void {
     if (command.type === 'stopRun' && result.type === 'done') this.#runs.get(command.runStamp)?.stops.add('request');
     if (command.type === 'deleteExecutions')
-      for (const run of this.#runs.values()) if (run.job === command.name) run.deleteHistory();
+      for (const run of this.#runs.values()) run.hasLostHistory ||= run.job === command.name;
     if (command.type !== 'stop' || result.type !== 'refused') return;
     if (this.#runs.get(command.stamp)?.result === 'succeeded') {
       this.#expect(this.#stored(command.stamp)?.result ?? 'succeeded', 'succeeded', 'the result after a late stop');

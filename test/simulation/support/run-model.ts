@@ -28,6 +28,8 @@ export class RunModel {
   isRepetition = false;
   /** Whether its job was deleted. */
   hasLostJob = false;
+  /** Whether its ended attempts were deleted, so that a retry counts instead of them. */
+  hasLostHistory = false;
   /** The result that was announced last. Undefined until the run has ended. */
   result: RunResult | null | undefined;
   /** Whether a late success may have changed the result, after children were told the first one. */
@@ -67,17 +69,8 @@ export class RunModel {
         isExcused: this.#stopped.has(change.id),
       };
       this.attempts.set(change.id, attempt);
-      if (this.#counting(change.id, attempt) !== attempt) this.#surplus.add(change.id);
+      if (!this.hasLostHistory && this.#counting(change.id, attempt) !== attempt) this.#surplus.add(change.id);
       this.#retried = change.isRetried ? attempt : null;
-    }
-  }
-
-  /** Called when a user deletes the ended attempts. A retry that is still running then counts instead of them. */
-  deleteHistory(): void {
-    for (const [id, attempt] of this.attempts) {
-      if (attempt.outcome !== 'running') continue;
-      const countingAfterFailure = this.#counting(id, { ...attempt, outcome: 'failed' });
-      countingAfterFailure.late = null;
     }
   }
 

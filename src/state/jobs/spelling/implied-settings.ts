@@ -1,8 +1,5 @@
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
-import { recoveryForPeople } from '../../notifications/notify-policy.ts';
-import { readRecipient } from '../../notifications/recipients.ts';
-import { defaultWindow } from '../../schedules/limits.ts';
 import { partDefaultsOf } from '../definition/defined-part.ts';
 import { canLoseBody } from '../definition/http-config.ts';
 import { interpreterFor, withUnixLines } from '../definition/script-config.ts';
@@ -96,8 +93,6 @@ export function withImpliedSettings(
 
 /** Returns the parts of a key such as `catchup` whose default in files differs from that of the API. */
 export function impliedPartsOf(key: string, parts: JsonObject): JsonObject {
-  if (key === 'catchup' && parts.policy !== 'skip') return { window: defaultWindow };
-  if (key === 'notify' && [parts.to].flat().some(mayBePerson)) return { on: ['failure', recoveryForPeople] };
   if (key === 'retry' && isLongFixedDelay(parts)) return { max_interval: parts.interval };
   return {};
 }
@@ -107,12 +102,6 @@ const isLongFixedDelay = ({ interval, backoff }: JsonObject): boolean =>
   (backoff ?? 1) === 1 &&
   typeof interval === 'string' &&
   (goDurationMs(interval) ?? 0) > (goDurationMs(String(partDefaultsOf('retry').max_interval)) ?? 0);
-
-/** Whether an entry of `notify.to` follows `notify.on`, and can be an email or a chat. */
-function mayBePerson(entry: unknown): boolean {
-  const read = readRecipient(typeof entry === 'string' ? entry : '');
-  return read.ok && read.event === null && !['webhook', 'ping'].includes(read.recipient.type);
-}
 
 /** A job that names one part of a setting keeps what it would have in the other parts without this setting. */
 export function withImpliedParts(job: JsonObject): JsonObject {

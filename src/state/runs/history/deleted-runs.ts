@@ -25,6 +25,7 @@ import {
   withStop,
 } from '../results/run-results.ts';
 import { noteSuccessOfDeleted } from '../unrepeated/deleted-work.ts';
+import { keepAttempt, keepRun } from './runs-for-undo.ts';
 
 /** Ends a run whose job was deleted before the run had ended on all its nodes. */
 export function endWithJob(ledger: Ledger, open: Run, atNs: WallNs): void {
@@ -35,6 +36,7 @@ export function endWithJob(ledger: Ledger, open: Run, atNs: WallNs): void {
   );
   ledger.reruns.runDeleted(open, ledger.lastStampNs);
   planEnded(ledger.runs, run);
+  if (hasResults) keepRun(ledger, run);
   ledger.runs.put(run);
 }
 
@@ -64,12 +66,14 @@ export function finishDeleted(
   const { runs } = ledger;
   const running = runs.execution(job, stamp, node);
   if (running !== undefined) runs.deleteExecution(running);
+  keepAttempt(ledger, execution, output);
   const open = runs.open(execution);
   const counted = open === undefined ? undefined : countNode(open, execution);
   const run = counted?.pending === 0 ? withResult(counted, wallMsOf(nowNs)) : counted;
   if (run !== undefined) {
     if (run.result !== null) ledger.reruns.runDeleted({ ...run, pending: 1 }, ledger.lastStampNs);
     if (run.result !== null) planEnded(ledger.runs, run);
+    if (run.result !== null) keepRun(ledger, run);
     runs.put(run);
     keepLost(ledger, run, [execution]);
   }
@@ -131,6 +135,9 @@ export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: F
   if (createdAt !== null && createdAt > lost.stamp) return;
   const { runStamp } = lost;
   const open = ledger.runs.open({ job, runStamp });
+  const { shortOutput: _, compressedBytes: __, ...rest } = lost;
+  const corrected = { ...rest, job, state: correctedState(lost, item), outputBytes: item.output.length };
+  keepAttempt(ledger, corrected, item.output);
   if (open !== undefined) ledger.runs.put(countLateSuccess(open, lost));
   const before = open === undefined ? runs.get(lostRunKey(runStamp)) : undefined;
   if (before === undefined || before.result === null) return;
@@ -138,17 +145,12 @@ export function correctDeletedRun(ledger: Ledger, lost: ExecutionRecord, item: F
   planEnded(ledger.runs, run);
   noteSuccessOfDeleted(ledger, run, lost.node);
   runs.put(lostRunKey(runStamp), run);
+  keepRun(ledger, run);
   ledger.runs.days.takeBack({ ...before, job });
   ledger.runs.history.correct(run);
   if (!isRunResult(run.result)) return;
   const { result } = run;
-  const dropped: ExecutionRecord = {
-    ...lost,
-    job,
-    state: correctedState(lost, item),
-    shortOutput: item.output,
-    outputBytes: item.output.length,
-  };
+  const dropped: ExecutionRecord = { ...corrected, shortOutput: item.output };
   const status = statusOfResult(result);
   out.push({ type: 'launchEnded', job, runStamp, status, before: 'failed', result, isCorrection: true, dropped });
 }

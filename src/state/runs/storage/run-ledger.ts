@@ -239,8 +239,16 @@ export class RunLedger {
    * `visitExecutions` has passed with it, which saves reading it again.
    */
   deleteExecution(record: ExecutionRecord, visited?: Run): void {
-    this.forgetCached();
+    this.deleteOutput(record);
+    this.deleteWithoutOutput(record, visited);
+  }
+
+  deleteOutput(record: ExecutionRecord): void {
     if (record.outputBytes > 0 && record.shortOutput === undefined) this.#outputs.delete(outputKey(record));
+  }
+
+  deleteWithoutOutput(record: ExecutionRecord, visited?: Run): void {
+    this.forgetCached();
     if (record.state.result !== 'running') this.#stats.keep(record.job, statsOfExecution(record));
     this.days.addAttempt(record);
     if (

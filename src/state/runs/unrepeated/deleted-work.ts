@@ -3,13 +3,14 @@ import { adoptDeliveries } from '../../conversion/previous-deliveries.ts';
 import { endHold, heldDeliveriesOf, reviewDeliveries } from '../../inbound/deliveries.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import { timeKey } from '../../machine/keys.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { parentsOf } from '../chains/after.ts';
-import { isSameWork, purposeOf } from '../launch/purposes.ts';
+import { isRepair, isSameWork, purposeOf } from '../launch/purposes.ts';
 import { planDoneAfterDeletion } from '../planned/plan-events.ts';
 import { because } from '../reasons/reasons.ts';
-import type { Run } from '../records.ts';
+import type { Run, RunPurpose } from '../records.ts';
 import { decisionAfterEdit } from '../verdict/decisions.ts';
 import { findUnrepeatedFor } from './long-lists.ts';
 import type { UnrepeatedRun } from './records.ts';
@@ -100,10 +101,24 @@ export function noteSuccessOfDeleted(ledger: Ledger, run: Run, node: NodeName): 
 /** Called when a deletion is undone. Returns false if no list was kept. */
 export function restoreWorkOfDeleted(ledger: Ledger, name: JobName, nowMs: WallMs, out: Change[]): boolean {
   const pieces = takePieces(ledger, name, ledger.idOf(name));
-  for (const piece of pieces) restoreWork(ledger, piece, nowMs, out);
+  const active = findActiveWork(ledger, name);
+  const goesOn = ({ reason, purpose }: UnrepeatedRun): boolean =>
+    reason?.code === 'job_deleted_during_run' && active.some((work) => isSameWork(work, purpose));
+  for (const piece of pieces)
+    restoreWork(ledger, { ...piece, runs: piece.runs.filter((run) => !goesOn(run)) }, nowMs, out);
   reviewDeliveries(ledger, name);
   ledger.returnedJobs.push(...pieces.filter(({ deleted }) => deleted !== undefined));
   return pieces.some(({ isFirst }) => isFirst);
+}
+
+/** Returns the work of the runs that have outlived the deletion. They aren't lost, and their end lists what is not done. */
+function findActiveWork(ledger: Ledger, name: JobName): readonly RunPurpose[] {
+  const open = ledger.runs.openRuns(name);
+  if (open.length === 0 || isUpgradingFrom013(ledger)) return [];
+  const isLeftRunning = (run: Run): boolean =>
+    (run.purpose === undefined || !isRepair(run.purpose)) &&
+    ledger.runs.executionsOf(run).every(({ stop }) => stop === null);
+  return open.filter(isLeftRunning).flatMap((run) => purposeOf(run) ?? []);
 }
 
 export function takePieces({ overlay }: Ledger, name: JobName, jobId: string): readonly BackedUpWork[] {

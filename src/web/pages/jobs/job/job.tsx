@@ -85,7 +85,9 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
   const [, navigate] = useLocation();
   const [isDeleting, setDeleting] = useState(false);
   const [isRenaming, setRenaming] = useState(false);
-  const { act, refused, forget } = useJobActions();
+  const { act, refused, forget } = useJobActions({
+    onDeletion: (deletion) => navigate('/jobs', { state: { deletion } }),
+  });
   const [parameters, setParameters] = useSearchParams();
   const nodes = useJobNodes(name, { _end: 0 }).answer?.body;
   const hasNodes = job.per_node === true || (nodes?.totals.nodes ?? 0) > 1;
@@ -151,7 +153,7 @@ function Shown({ job, renew }: { readonly job: ListedJob; readonly renew: () => 
           names={[name]}
           loaded={[job]}
           onClose={() => setDeleting(false)}
-          onConfirm={() => void act('delete', [name]).then((isDone) => isDone && navigate('/jobs'))}
+          onConfirm={() => void act('delete', [name])}
         />
       )}
     </>

@@ -43,7 +43,7 @@ export function ConfirmDeletion({ names, loaded, onConfirm, onClose }: Props) {
       )}
       <p>
         You can restore the {isOne ? 'job' : 'jobs'}
-        {owing.length > 0 && ' and the work that is not done'} under Activity, but not the stored runs and their output.
+        {owing.length > 0 && ' and the work that is not done'} under Activity, with the stored runs and their output.
         Active runs continue.
       </p>
     </Confirm>

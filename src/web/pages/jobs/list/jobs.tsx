@@ -44,7 +44,9 @@ export function Jobs() {
   const [filter, change] = useJobFilter();
   const [pages, setPages] = useState({ first: 0, last: 0 });
   const list = useRef<ListHandle>(null);
-  const { act, doing, refused, forget, undoable, undo, started } = useJobActions();
+  const { act, doing, refused, forget, undoable, undo, started } = useJobActions({
+    lastChange: history.state?.deletion,
+  });
   const [toDelete, setToDelete] = useState<readonly string[] | null>(null);
   const [toChange, setToChange] = useState<readonly string[] | null>(null);
   const [toStop, setToStop] = useState<RunChoice | null>(null);

@@ -62,17 +62,23 @@ interface ActionDetails {
   readonly settings?: JobPatch;
 }
 
+/** The page of a deleted job is gone, so the list offers to undo the deletion. */
+interface Handover {
+  readonly onDeletion?: (deletion: BulkChange) => void;
+  readonly lastChange?: BulkChange | null;
+}
+
 /**
  * Returns functions that perform actions on jobs, with the progress and errors of the current action. Each action is a
  * single request, which the server completes even if the page is closed. `act` returns true if the action was
  * successful for all jobs.
  */
-export function useJobActions() {
+export function useJobActions({ lastChange = null, onDeletion }: Handover = {}) {
   const client = useQueryClient();
   const prefix = listedPrefix(useWho());
   const [doing, setDoing] = useState<Doing | null>(null);
   const [refused, setRefused] = useState<Refused | null>(null);
-  const [undoable, setUndoable] = useState<BulkChange | null>(null);
+  const [undoable, setUndoable] = useState(lastChange);
   /** The runs that the latest action has started, if it was for several jobs. */
   const [started, setStarted] = useState<StartedRuns | null>(null);
   /** Whether an action is in progress. Meanwhile, buttons are disabled, so that another click doesn't start a second run. */
@@ -103,6 +109,7 @@ export function useJobActions() {
       changeJobs({ action: kind, ...which, ...(settings && { settings }) }, progress),
     );
     if (isUndoable(done)) setUndoable(done);
+    if (isUndoable(done) && kind === 'delete') onDeletion?.(done);
     if (kind === 'run' && done.changed > 0)
       setStarted({ id: done.id, jobs, total: done.changed, earlier: new Set(active.map(({ id }) => id)) });
     if (kind === 'delete' && done.refused === 0)
