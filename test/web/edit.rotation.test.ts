@@ -502,7 +502,7 @@ describe('the job form', needsBrowser, () => {
       placement: 'sticky',
       retry: { elsewhere: true },
       notify: {
-        on: expect.arrayContaining(['failure', 'recovery', 'recovery_for_people', 'not_run']),
+        on: expect.arrayContaining(['failure', 'recovery']),
         to: ['mail:me@example.com', 'webhook:http://127.0.0.1:9/a,b'],
       },
     });

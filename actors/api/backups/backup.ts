@@ -42,7 +42,7 @@ import { hasPassedSinceBackup, isListedByRestore } from '../../../src/state/runs
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { threatensReserve } from '../../../src/store/disk-reserve.ts';
 import { local } from '../access/authentication.ts';
-import { calendarChange } from '../calendars/calendar-change.ts';
+import { type CalendarReads, calendarChange } from '../calendars/calendar-change.ts';
 import { timeOf } from '../server/answers.ts';
 import { answered, fileContent, writeCodes } from '../server/documentation.ts';
 import type { ApiErrorCode } from '../server/errors.ts';
@@ -199,7 +199,7 @@ export interface FailedJob {
 
 /** The services that are needed to restore a backup. */
 type RestoreServices = Pick<Services, 'rules' | 'nowMs' | 'after'> & {
-  readonly state: Pick<Services['state'], 'get' | 'single' | 'job' | 'jobsNaming' | 'access'>;
+  readonly state: CalendarReads & Pick<Services['state'], 'access'>;
   readonly writes: Pick<Writes, 'importRecords' | 'propose'>;
   readonly cluster: Pick<Services['cluster'], 'id'>;
   readonly secretKeys: Pick<Services['secretKeys'], 'ids' | 'look'>;

@@ -30,7 +30,7 @@ import type { Header } from '../server/http.ts';
 import { type Done, retryWhileChanged } from '../server/outcomes.ts';
 import { refuse } from '../server/refusals.ts';
 import { type Input, type Reply, route } from '../server/route.ts';
-import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
+import { findJob, jobNotFound, refuseJob, type Services, shownJob, timesOfSave } from '../server/services.ts';
 import { refuseDraft } from './job-checks.ts';
 import { jobSchema } from './job-schemas.ts';
 
@@ -398,7 +398,7 @@ function setVersion(
   const job: SubmittedJob = { ...version, id: '' };
   // A pruned job returns with the definition that its file had.
   const source = { deleted: removed, isApplied: removed?.isPruned };
-  services.writes.setJob(job, computeNextRun(services, job), done, replaces, source);
+  services.writes.setJob(job, timesOfSave(services, job), done, replaces, source);
 }
 
 /** Returns the deletion that the path names. It is usually the last one of a job with this name. */

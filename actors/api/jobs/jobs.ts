@@ -54,7 +54,7 @@ import { type Done, type Failure, type Result, retryWhileChanged } from '../serv
 import { order, page, parseLenientInteger, type Query } from '../server/query.ts';
 import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
-import { computeNextRun, findJob, jobNotFound, refuseJob, type Services, shownJob } from '../server/services.ts';
+import { findJob, jobNotFound, refuseJob, type Services, shownJob, timesOfSave } from '../server/services.ts';
 import type { JobSource } from '../server/writes.ts';
 import { type AttentionPage, groupSizesHeader, readAttentionPage } from './attention-page.ts';
 import { chainNoteTexts } from './chain-notes.ts';
@@ -564,7 +564,7 @@ export function writeDraft(
     if (!whole.ok) attempted(whole);
     else {
       const { job, replaces } = whole.value;
-      services.writes.setJob(job, computeNextRun(services, job), attempted, replaces, source);
+      services.writes.setJob(job, timesOfSave(services, job), attempted, replaces, source);
     }
   }, done);
 }

@@ -141,7 +141,8 @@ function transitionOf(
   job: SubmittedJob,
   anchorMs: WallMs,
 ): string | null {
-  if (stored === undefined) return null;
+  // If each run counts, none is repeated, and a dropped one is listed.
+  if (stored === undefined || job.latestOnly === false) return null;
   if ([stored, job].some((one) => one.disabled || !hasSchedule(one))) return null;
   const timed = state.job(jobName(nameForTimes(state, stored.name))) ?? stored;
   const zone = zoneOfJob(rules, job);

@@ -49,7 +49,7 @@ import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-tim
 import { type Caller, local, mayAccessJob } from '../access/authentication.ts';
 import { limits as bulkLimits } from '../jobs/bulk-changes.ts';
 import { findUndoneDueRun } from '../jobs/health-json.ts';
-import { anywayFlag, readPermission } from '../runs/permission.ts';
+import { anywayFlag, readAnyway } from '../runs/permission.ts';
 import { refuseOverrides } from '../runs/runs.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
@@ -228,7 +228,7 @@ const startRerun = route('POST /v1/reruns', {
     const request = requestIn(body, services);
     if (body.plan === undefined && body.runs === undefined)
       reject('plan', 'plan must be the id of a plan from POST /v1/reruns/plan');
-    const permission = readPermission(body, ['anyway']);
+    const permission = readAnyway(body);
     return planned(
       services,
       caller,

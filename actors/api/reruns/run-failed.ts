@@ -26,7 +26,7 @@ import { rowsOf } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { allUndoneTotals } from '../../../src/state/runs/unrepeated/undone-plans.ts';
 import type { Caller } from '../access/authentication.ts';
-import { anywayFlag, readPermission } from '../runs/permission.ts';
+import { anywayFlag, readAnyway } from '../runs/permission.ts';
 import {
   checkOverrides,
   jsonBody,
@@ -86,7 +86,7 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
     if (job.perNode === true) refuseWaitForInstances(input, job);
     const nodes = job.perNode === true ? readNodes(input.call, job) : undefined;
     const repair = chooseRepair(services, input.caller, job, nodes);
-    const permission = readPermission(jsonBody(input.call.request.body), ['anyway']);
+    const permission = readAnyway(jsonBody(input.call.request.body));
     if (repair.type === 'continuation') return showJob(input, services, job, { ...repair.run, ...permission });
     return withPlan(services, job, repair.planning, (plan) => startPlan(input, services, job, plan, permission));
   },

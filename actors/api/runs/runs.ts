@@ -23,6 +23,7 @@ import { rowKey } from '../../../src/state/runs/node-rows/records.ts';
 import { readRowNodes } from '../../../src/state/runs/node-rows/row-reads.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
+import { isQueued } from '../../../src/state/runs/timing/held-work.ts';
 import type { Caller } from '../access/authentication.ts';
 import { startRemaining } from '../jobs/instance-steps.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
@@ -38,7 +39,7 @@ import { type Input, type QueryValues, type Reply, type Responder, route } from 
 import { findJobToStart, type Services, shownJob } from '../server/services.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 import { warnOfCordons, warnOfOtherParams, warnOfPausedNodes } from './node-warnings.ts';
-import { permissionKeys, readPermission, refuseOutsideHours } from './permission.ts';
+import { readPermission, refuseOutsideHours } from './permission.ts';
 import {
   type RunReads,
   readWaitMs,
@@ -101,7 +102,7 @@ const givenInput = {
 function readWish(call: Call, services: Running, job: JobRecord) {
   const { input, unknownKeys } = readInput(call, services, job);
   const key = readRunKey(call);
-  const permission = readPermission(jsonBody(call.request.body), permissionKeys);
+  const permission = readPermission(services.state, jsonBody(call.request.body));
   const wish: Wish = { ...(input === undefined ? {} : { input }), ...(key === '' ? {} : { key }), ...permission };
   return { wish, unknownKeys };
 }
@@ -230,7 +231,7 @@ function checkAvailability(
   );
   if (away.length === 0 || job.disabled) return ofPauses;
   const absence = `${describeNames(away)} ${away.length === 1 ? 'is' : 'are'} offline or cordoned`;
-  if (permission === 'queue') return [`${absence}, so the run waits there`, ...ofPauses];
+  if (isQueued({ permission })) return [`${absence}, so the run waits there`, ...ofPauses];
   if (away.length === nodes.length) refuse('no_targets', `the job was not run: ${absence}`);
   return [`${absence}. To complete the run later: carillon rerun ${job.name} --failed-nodes`, ...ofPauses];
 }
@@ -315,6 +316,7 @@ function noNode(cluster: Services['cluster'], job: JobRecord, input: RunInput | 
   return { code: 'no_targets', message: reason === null ? '' : `the job was not run: ${reason}` };
 }
 
+const permissionKeys = ['queue', 'anyway'] as const;
 const overrideKeys = ['command', 'env', 'node'] as const;
 const inputKeys: readonly string[] = ['params', ...overrideKeys, ...permissionKeys];
 const MAX_WARNINGS = 10;

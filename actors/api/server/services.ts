@@ -11,6 +11,7 @@ import type { EventId } from '../../../src/state/machine/change-messages.ts';
 import type { JobPage, JobQuery } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { Table } from '../../../src/state/machine/tables.ts';
+import { effectsOfEdit } from '../../../src/state/schedules/edit-effects.ts';
 import type { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { AccessView, TokenRateLimiter } from '../access/authentication.ts';
@@ -40,7 +41,7 @@ import type { Failure } from './outcomes.ts';
 import type { Priority } from './priorities.ts';
 import type { ReadDeadline } from './read-deadline.ts';
 import { Refusal, refuse } from './refusals.ts';
-import type { Writes } from './writes.ts';
+import type { SavedTimes, Writes } from './writes.ts';
 
 export const limits = {
   /**
@@ -222,4 +223,18 @@ export function findJobToStart(services: Pick<Services, 'state'>, caller: Permis
   if (isInstanceName(name) && !hasRoleFor(caller, 'operator', name))
     refuse('not_allowed', 'starting a job on a chosen node requires the role operator');
   return job;
+}
+
+/** Returns what saving a job does to its runs. */
+export function timesOfSave(services: Pick<Services, 'state' | 'rules' | 'nowMs'>, job: SubmittedJob): SavedTimes {
+  const { state, rules } = services;
+  const next = computeNextRun(services, job);
+  const stored = job.latestOnly === false ? state.job(job.name) : undefined;
+  if (stored === undefined) return { next };
+  const nowMs = services.nowMs();
+  const anchorMs = stored.schedule === job.schedule ? stored.anchorMs : nowMs;
+  const effects = effectsOfEdit(state, rules, stored, { job, anchorMs, rules }, nowMs);
+  return effects === null
+    ? { next }
+    : { next: effects.repeatedMs > 0 ? rules.next(job, anchorMs, effects.repeatedMs) : next, effects };
 }

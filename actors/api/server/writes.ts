@@ -4,7 +4,7 @@ import type { Context } from '../../../src/runtime/types.ts';
 import type { AccessChange } from '../../../src/state/access/access.ts';
 import type { Requester } from '../../../src/state/access/records.ts';
 import type { ImportItem, ImportSource } from '../../../src/state/backups/command-fields.ts';
-import type { DeleteJob } from '../../../src/state/jobs/command-fields.ts';
+import type { DeleteJob, SetJob } from '../../../src/state/jobs/command-fields.ts';
 import { definitionChecksum, type JobIdentity, restoredFields } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
@@ -18,6 +18,8 @@ import { type ApiErrorCode, isApiErrorCode } from './errors.ts';
 import { type Done, failure, type Result } from './outcomes.ts';
 import type { Priority } from './priorities.ts';
 import type { WriteLanes } from './write-lanes.ts';
+
+export type SavedTimes = Pick<SetJob, 'next' | 'effects'>;
 
 /** Where a definition comes from. */
 export interface JobSource {
@@ -68,7 +70,7 @@ export interface Writes {
    * `replaces`: the stored job that the client's change is based on. If somebody else has changed the job since then,
    * nothing is changed, and the error is `job_changed`.
    */
-  setJob(job: SubmittedJob, next: Instant | null, done: Done<null>, replaces?: JobRecord, source?: JobSource): void;
+  setJob(job: SubmittedJob, times: SavedTimes, done: Done<null>, replaces?: JobRecord, source?: JobSource): void;
   /**
    * Deletes a job and returns it. Unless its running executions are to be stopped, they continue, and are listed
    * until they end.
@@ -194,18 +196,12 @@ export class ActorWrites<Message> implements Writes {
       this.#proposer.propose({ type: 'note', action, about, ...signature }, () => undefined);
   }
 
-  setJob(
-    job: SubmittedJob,
-    next: Instant | null,
-    done: Done<null>,
-    replaces?: JobRecord,
-    source: JobSource = {},
-  ): void {
+  setJob(job: SubmittedJob, times: SavedTimes, done: Done<null>, replaces?: JobRecord, source: JobSource = {}): void {
     const nowMs = this.#context.wallNow();
     const former = replaces === undefined ? {} : { replaces: definitionChecksum(replaces) };
     const restored = source.deleted === undefined ? {} : restoredFields(source.deleted);
     const applied = source.isApplied === true && { isApplied: true };
-    this.#propose({ type: 'setJob', nowMs, job, next, ...former, ...restored, ...applied }, doneOf, done);
+    this.#propose({ type: 'setJob', nowMs, job, ...times, ...former, ...restored, ...applied }, doneOf, done);
   }
 
   propose(command: Command, done: Done<null>): void {

@@ -372,6 +372,14 @@ export class Nodes {
     return own !== null && !selectorOf(tags).matches(own);
   }
 
+  /** Whether the node responds, and may start a job with these tags. */
+  isReadyFor(name: NodeName, tags: StringMap | null): boolean {
+    const node = this.#nodes.get(name);
+    const worker = node && this.#availableOf(node);
+    const responds = node?.status === 'reported' && node.silentSinceMs === null && !this.isUnreachable(node);
+    return worker !== undefined && responds && selectorOf(tags).matches(worker.tags);
+  }
+
   isShortLivedAndGone(name: NodeName): boolean {
     const node = this.of(name);
     const isGone = node.worker === null || node.isStopping || node.worker.isLeaving === true;

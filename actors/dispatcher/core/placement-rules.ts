@@ -1,9 +1,10 @@
 import type { JobName, NodeName } from '../../../src/common/units.ts';
 import { compareBytewise } from '../../../src/encoding/bytes.ts';
 import type { PlacementRule } from '../../../src/state/jobs/records.ts';
+import { isCommandForAnyNode, selectsAnyNode } from '../../../src/state/nodes/any-node.ts';
 import type { Worker } from '../../../src/state/nodes/targets.ts';
 import type { Nodes } from './nodes.ts';
-import type { StoredRuns } from './types.ts';
+import type { NodeRequest, StoredRuns } from './types.ts';
 
 /**
  * Sorts the nodes that qualify for a job by its placement rule, best first. Many jobs can be due at the same time, so
@@ -11,13 +12,13 @@ import type { StoredRuns } from './types.ts';
  */
 export class PlacementRules {
   readonly #nodes: Nodes;
-  readonly #stored: Pick<StoredRuns, 'get'>;
+  readonly #stored: Pick<StoredRuns, 'get' | 'job' | 'executionsOfRun'>;
   /** The node that each `round_robin` job used last. */
   readonly #last = new Map<JobName, NodeName>();
   /** The node that was last chosen for any `round_robin` job. A new job begins after it. */
   #latest: NodeName | undefined;
 
-  constructor(nodes: Nodes, stored: Pick<StoredRuns, 'get'>) {
+  constructor(nodes: Nodes, stored: Pick<StoredRuns, 'get' | 'job' | 'executionsOfRun'>) {
     this.#nodes = nodes;
     this.#stored = stored;
   }
@@ -39,6 +40,17 @@ export class PlacementRules {
       default:
         return rule satisfies never;
     }
+  }
+
+  /** Returns the node on which a command for any node has last run, as long as it can start the next run. */
+  findUsualNode({ name, tags, placement, host }: NodeRequest): NodeName | undefined {
+    const { untagged } = this.#nodes;
+    if (placement !== undefined || host !== undefined || !selectsAnyNode(tags, untagged)) return undefined;
+    const job = this.#stored.job(name);
+    if (job === undefined || !isCommandForAnyNode(job, untagged)) return undefined;
+    const runStamp = job.latestRun === 0n ? job.oldestOpenRun : job.latestRun;
+    const node = this.#stored.executionsOfRun({ job: name, runStamp }).at(-1)?.node;
+    return node !== undefined && this.#nodes.isReadyFor(node, tags) ? node : undefined;
   }
 
   /** Called when nodes were chosen for a job. */

@@ -32,7 +32,7 @@ import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { keyOfRun, workKey } from '../../../src/state/runs/records.ts';
-import { requestedMsOf } from '../../../src/state/runs/timing/held-work.ts';
+import { ignoresHours, isQueued as isQueuedRun, requestedMsOf } from '../../../src/state/runs/timing/held-work.ts';
 import type { ZoneRules } from '../../../src/state/runs/timing/may-start.ts';
 import { hasDefaultWindow } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
@@ -253,7 +253,7 @@ export class Placement {
       this.#wakeNextAfter(now, before);
     }
     // A held run overlaps nothing, so it may have been all that the next run was waiting for.
-    if (awaits !== undefined && waits === null) this.#wakeNextOf(now, job, ['queue', 'replace']);
+    if (awaits !== undefined && waits === null) this.#wakeNextOf(now, job, ['replace', 'queue']);
   }
 
   #watchExpiry(now: Now, { work }: WaitingWorkInput): void {
@@ -264,7 +264,7 @@ export class Placement {
 
   #isQueued(work: UnplacedWork): boolean {
     if (work.cause !== 'manual' || work.reason !== 'start' || work.isPart === true) return false;
-    return this.#stored.get('runs', keyOfRun(work.job, work.runStamp))?.permission === 'queue';
+    return isQueuedRun(this.#stored.get('runs', keyOfRun(work.job, work.runStamp)) ?? {});
   }
 
   /** Called for each change, so that late runs get their turns. */
@@ -330,7 +330,7 @@ export class Placement {
   }
 
   runEnded(now: Now, job: JobName): void {
-    this.#wakeNextOf(now, job, ['queue', 'replace']);
+    this.#wakeNextOf(now, job, ['replace', 'queue']);
   }
 
   /** Called when the job's settings have changed. Its waiting work may be runnable now. */
@@ -490,9 +490,12 @@ export class Placement {
     request: NodeRequest,
     mayWait: boolean,
     most = UNLIMITED,
-    rankOf = (worker: Worker): number => Number(this.#capacity.isFull(worker.node, request.host)),
+    ownRankOf?: (worker: Worker) => number,
   ): readonly Target[] {
     const { name, tags, placement } = request;
+    const usual = ownRankOf === undefined ? this.#rules.findUsualNode(request) : undefined;
+    if (usual !== undefined) return this.#only(usual);
+    const rankOf = ownRankOf ?? ((worker: Worker): number => Number(this.#capacity.isFull(worker.node, request.host)));
     const order =
       placement === undefined ? null : (free: readonly Worker[]) => this.#rules.order(free, placement, name);
     const chosen = this.#nodes.choose(tags, rankOf, order, mayWait, most);
@@ -603,9 +606,7 @@ export class Placement {
   #run(now: Now, request: RunRequest, out: Effect[]): void {
     const { origin, name, by, notesRefusal, input, key, nodes, series, permission } = request;
     const hours =
-      request.hasHours && permission !== 'anyway'
-        ? this.#times.ofJob(this.#stored.job(name), wallMsOf(now.wallNs))
-        : {};
+      request.hasHours && !ignoresHours(request) ? this.#times.ofJob(this.#stored.job(name), wallMsOf(now.wallNs)) : {};
     const only = input?.node === undefined ? (nodes ?? this.#parentNodes(request)) : [input.node];
     const host = calledHost(this.#stored, request.host, { job: name, params: input?.params });
     const chosen =

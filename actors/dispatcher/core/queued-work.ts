@@ -64,9 +64,11 @@ export class QueuedWork implements Queues {
     ofLimit.line.add(input);
   }
 
-  /** Removes and returns the first item in the job's queue that waits for one of these reasons. */
+  /** Removes and returns the first item in the job's queue that waits for the first of these reasons, or else for the next. */
   takeOfJob(job: JobName, causes: readonly WaitCause[]): WaitingWorkInput | undefined {
-    const first = this.#jobs.get(job)?.find(({ work }) => work.waits !== null && causes.includes(work.waits.for));
+    const queue = this.#jobs.get(job);
+    if (queue === undefined) return undefined;
+    const [first] = causes.flatMap((cause) => queue.find(({ work }) => work.waits?.for === cause) ?? []);
     if (first !== undefined) this.#removeOfJob(first.work.stamp);
     return first;
   }

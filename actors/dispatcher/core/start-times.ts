@@ -6,7 +6,7 @@ import type { AssignItem } from '../../../src/state/runs/command-fields.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { type Closing, keyOfRun, type Run, type UnplacedWork } from '../../../src/state/runs/records.ts';
-import { hasAnyAttempt, requestedMsOf } from '../../../src/state/runs/timing/held-work.ts';
+import { hasAnyAttempt, isQueued, requestedMsOf } from '../../../src/state/runs/timing/held-work.ts';
 import {
   describeNextOpening,
   firstAllowedMs,
@@ -64,7 +64,7 @@ export class StartTimes {
     const job = this.#stored.job(work.job);
     const run = this.#stored.get('runs', keyOfRun(work.job, work.runStamp));
     if (job === undefined || run === undefined) return {};
-    if (mayBeQueued && run.permission === 'queue' && !hasAnyAttempt(run)) return { isOver: 'queue' };
+    if (mayBeQueued && isQueued(run) && !hasAnyAttempt(run)) return { isOver: 'queue' };
     const openings = openingsOf(this.#rules, job);
     const permission = mayAssign(openings, { run, work, windowMs: (late ?? lateLaunches(null)).windowMs }, nowMs);
     if (permission.type === 'ended') return { isOver: 'hours' };

@@ -101,7 +101,7 @@ export async function requestBulkChange(
     const { planned_runs: planned } = objectIn(answer);
     if (planned !== undefined)
       host.output.error(
-        `Note: ${quantity(planned, 'planned run')} can't start while the job is disabled, and will be listed as not done when due. To make them wait instead: carillon pause JOB --until TIME --hold-planned, and enable the job\n`,
+        `Note: ${quantity(planned, 'planned run')} can't start while the job is disabled, and will be listed as not done when due. To make them wait instead: carillon pause JOB --until TIME, and enable the job\n`,
       );
     const refused = numberOf(change, 'refused');
     if (refused > 0)

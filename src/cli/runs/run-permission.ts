@@ -32,8 +32,9 @@ export interface PermissionOptions extends Permission {
 
 type Job = Answer<'GET /v1/jobs/{job}'>;
 
-export const queueHelp = 'Wait if the job is running and must not overlap, is outside its hours, or its node is away';
-export const anywayHelp = "Start even outside the job's hours";
+export const queueHelp = 'Wait if the job is outside its hours, or its node is away';
+export const anywayHelp =
+  "Start even outside the job's hours and, without --queue, beside a run that it must not overlap";
 
 /** Returns the keys for the body of the request. */
 export const permissionOf = ({ queue, anyway }: Permission): Permission => ({
@@ -42,8 +43,6 @@ export const permissionOf = ({ queue, anyway }: Permission): Permission => ({
 });
 
 export function checkPermission({ queue, anyway, at, failedNodes }: PermissionOptions): void {
-  if (queue && anyway)
-    throw new CliError('--queue waits for the hours, and --anyway ignores them: use only one of them');
   if (at !== undefined && (queue || anyway))
     throw new CliError(
       `${queue ? '--queue' : '--anyway'} can't be combined with --at: a planned run waits for the hours`,
@@ -82,18 +81,16 @@ export async function choosePermission(
     for (const text of describeObstacles(obstacles, asSent)) say(`Warning: ${text}`);
     return await askToQueue(obstacles, ask);
   }
-  // The steps of a rerun wait for other runs.
-  const overlap = queue || (failedNodes && job.per_node) ? null : describeOverlap(obstacles, asSent);
+  const overlap = describeOverlap(obstacles, asSent);
   const [away, closed] = [describeAwayNodes(obstacles), describeClosedHours(obstacles, asSent)];
-  const advice = mayQueue ? '. To run it afterwards, use --queue' : '';
-  if (overlap !== null)
-    say(`Warning: ${overlap}. A manual run starts beside it, despite concurrency: ${job.concurrency}${advice}`);
+  const awaitsTurn = overlap !== null && !queue && (failedNodes === true || !anyway);
+  if (awaitsTurn) say(`The run waits, because ${overlap}`);
   if (away !== null && mayQueue) say(`Warning: ${away}. To wait until a node is back, use --queue`);
   if (closed !== null && failedNodes) say(`The run waits, because ${closed}. With --anyway, it wouldn't wait`);
   if (queue) for (const text of describeWaits(job, obstacles)) say(text);
-  const needsAnswer = ask !== null && (isDoubtful || (overlap !== null && !anyway));
-  if (needsAnswer && !(await answersYes('Run it anyway?', host))) throw notRun();
-  return permissionOf(options);
+  if (ask !== null && isDoubtful && !(await answersYes('Run it anyway?', host))) throw notRun();
+  // The server would let the run wait in any case, but the command then also says that it is queued.
+  return awaitsTurn && mayQueue && closed === null && away === null ? { queue: true } : permissionOf(options);
 }
 
 /** With `per_node`, the response to the request names the nodes that are away. */
@@ -110,5 +107,5 @@ async function askToQueue(obstacles: Obstacles, ask: (question: string) => Promi
   const answer = (await ask(`Run it ${visible(describeQueuedStart(obstacles, asSent))}? ${choices} `)).trim();
   if (/^y(es)?$/i.test(answer)) return { queue: true };
   if (!canStart || !/^a(nyway)?$/i.test(answer)) throw notRun();
-  return obstacles.opensAt === undefined ? {} : { anyway: true };
+  return { anyway: true };
 }

@@ -114,7 +114,7 @@ function describeRemaining(
   { running, waiting, planned, not_done: notDone, next }: Remaining,
   isHeld: boolean,
 ): string {
-  const hold = isHeld ? 'A pause holds them.' : `To hold them: carillon pause ${job} --hold-planned --until TIME`;
+  const hold = isHeld ? 'A pause holds them.' : `To hold them: carillon pause ${job} --until TIME`;
   const lines = [
     running + waiting === 0 && `Nothing else of ${job} is running or waiting.`,
     running > 0 && `Still running: ${quantity(running, 'attempt')}.`,

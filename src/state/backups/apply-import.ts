@@ -1,9 +1,8 @@
 import { assertNever } from '../../common/assert.ts';
 import { type JobName, type LogIndex, laterStamp, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
 import { openAnchorMs } from '../../schedule/after-end.ts';
-import type { ClockChangeRule } from '../../schedule/zone-table.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
-import { upgradeJob } from '../conversion/upgrade-jobs.ts';
+import { upgradeJob, upgradePause } from '../conversion/upgrade-jobs.ts';
 import { applySetJobUrl } from '../inbound/job-urls.ts';
 import { applySetJob, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
@@ -85,10 +84,15 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         if (ledger.untagged === null) setUntagged(ledger, item.untagged, out);
         if (item.timezone !== undefined && ledger.timezone?.isChosen !== true)
           changeTimezone(ledger, index, item.timezone, command.nowMs, out);
-        importClockChange(ledger, index, item.clockChange ?? 'wall_clock', out);
-        importLaterSettings(ledger, index, item, out);
+        importTimeRules(ledger, index, item, out);
+        importLaterSettings(ledger, item);
         ledger.access.restore(item);
-        importHolds(ledger, command.nowMs, item, out);
+        importHolds(
+          ledger,
+          command.nowMs,
+          { ...item, pauses: needsUpgrade ? (item.pauses ?? []).map(upgradePause) : (item.pauses ?? []) },
+          out,
+        );
         importNamed(ledger, item);
         if (item.defaultRecipients !== undefined && defaultRecipientsIn(ledger.overlay).length === 0)
           setDefaultRecipients(ledger.overlay, item.defaultRecipients, index);
@@ -303,22 +307,26 @@ function importRun(ledger: Ledger, nowMs: WallMs, given: Run, out: Change[]): vo
 }
 
 /** The restored jobs must be due at the same times as before, so the rule of the backup replaces the initial one. */
-function importClockChange(ledger: Ledger, index: LogIndex, rule: ClockChangeRule, out: Change[]): void {
-  const { clockChange = 'wall_clock', isClockChangeChosen = false } = ledger.timezone ?? {};
-  if (clockChange !== rule && !isClockChangeChosen) setClockChange(ledger, index, rule, true, out);
+/** An older backup doesn't say whether somebody has chosen Dkron's rules, so the cluster keeps its own. */
+function importTimeRules(ledger: Ledger, index: LogIndex, saved: BackedUpSettings, out: Change[]): void {
+  const unsaved = isUpgradingFrom013(ledger)
+    ? ({ clockChange: 'wall_clock', catchupWindow: 'minute' } as const)
+    : undefined;
+  const { clockChange = unsaved?.clockChange, catchupWindow = unsaved?.catchupWindow } = saved;
+  const own = ledger.timezone;
+  if (
+    clockChange !== undefined &&
+    clockChange !== (own?.clockChange ?? 'wall_clock') &&
+    own?.isClockChangeChosen !== true
+  )
+    setClockChange(ledger, index, clockChange, true, out);
+  if (catchupWindow !== undefined && catchupWindow !== catchupWindowOf(own) && own?.catchupWindow?.isChosen !== true)
+    setCatchupWindow(ledger, index, catchupWindow, true, out);
 }
 
-function importLaterSettings(
-  ledger: Ledger,
-  index: LogIndex,
-  { catchupWindow, weeklySummary, formerZones: former }: BackedUpSettings,
-  out: Change[],
-): void {
+function importLaterSettings(ledger: Ledger, { weeklySummary, formerZones: former }: BackedUpSettings): void {
   const { overlay, timezone } = ledger;
   if (timezone !== null && former !== undefined) ledger.timezone = { former, ...timezone };
-  const rule = catchupWindow ?? 'minute';
-  if (catchupWindowOf(timezone) !== rule && timezone?.catchupWindow?.isChosen !== true)
-    setCatchupWindow(ledger, index, rule, true, out);
   if (weeklySummary === 'never' && overlay.single('hasWeeklySummary') === undefined)
     overlay.setSingle('hasWeeklySummary', false);
 }

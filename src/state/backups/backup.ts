@@ -18,7 +18,7 @@ import { noNode } from '../inbound/records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
 import { jobForPreviousRelease } from '../jobs/newer-features.ts';
 import type { JobRecord } from '../jobs/records.ts';
-import { release014Level } from '../machine/command-levels.ts';
+import { isUpgradingFrom013, release014Level } from '../machine/command-levels.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
 import { StoredTables } from '../machine/stored-tables.ts';
 import { type ExpectedNode, type OutboundRecord, outboundRecord } from '../nodes/records.ts';
@@ -39,7 +39,6 @@ import { absentRuns, type ExecutionRecord, outputKey, type Run, startedRuns } fr
 import { isEarlier } from '../runs/storage/attempt-reads.ts';
 import { decodeRun, encodeRun, executionCodec } from '../runs/storage/run-codec.ts';
 import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-records.ts';
-import { catchupWindowOf } from '../schedules/catchup.ts';
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import type { ImportSource } from './command-fields.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
@@ -466,8 +465,10 @@ const ifAny = <Key extends string, Item>(key: Key, items: readonly Item[] = []) 
   (items.length === 0 ? {} : { [key]: items }) as { readonly [Name in Key]?: readonly Item[] };
 
 /** The tokens that servers create for their own machines are left out. Each server creates its own. */
-function settingsOf(snapshot: StoredTables, { defaultUntagged }: BackupOrigin): BackedUpSettings {
+function settingsOf(snapshot: StoredTables, { defaultUntagged, hasPreviousFormat }: BackupOrigin): BackedUpSettings {
   const meta = snapshot.meta();
+  const { clockChange, catchupWindow } = meta.timezone ?? {};
+  const omitsDkronsRules = hasPreviousFormat === true || isUpgradingFrom013(snapshot);
   const loginGroups = snapshot.single('loginGroups');
   return {
     untagged: meta.untagged ?? defaultUntagged,
@@ -483,9 +484,10 @@ function settingsOf(snapshot: StoredTables, { defaultUntagged }: BackupOrigin): 
     ...ifAny('cordons', snapshot.list('cordons')),
     ...ifAny('acknowledgements', acknowledgementsOf(snapshot)),
     ...ifAny('formerNames', snapshot.list('formerNames')),
-    ...(meta.timezone?.clockChange === 'once' ? { clockChange: 'once' } : {}),
+    ...(clockChange !== undefined && (clockChange === 'once' || !omitsDkronsRules) && { clockChange }),
     ...ifAny('defaultRecipients', snapshot.single('defaultRecipients')),
-    ...(catchupWindowOf(meta.timezone) === 'half_interval' && { catchupWindow: 'half_interval' }),
+    ...(catchupWindow !== undefined &&
+      (catchupWindow.rule === 'half_interval' || !omitsDkronsRules) && { catchupWindow: catchupWindow.rule }),
     ...(snapshot.single('hasWeeklySummary') === false && { weeklySummary: 'never' }),
     ...ifAny('formerZones', meta.timezone?.former),
   };

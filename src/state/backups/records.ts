@@ -49,12 +49,12 @@ export const backedUpSettings = record({
   cordons: later(listOf(cordon)),
   acknowledgements: later(listOf(acknowledgement)),
   formerNames: later(listOf(formerName)),
-  /** The rule of jobs without `clock_change`. Absent if it is `wall_clock`. */
-  clockChange: later(oneOf('once')),
+  /** The rule of jobs without `clock_change`. Releases before 0.14 leave out `wall_clock`, and the window `minute`. */
+  clockChange: later(oneOf('once', 'wall_clock')),
   /** Absent if there are none. */
   defaultRecipients: later(listOf(text())),
-  /** These two are absent if they have their default values. */
-  catchupWindow: later(oneOf('half_interval')),
+  catchupWindow: later(oneOf('half_interval', 'minute')),
+  /** Absent if it has its default value. */
   weeklySummary: later(oneOf('never')),
   formerZones: later(formerZones),
 });

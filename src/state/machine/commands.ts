@@ -4,7 +4,7 @@ import { accessCommands } from '../access/commands.ts';
 import type { Requester } from '../access/records.ts';
 import { backupCommands } from '../backups/commands.ts';
 import { calendarCommands } from '../calendars/commands.ts';
-import { adoptRules } from '../conversion/adopt-rules.ts';
+import { adoptRules, ruleAdoption } from '../conversion/adopt-rules.ts';
 import { crontabCommands } from '../crontabs/commands.ts';
 import { inboundCommands } from '../inbound/commands.ts';
 import { jobCommands } from '../jobs/commands.ts';
@@ -54,12 +54,12 @@ export const commands = {
    */
   adoptRules: command({
     code: 47,
-    fields: record({ level: count() }),
+    fields: ruleAdoption,
     level: ({ level }) => level,
     purpose: 'end',
     isRequested: false,
-    apply(ledger, { level }, out, index) {
-      adoptRules(ledger, level, out, index);
+    apply(ledger, adoption, out, index) {
+      adoptRules(ledger, adoption, out, index);
       return DONE;
     },
   }),

@@ -327,6 +327,8 @@ export const toldRecipient = record({
   /** The recipient without the secret part of its URL, and one of the jobs in the last message. Absent in records of 0.8. */
   label: later(text()),
   job: later(text<JobName>()),
+  /** Only for a program that has got an incident: the job that its first event has named. */
+  incident: later(text<JobName>()),
 });
 export type ToldRecipient = Static<typeof toldRecipient>;
 

@@ -3,6 +3,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { type StartRequest, startedByParents } from '../runs/entrance/requests.ts';
 import { forDueTime, forRequest, repeating } from '../runs/launch/purposes.ts';
 import type { RerunRef } from '../runs/records.ts';
+import { isQueued } from '../runs/timing/held-work.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { inputOfStep } from './reruns.ts';
 
@@ -32,7 +33,7 @@ export function requestOfStep(
     ...(repeats && { repeats }),
   };
   const run = { job, cause: 'manual', scheduledAtMs, nowNs, input, rerun: ref, startedBy, purpose, runnable } as const;
-  const awaits = permission === 'queue' ? 'node' : undefined;
+  const awaits = isQueued(rerun) ? 'node' : undefined;
   return { origin: { type: 'rerun', kind }, run: { ...run, permission, awaits } };
 }
 

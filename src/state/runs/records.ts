@@ -206,8 +206,11 @@ export const startedBy = record({
 });
 export type StartedBy = Static<typeof startedBy>;
 
-/** What a person has said about a run that can't start now. `queue`: it waits. `anyway`: it ignores the job's hours. */
-export const startPermission = oneOf('queue', 'anyway');
+/**
+ * What a person has said about a run that can't start now. `queue`: it waits, also for the job's hours and for its node.
+ * `anyway`: it ignores the hours, and other runs of the job. `queue_anyway`: it only ignores the hours.
+ */
+export const startPermission = oneOf('queue', 'anyway', 'queue_anyway');
 export type StartPermission = Static<typeof startPermission>;
 
 /** The end of an opening of a job's hours. `localTime` is for messages, such as `05:00`. */
@@ -452,6 +455,8 @@ export const rareRunFields = {
   heldUntilMs: later(amount<WallMs>()),
   /** Only with `hours`: the end of the opening in which its latest attempt has started. */
   closing: later(closing),
+  /** See `findImpliedNode`. */
+  impliedNode: later(text<NodeName>()),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */

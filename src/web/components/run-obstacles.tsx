@@ -90,11 +90,7 @@ export function ObstacleQuestion() {
       <div className="dialog-buttons">
         <DialogDismiss className="button plain">Cancel</DialogDismiss>
         {canStartNow && (
-          <button
-            className="button"
-            type="button"
-            onClick={() => answer(obstacles.opensAt === undefined ? {} : { anyway: true })}
-          >
+          <button className="button" type="button" onClick={() => answer({ anyway: true })}>
             {verb} anyway
           </button>
         )}

@@ -25,12 +25,6 @@ export const hasTimes = ({ kind }: Repeat): boolean => kind !== 'hourly' && kind
 /** A day of the month. `L` is the last one. */
 export type DayOfMonth = number | 'L';
 
-/** Other settings of the job on which the meaning of its schedule depends. */
-export interface ScheduleContext {
-  readonly timezone: string;
-  readonly clockChange: string;
-}
-
 export const usualRepeat: Repeat = {
   kind: 'daily',
   weekdays: [1, 2, 3, 4, 5],
@@ -47,7 +41,7 @@ const missing = '-';
 /** The form has fields for up to this number of times of day. Other schedules are edited as cron expressions. */
 const mostTimes = 12;
 
-/** Cron expressions for descriptors such as `@daily`. They are only equivalent if the job has no time zone. */
+/** Cron expressions for descriptors such as `@daily`. */
 const descriptors: Readonly<Record<string, string>> = {
   '@daily': '0 0 0 * * *',
   '@midnight': '0 0 0 * * *',
@@ -56,12 +50,9 @@ const descriptors: Readonly<Record<string, string>> = {
   '@monthly': '0 0 0 1 * *',
 };
 
-export const isDescriptor = (schedule: string): boolean => schedule in descriptors;
-
 /** Converts a schedule to the values of the form's fields. Null if the fields can't express the schedule exactly. */
-export function readRepeat(schedule: string, { timezone, clockChange }: ScheduleContext): Repeat | null {
-  // Descriptors ignore the job's time zone. So if the job has one, they can't be replaced with cron expressions.
-  const text = timezone === '' ? (descriptors[schedule] ?? schedule) : schedule;
+export function readRepeat(schedule: string, clockChange = ''): Repeat | null {
+  const text = descriptors[schedule] ?? schedule;
   const rules = text
     .split(';')
     .filter((part) => part.trim() !== '')

@@ -86,7 +86,7 @@ const mostTimes = 4;
  */
 function repeatedWords(spec: string): string | null {
   if (spec.includes('/')) return null;
-  const repeat = readRepeat(spec.startsWith('@') ? spec.toLowerCase() : spec, { timezone: '', clockChange: '' });
+  const repeat = readRepeat(spec.startsWith('@') ? spec.toLowerCase() : spec);
   return repeat === null || repeat.times.length > mostTimes ? null : repeatWords(repeat);
 }
 

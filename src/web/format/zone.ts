@@ -1,4 +1,3 @@
-import { isDueInDefaultZone } from '../../state/schedules/local-time.ts';
 import { dateFormat } from './formats.ts';
 
 /** Returns the UTC offset of a time zone in ms, positive east of Greenwich. */
@@ -40,7 +39,7 @@ interface Timed {
  */
 export function zoneLabel({ schedule, timezone, parent_job: parent, next }: Timed, clusterZone = ''): string {
   if (parent !== '' || !/^(?:[\d*~H]|@(?:yearly|annually|monthly|weekly|daily|midnight))/.test(schedule)) return '';
-  const zone = isDueInDefaultZone(schedule) ? clusterZone : timezone || clusterZone;
+  const zone = timezone || clusterZone;
   return foreignZone(zone, Date.parse(next) > 0 ? Date.parse(next) : Date.now());
 }
 

@@ -1,15 +1,13 @@
-import { jobName, type NodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
-import { everyJob } from '../../../src/state/jobs/job-selector.ts';
+import { epoch, instantOfMs, jobName, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { withoutResults } from '../../../src/state/jobs/job-changes.ts';
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
-import { stepOfListed } from '../../../src/state/reruns/listed-step.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
-import { unrepeatedRuns } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { backupBytes, restoreBytes } from '../../support/state/backups.ts';
 import { withEndings } from '../../support/state/endings.ts';
-import { NODE, StateHarness, T0 } from '../../support/state/state-harness.ts';
+import { NODE, StateHarness } from '../../support/state/state-harness.ts';
 import { ENTRIES_PER_STATE } from './decisions.ts';
 import type { Entries } from './replica.ts';
 
@@ -44,28 +42,10 @@ class Script extends StateHarness {
     this.pass(1_000);
     for (const attempt of this.running(name)) this.finish(attempt, outcome);
   }
-
-  expire(): void {
-    this.apply({ type: 'expireAwaited', nowNs: this.nowNs, reachedMs: this.nowMs });
-  }
-
-  match(matched: readonly NodeName[], unmatched: readonly NodeName[] = []): void {
-    this.pass(1_000);
-    this.apply({ type: 'matchNodes', nowMs: this.nowMs, jobs: [{ job: a, matched, unmatched, removed: [] }] });
-  }
-
-  /** Plans a run of `a` for the time at which the script began. */
-  plan(): void {
-    const run = { job: a, id: 'key', atMs: T0, input: null, by: '', failure: '' };
-    this.apply({ type: 'setPlannedRun', run, timeText: String(T0), nowMs: this.nowMs });
-  }
-
-  rerunListed(name: string): void {
-    const steps = unrepeatedRuns(this.reader, jobName(name)).map((listed) => ({ ...stepOfListed(listed), after: [] }));
-    const request = { fromMs: T0, toMs: T0, causes: [], selector: everyJob, skipsRecovered: false };
-    this.apply({ type: 'startRerun', nowNs: this.nowNs, plan: 'x', who: 'ann', request, atOnce: 1, steps });
-  }
 }
+
+const anyNode = { region: 'global:1' };
+const dated = { executorConfig: { command: `echo \${run.previous}` } };
 
 const scripts: Readonly<Record<string, (script: Script) => void>> = {
   'a backup is restored'(script) {
@@ -73,6 +53,60 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
     original.setJob(a);
     restoreBytes(script, backupBytes(original), (command) => script.apply(command));
     script.launch(a, 1_000);
+  },
+  'the settings for times are stored'(script) {
+    script.apply({ type: 'setTimezone', timezone: 'UTC', changedAtMs: null });
+    script.apply({ type: 'setTimezone', timezone: 'Europe/Berlin', changedAtMs: script.nowMs });
+  },
+  'a manual run overlaps, and one that waits is dropped'(script) {
+    script.setJob(a, { concurrency: 'replace' });
+    script.run(a, ['n0']);
+    script.run(a, ['n0']);
+    script.apply({ type: 'run', name: a, nowNs: script.nowNs, targets: [], permission: 'queue' });
+    script.assignAll();
+    script.launch(a, 1_000);
+    script.end(a, 'success');
+  },
+  'due times are skipped for a run that is lost'(script) {
+    script.setJob(a, { concurrency: 'forbid', latestOnly: false });
+    script.launch(a, 1_000);
+    script.launch(a, 2_000);
+    script.end(a, 'lost');
+  },
+  'a step for any node uses the date of its cycle'(script) {
+    script.setJob(a, { tags: anyNode });
+    script.setJob('b', { ...dated, parentJob: a, tags: anyNode });
+    const { nowMs, nowNs } = script;
+    const { scheduleRevision } = script.job(a);
+    const due = {
+      name: a,
+      scheduleRevision,
+      scheduledAtMs: wallMs(nowMs + 1),
+      next: instantOfMs(wallMs(nowMs + 86_400_000)),
+    };
+    script.apply({ type: 'launch', nowNs, items: [{ ...due, targets: [{ node: NODE, epoch: epoch(1) }] }] });
+    script.end(a, 'success');
+    script.assignAll(['n1']);
+    script.end('b', 'failed');
+  },
+  'the history is deleted during a surplus retry'(script) {
+    script.setJob(a, { onLost: 'rerun' });
+    script.launch(a, 1_000);
+    const lost = script.running(a);
+    script.end(a, 'lost');
+    script.assignAll(['n1']);
+    for (const attempt of lost) script.finish(attempt, 'success');
+    script.apply({ type: 'deleteExecutions', name: a });
+    script.end(a, 'failed');
+  },
+  'a deletion is undone during a run'(script) {
+    script.setJob(a);
+    script.launch(a, 1_000);
+    const [job, jobId] = [withoutResults(script.job(a)), script.reader.get('jobIds', a) ?? ''];
+    const by = { who: 'ann', from: '', atMs: script.nowMs };
+    script.apply({ type: 'deleteJob', name: a, running: 'kept', by, keepsFormer: true });
+    script.apply({ type: 'setJob', nowMs: script.nowMs, job, next: null, jobId });
+    script.end(a, 'success');
   },
 };
 

@@ -33,6 +33,8 @@ export interface FleetShape {
   /** The log is stored in an etcd that all servers share. */
   readonly isInEtcd?: boolean;
   readonly hasLogOnly?: boolean;
+  /** See `NodePlace`. */
+  readonly hasRelay?: boolean;
   /** All nodes run their jobs in keepers. */
   readonly hasKeepers?: boolean;
   /** See `RosterConfig`. */
@@ -101,6 +103,7 @@ export class Fleet {
         adapt,
         hasKeepers: this.hasKeepers,
         hasHub: outbound > 0,
+        hasRelay: shape.hasRelay,
         ...log,
       });
     this.servers = serverNames.map((name, at) => make(name, true, expects[at], localZones[at]));

@@ -45,6 +45,8 @@ export interface NodePlace {
   readonly receivers?: Receivers | undefined;
   /** Set for an outbound agent. `host` is the name of its machine, which differs from `name` for a copy. */
   readonly outbound?: { readonly host: string; readonly ports: SimulatedHost; readonly servers: readonly string[] };
+  /** Whether this server lists the nodes that gossip has forgotten. With a hub, it always does. */
+  readonly hasRelay?: boolean | undefined;
   /** Whether this server accepts outbound agents. */
   readonly hasHub?: boolean;
   readonly hasKeepers?: boolean | undefined;
@@ -187,7 +189,9 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
       simulationRow({ id: 'log', ...cluster, definition: logDefinition, config: log }),
       simulationRow({ id: 'state', ...cluster, definition: stateDefinition, config: { nodeName: name } }),
       ...(place.receivers === undefined ? [] : [notifier]),
-      ...withHub(simulationRow({ id: 'relay', ...cluster, definition: relayDefinition, config: relay })),
+      ...(place.hasHub === true || place.hasRelay === true
+        ? [simulationRow({ id: 'relay', ...cluster, definition: relayDefinition, config: relay })]
+        : []),
       simulationRow({
         id: 'monitor',
         group: 'reporting',

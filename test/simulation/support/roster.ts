@@ -6,6 +6,7 @@ import type { Member, MembershipCommand } from '../../../actors/membership/proto
 import { epoch, type MonoMs, monoMs, type NodeName } from '../../../src/common/units.ts';
 import type { ActorDefinition, Context, ReplyToken } from '../../../src/runtime/types.ts';
 import { commandLevel } from '../../../src/state/machine/command-levels.ts';
+import { isShortLivedNode, stoppingTag } from '../../../src/state/nodes/targets.ts';
 
 export interface RosterConfig {
   readonly nodeName: NodeName;
@@ -62,7 +63,7 @@ class Roster {
         this.#greet();
         return;
       case 'announceStop':
-        this.#self = { ...this.#self, status: 'leaving' };
+        this.#self = { ...this.#self, status: 'leaving', tags: { ...this.#self.tags, [stoppingTag]: 'true' } };
         this.#greet();
         return;
       case 'announceStore': {
@@ -94,6 +95,13 @@ class Roster {
           },
         );
         return;
+      case 'removeMember': {
+        const isRemoved = this.#members().every(({ name, status }) => name !== message.node || status !== 'alive');
+        if (isRemoved) this.#heard.delete(message.node);
+        this.#tell();
+        if (reply !== null) this.#context.reply(reply, { isRemoved });
+        return;
+      }
       default:
         if (reply !== null) this.#context.reply(reply, this.#members());
     }
@@ -133,7 +141,9 @@ class Roster {
     const now = this.#context.monoNow();
     const others = [...this.#heard.values()].map(
       ({ member, atMs }): Member =>
-        now - atMs < MISSED_GREETINGS * this.#greetMs ? member : { ...member, status: 'failed' },
+        now - atMs < MISSED_GREETINGS * this.#greetMs
+          ? member
+          : { ...member, status: isShortLivedNode(member.tags) ? 'left' : 'failed' },
     );
     return [this.#self, ...others].sort((a, b) => (a.name < b.name ? -1 : 1));
   }

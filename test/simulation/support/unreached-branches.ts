@@ -5,6 +5,22 @@
 export const unreachedBranches: Readonly<Record<string, string>> = {
   'actors/api/backups/backup.ts: return importSourceOf(header).hasEarlierDefaults === false && isUpgradingFrom013(this.#services.state);':
     'Refuses a restore before anything is proposed.',
+  'actors/notifier/core/incident-messages.ts: if (isUpgradingFrom013(this.#sources.state)) return [];':
+    'Decides which messages the leader sends, not what it applies.',
+  'actors/api/nodes/node-records.ts: if (members === this.#agreeing || isUpgradingFrom013(state)) return;':
+    'The leader decides whether it proposes `recordNodes`, which the previous release lacks.',
+  'actors/api/pauses/schedule-pauses.ts: ...(holdsPlanned === undefined && !isUpgradingFrom013(state) && usualHold),':
+    'Decides which pause is proposed.',
+  "actors/api/runs/permission.ts: if (isUpgradingFrom013(state)) reject('anyway', 'until all servers are upgraded, send only one of queue and anyway');":
+    'Refuses a request before anything is proposed.',
+  'actors/scheduler/default-zone.ts: if (this.#current === null || (lacksRules && !isUpgradingFrom013(this.#reader))) return this.#takeOwnZone(atMs);':
+    'The leader decides whether it proposes its settings for times.',
+  "actors/scheduler/default-zone.ts: if (isUpgradingFrom013(this.#reader)) return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };":
+    'The leader decides which settings for times it proposes.',
+  'src/state/backups/backup.ts: const omitsDkronsRules = hasPreviousFormat === true || isUpgradingFrom013(snapshot);':
+    'Decides what a backup contains.',
+  'src/state/schedules/edit-effects.ts: if (after.job.latestOnly !== false || !isActive(stored) || !isActive(after.job) || isUpgradingFrom013(state))':
+    'The server that proposes an edit decides whether the command has effects.',
   'actors/scheduler/bulk-changes.ts: return !isUpgradingFrom013(this.#reader)':
     'The leader proposes an error for a job of a bulk change, instead of a definition with newer keys.',
   'actors/state/actor.ts: const isUpgrading = this.#ledger.hasRules(oldestLevel) && isUpgradingFrom013(this.#ledger);':

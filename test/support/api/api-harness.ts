@@ -491,7 +491,7 @@ export class ApiHarness {
     const writes: Writes = {
       onBehalfOf: () => writes,
       recordAuditEntry: () => undefined,
-      setJob: (job, next, done, replaces, { deleted, isApplied } = {}) => {
+      setJob: (job, times, done, replaces, { deleted, isApplied } = {}) => {
         const failure = this.#takeFailure();
         const basis = {
           ...(replaces === undefined ? {} : { replaces: definitionChecksum(replaces) }),
@@ -500,7 +500,7 @@ export class ApiHarness {
         };
         const result =
           failure === null
-            ? this.state.apply({ type: 'setJob', nowMs: this.state.nowMs, job, next, ...basis, ...this.signature })
+            ? this.state.apply({ type: 'setJob', nowMs: this.state.nowMs, job, ...times, ...basis, ...this.signature })
             : null;
         done(failure ?? (result?.type === 'done' ? { ok: true, value: null } : refusal(result)));
       },

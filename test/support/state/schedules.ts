@@ -11,7 +11,7 @@ export const testZones = new IntlZones('UTC');
 interface Options {
   readonly jobName?: string;
   readonly timezone?: string;
-  readonly clockChange?: 'once';
+  readonly clockChange?: 'once' | 'wall_clock';
   readonly calendars?: CalendarRule & CalendarSource;
 }
 

@@ -15,7 +15,6 @@ import { formatClock, formatDuration } from '../../../../src/state/schedules/loc
 import { latenessMs, startOf } from '../execution-texts.ts';
 import { hadNoPing, pingFacts } from './elsewhere.ts';
 import type { Explanation, Fact, FactKind, Neighbour, Situation } from './situation.ts';
-import { zoneOfSchedule } from './situation.ts';
 import { ranFor, reachVerdict, resultOfAttempt } from './verdict.ts';
 import { listNodes } from './wait-texts.ts';
 
@@ -82,7 +81,6 @@ function definitionFacts({
   deleted,
   times,
   jobTimes,
-  defaultZone,
   quarantine,
   outcome,
   unrepeated,
@@ -96,7 +94,7 @@ function definitionFacts({
   const { job, by, isCreated } = definition;
   const schedule =
     job.parentJob === ''
-      ? `${job.schedule === '' ? 'no schedule' : `Schedule ${shortSchedule(job.schedule)}`}, ${zoneOfSchedule(job.schedule, { jobTimes, defaultZone })}`
+      ? `${job.schedule === '' ? 'no schedule' : `Schedule ${shortSchedule(job.schedule)}`}, ${jobTimes.zone.name}`
       : 'Runs after other jobs';
   const change = by === null ? '' : `. ${isCreated ? 'Created' : 'Changed'} at ${times.at(by.atMs)}${byWhom(by)}`;
   facts.push(fact('definition', `${schedule}${change}`, by?.atMs ?? null, { definition }));

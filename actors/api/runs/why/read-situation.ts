@@ -278,7 +278,6 @@ export class JobTimes {
       atMs,
       nowMs: this.#nowMs,
       times,
-      defaultZone: this.#sources.rules.defaultTimezone(),
       jobTimes: new LocalTimes(this.#jobZone, atMs),
       definition,
       createdLater: definition === null ? (this.#versions.at(-1)?.by ?? null) : null,

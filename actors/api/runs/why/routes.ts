@@ -54,7 +54,6 @@ import {
   type Neighbour,
   type Situation,
   whyOutcomes,
-  zoneOfSchedule,
 } from './situation.ts';
 import { reachVerdict, runningOf } from './verdict.ts';
 
@@ -335,7 +334,7 @@ function definitionJson({ job, by, isCreated }: DefinitionInForce, situation: Si
   const who = by === null || by.who === 'local' ? '' : by.who;
   return {
     schedule: job.schedule,
-    timezone: zoneOfSchedule(job.schedule, situation),
+    timezone: situation.jobTimes.zone.name,
     has_parents: job.parentJob !== '' || undefined,
     created: isCreated,
     by: who,

@@ -10,7 +10,6 @@ import type { ExecutionRecord, LateStartCause, Run, UnplacedWork } from '../../.
 import type { StoredRun } from '../../../../src/state/runs/runs.ts';
 import type { UnrepeatedRun } from '../../../../src/state/runs/unrepeated/records.ts';
 import type { LocalTimes } from '../../../../src/state/schedules/local-time.ts';
-import { isDueInDefaultZone } from '../../../../src/state/schedules/local-time.ts';
 import { runStates } from '../run-schemas.ts';
 
 /** The definition of a job that was in force at the requested time. */
@@ -49,8 +48,6 @@ export interface Situation {
   readonly times: LocalTimes;
   /** Formats times in the time zone of the job, to which its schedule and its calendars refer. */
   readonly jobTimes: LocalTimes;
-  /** The time zone of schedules such as `@daily`, even if the job has another one. */
-  readonly defaultZone: string;
   /** The definition of the job at the requested time. Null if the job didn't exist yet. */
   readonly definition: DefinitionInForce | null;
   /** Who created the job, if it was created after the requested time. Otherwise null. */
@@ -195,11 +192,6 @@ export interface ParentSituation extends LastRun {
   /** Set if the parent didn't run in the cycle that was blocked: the time of this cycle. */
   readonly absentMs?: WallMs;
 }
-
-export const zoneOfSchedule = (
-  schedule: string,
-  { jobTimes, defaultZone }: Pick<Situation, 'jobTimes' | 'defaultZone'>,
-): string => (isDueInDefaultZone(schedule) ? defaultZone : jobTimes.zone.name);
 
 export interface NodeMatches {
   /**

@@ -9,7 +9,9 @@ import {
   wallNsOf,
 } from '../../../common/units.ts';
 import { changedJob } from '../../jobs/job-fields.ts';
+import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { NewRun } from '../entrance/requests.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
@@ -21,6 +23,7 @@ import { classOf, isNotDone } from '../reasons/reason-rows.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import { type Cause, newRun, noteOf, type Run, type RunNote, type StartedBy, type UnplacedWork } from '../records.ts';
 import { withResult } from '../results/run-results.ts';
+import { isTrialRun } from '../runs.ts';
 import { isCountingDelivery } from '../unrepeated/latest-only.ts';
 
 /** One or several runs of a job that didn't start. */
@@ -120,26 +123,41 @@ export function recordSkippedRun(
 
 /**
  * Returns the reason for which a run doesn't start, and marks it if the work remains to be done. That a job skips a due
- * time because it is still running is its owner's choice. But nothing takes the place of a payment, or of the cycle of one
- * night. `wasAccepted`: whether the work has already waited.
+ * time because it is still running is its owner's choice. But nothing takes the place of a payment, of a manual run, or of the
+ * cycle of one night. `wasAccepted`: whether the work has already waited.
  */
 export function withDebt(
   ledger: Ledger,
-  { job: name, cause, input, plan, purpose }: Pick<NewRun, 'job' | 'cause' | 'input' | 'plan' | 'purpose'>,
+  run: Pick<NewRun, 'job' | 'cause' | 'input' | 'plan' | 'purpose' | 'startedBy'>,
   reason: Reason,
   wasAccepted: boolean,
 ): Reason {
   if (isNotDone(reason)) return reason;
+  const { job: name, cause, input, plan, purpose, startedBy } = run;
   const reasonClass = classOf(reason);
+  const wasRequested =
+    wasAccepted &&
+    startedBy?.how === 'request' &&
+    plan === undefined &&
+    !isTrialRun(run) &&
+    !isUpgradingFrom013(ledger);
   const isDelivery = input?.delivery !== undefined;
   const job = ledger.job(name);
   const counts = job !== undefined && purpose !== undefined && isCountingDelivery(job, purpose);
   const isOwed =
     reasonClass === 'overlap'
-      ? isDelivery || cause === 'parent' || plan !== undefined
-      : (counts || (isDelivery && wasAccepted)) && (reasonClass === 'choice' || reasonClass === 'refusal');
+      ? isDelivery ||
+        wasRequested ||
+        cause === 'parent' ||
+        plan !== undefined ||
+        (cause === 'schedule' && countsEachDueTime(ledger, job))
+      : (counts || wasRequested || (isDelivery && wasAccepted)) &&
+        (reasonClass === 'choice' || reasonClass === 'refusal');
   return isOwed ? { ...reason, isOwed: true } : reason;
 }
+
+const countsEachDueTime = (ledger: Ledger, job: JobRecord | undefined): boolean =>
+  job?.latestOnly === false && !isUpgradingFrom013(ledger);
 
 /**
  * Records why a waiting attempt was dropped. If a user has requested the run for another time, that time already has a

@@ -1,8 +1,10 @@
 import { assert, assertNever } from '../../../common/assert.ts';
 import type { JobName, WallMs } from '../../../common/units.ts';
 import { jobName, stamp, wallNsOf } from '../../../common/units.ts';
+import { impliesEachCycle } from '../../jobs/definition/counted-days.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import {
   eachPurposeOf,
@@ -64,7 +66,7 @@ export function passOn(ledger: Ledger, first: JobRecord, firstEnd: WorkEnd, out:
     const passed = { ...end, purpose: inherited(ledger, parent, end.purpose, children.length > 1) };
     for (const child of children) {
       if (end.isCorrection === true && child.after?.on === 'end' && !awaitsAll(child)) continue;
-      const seen = seenBy(child, passed);
+      const seen = seenBy(child, { ...passed, purpose: countedBy(ledger, child, passed.purpose) });
       const follow = awaitsAll(child) ? joinParents : followParent;
       for (const effect of seen === null ? [] : follow(ledger, child, parent.name, seen, out))
         if ('follows' in effect) starts.push(effect);
@@ -72,6 +74,12 @@ export function passOn(ledger: Ledger, first: JobRecord, firstEnd: WorkEnd, out:
     }
   }
   return starts;
+}
+
+/** A step that works on the date of its cycle needs each cycle, whatever its parents do. */
+function countedBy(ledger: Ledger, step: JobRecord, purpose: RunPurpose): RunPurpose {
+  const isImplied = purpose.eachCounts !== true && impliesEachCycle(step, purpose.gapMs) && !isUpgradingFrom013(ledger);
+  return isImplied ? { ...purpose, eachCounts: true } : purpose;
 }
 
 /** A stop blocks the children that need a success. The others only notice it if the run had started. */

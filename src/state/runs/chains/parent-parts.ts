@@ -1,7 +1,12 @@
 import { jobName, type NodeName, type WallMs, type WallNs, wallNsOf } from '../../../common/units.ts';
+import { currentName } from '../../jobs/former-names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { isCommandForAnyNode } from '../../nodes/any-node.ts';
+import { selectorOf } from '../../nodes/node-selector.ts';
+import { tagsWithName } from '../../nodes/targets.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
 import { openParts } from '../absences/absent-parts.ts';
 import { startedByParents } from '../entrance/requests.ts';
@@ -135,4 +140,25 @@ function admitNodes(
     nowNs,
     out,
   );
+}
+
+/**
+ * Returns the node of a command for any node that follows the success of another such command. Null if any node will do, also
+ * because that one has left the cluster, or is excluded.
+ */
+export function findImpliedNode(
+  ledger: Ledger,
+  child: JobRecord,
+  parents: readonly RunParent[] | undefined,
+): NodeName | null {
+  const untagged = ledger.untagged ?? 'all';
+  if (parents === undefined || !isCommandForAnyNode(child, untagged) || isUpgradingFrom013(ledger)) return null;
+  for (const { job, runStamp } of parents) {
+    const parent = ledger.job(currentName(ledger.reads, job));
+    if (parent === undefined || !isCommandForAnyNode(parent, untagged)) continue;
+    const node = ledger.runs.executionsOf({ job: parent.name, runStamp }).findLast(hasSucceeded)?.node;
+    const known = node === undefined ? undefined : ledger.reads.get('expectedNodes', node);
+    if (known !== undefined && selectorOf(child.tags).matches(tagsWithName(known.name, known.tags))) return known.name;
+  }
+  return null;
 }

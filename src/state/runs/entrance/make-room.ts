@@ -3,6 +3,7 @@ import { wallMsOf } from '../../../common/units.ts';
 import { stopExecution } from '../../jobs/apply-job.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { forgetEndedPauses } from '../../pauses/earlier-runs.ts';
 import { skipWaitingRuns } from '../../pauses/waiting-runs.ts';
@@ -43,7 +44,7 @@ function* endIdleRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change
   }
 }
 
-/** Stops all running executions of a job, and drops its waiting attempts, unless they are held. */
+/** Stops all running executions of a job, and drops its waiting attempts, unless they are held or wait for their turn. */
 function* replaceOpenRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Change[]): Generator<RunRef> {
   const executions = ledger.runs.openRunsOf(job).flatMap((run) => ledger.runs.executionsOf(run));
   for (const record of executions.sort((a, b) => (isEarlier(a, b) ? -1 : 1))) {
@@ -51,7 +52,9 @@ function* replaceOpenRuns(ledger: Ledger, job: JobRecord, nowNs: WallNs, out: Ch
   }
   const waiting: UnplacedWork[] = [];
   ledger.visitWork(job.name, (work) => waiting.push(work) > 0);
-  for (const work of waiting.filter(({ awaits }) => awaits === undefined)) {
+  const isKept = ({ awaits, waits }: UnplacedWork): boolean =>
+    awaits !== undefined || (waits?.for === 'queue' && !isUpgradingFrom013(ledger));
+  for (const work of waiting.filter((one) => !isKept(one))) {
     const before = repeatedBy(ledger, work);
     if (before !== undefined) markRetryCancelled(ledger, before, 'replaced');
     const leftOut = isFirstAttempt(work.reason) ? [work] : [];

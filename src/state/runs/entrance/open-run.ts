@@ -9,6 +9,7 @@ import { restartInterval } from '../../schedules/interval-after-end.ts';
 import { noteDeadNodes, openParts } from '../absences/absent-parts.ts';
 import { type Opening, openExecution, openOrQueue, openUnplacedWork } from '../attempts/open-attempt.ts';
 import { parentBegan } from '../chains/apply-after.ts';
+import { findImpliedNode } from '../chains/parent-parts.ts';
 import { findLackingParts } from '../chains/partly-done-steps.ts';
 import { checkRun } from '../launch/check-run.ts';
 import { defaultInput, isExclusive } from '../launch/launch-rules.ts';
@@ -22,7 +23,7 @@ import { awaitsPool } from '../waiting/capacity.ts';
 import { countActiveRuns, findHeldRuns } from '../waiting/hold-work.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Fate, NewRun, StartRequest } from './requests.ts';
-import { appliesTo, roomRules, startRules, takesTurns } from './rules.ts';
+import { appliesTo, awaitsManualTurn, roomRules, startRules, takesTurns } from './rules.ts';
 
 /** Opens the run of a request that has passed all rules. */
 export function openRun(
@@ -41,6 +42,11 @@ export function openRun(
   }
   if (run.awaits !== undefined) {
     openHeld(ledger, job, { origin, run }, runStamp, out);
+    return { type: 'queued', runStamp };
+  }
+  if (awaitsManualTurn(ledger, request)) {
+    // Nodes and hours are looked at again when it is the turn of the run.
+    openWithoutNode(ledger, job, { ...run, absentNodes: undefined, closing: undefined }, runStamp, 'queue', out);
     return { type: 'queued', runStamp };
   }
   const waitsFor = waitForOtherRuns(ledger, job, request);
@@ -177,6 +183,7 @@ function openWithoutNode(
   // The end of a parent frees a place in its pool. A child can only get it by its priority if it is in the queue by then.
   const isQueued = cause === 'parent' && awaitsPool(ledger, job);
   const waitsFor = given ?? (isQueued ? 'pool' : null);
+  const impliedNode = findImpliedNode(ledger, job, run.startedBy?.parents);
   const work: UnplacedWork = {
     stamp: runStamp,
     job: job.name,
@@ -187,11 +194,11 @@ function openWithoutNode(
     reason: cause === 'parent' ? 'child' : 'start',
     dueAtMs: sinceMs,
     // The input only contains a node if the run is part of a rerun.
-    node: input?.node ?? null,
+    node: input?.node ?? impliedNode,
     waits: waitsFor === null ? null : { for: waitsFor, sinceMs },
     ...(run.awaits && { awaits: run.awaits }),
   };
-  storeRun(ledger, job, run, runStamp, 1, out);
+  storeRun(ledger, job, impliedNode === null ? run : { ...run, impliedNode }, runStamp, 1, out);
   openUnplacedWork(ledger, work, job, out);
 }
 
@@ -220,6 +227,7 @@ function storeRun(
     runnable,
     permission,
     closing,
+    impliedNode,
   } = given;
   const nowMs = wallMsOf(given.nowNs);
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
@@ -239,6 +247,7 @@ function storeRun(
     runnable,
     permission,
     closing,
+    impliedNode,
   };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : Object.assign(plain, Object.fromEntries(set));

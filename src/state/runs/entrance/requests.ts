@@ -48,6 +48,8 @@ export interface NewRun {
   readonly windowMs?: number | undefined;
   readonly permission?: StartPermission | undefined;
   readonly closing?: Closing | undefined;
+  /** See `Run`. */
+  readonly impliedNode?: NodeName | undefined;
   /** Set if the run is held from the beginning. The dispatcher decides until when. */
   readonly awaits?: UnplacedWork['awaits'] | undefined;
   /** See `LaunchItem`. */

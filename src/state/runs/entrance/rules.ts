@@ -22,7 +22,7 @@ import { findPeriodReason } from '../timing/period.ts';
 import { findOutdatedReason } from '../unrepeated/latest-only.ts';
 import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { overloadOf, queueFull } from '../waiting/capacity.ts';
-import { countActiveRuns, findHeldRuns } from '../waiting/hold-work.ts';
+import { countActiveRuns, findHeldRuns, wouldOverlap } from '../waiting/hold-work.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Hold, NewRun, OriginType, StartRequest } from './requests.ts';
 
@@ -100,6 +100,11 @@ export const startRules = {
   hours: { about: 'It is outside the `hours`, without `queue` or `anyway`', origins: ['manual'], check: checkHours },
   order: { about: 'Earlier deliveries are still waiting', origins: ['delivery', 'parents'], check: checkOrder },
   forbid: { about: 'The job is running, with `concurrency: forbid`', origins: automatic, check: checkForbid },
+  manualTurn: {
+    // Unlike the work of the next rule, the run exists while it waits.
+    about: 'The job is running, and its runs must not overlap, without `anyway`',
+    origins: ['manual', 'bulk_change'],
+  },
   turn: {
     about: 'The job is running, and its runs must not overlap',
     origins: ['rerun', 'held_delivery', 'absent_parts'],
@@ -163,6 +168,13 @@ export const canBeHeld = (ledger: Ledger, { origin, run }: StartRequest): boolea
  */
 export const takesTurns = (job: JobRecord, { cause, purpose, isReleasedLate, awaits }: NewRun): boolean =>
   ((cause === 'parent' && isBelated(purpose)) || isReleasedLate === true || awaits !== undefined) && isExclusive(job);
+
+/** Whether a manual run has to wait for other runs of its job. The manual run of an instance is a step of a rerun. */
+export function awaitsManualTurn(ledger: Ledger, { origin, run }: StartRequest): boolean {
+  const isManual =
+    appliesTo(startRules.manualTurn, origin.type) || (origin.type === 'rerun' && origin.kind === 'nodes');
+  return isManual && run.permission !== 'anyway' && wouldOverlap(ledger, run.job);
+}
 
 /** Whether the run gets a place in a full queue. An older delivery or cycle then gives way. */
 export const alwaysGetsPlace = ({ cause, input }: NewRun): boolean =>
@@ -299,7 +311,7 @@ function checkTurn(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
   if (job.hours !== null && job.openRuns > 0 && findHeldRuns(ledger, job.name).some(isOfSameRerun))
     return { type: 'turn' };
   if (!isExclusive(job)) return null;
-  // These steps are manual runs, to which `concurrency` doesn't apply.
+  // These steps are manual runs.
   if (origin.type === 'rerun' && origin.kind === 'nodes') return null;
   const runsAfterPause = ledger.pauses.endedFor(job.name, wallMsOf(run.nowNs)).length > 0;
   return countActiveRuns(ledger, job) > 0 || runsAfterPause ? { type: 'turn' } : null;
@@ -344,8 +356,9 @@ function checkQueue(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obst
   return hasPlace ? null : stoppedBy(because('queue_limit', most));
 }
 
-function checkCapacity(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
-  if (run.awaits !== undefined) return null;
+function checkCapacity(ledger: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
+  const { origin, run } = request;
+  if (run.awaits !== undefined || awaitsManualTurn(ledger, request)) return null;
   if (origin.type === 'manual') return stoppedBy(queueFull(ledger, job, origin.command.targets));
   assert(origin.type === 'schedule', 'other runs get their nodes later');
   const { targets, absentNodes = [], isOverloaded } = origin.launch;

@@ -7,13 +7,12 @@ import type { RunRequest } from '../command-fields.ts';
 import { enterRun } from '../entrance/enter-run.ts';
 import type { RunRef } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
+import { isQueued } from '../timing/held-work.ts';
+import { wouldOverlap } from '../waiting/hold-work.ts';
 import { refusalOf } from './check-run.ts';
 import { findRunOfKey, reusedKeyMessage, storeRunKey } from './run-keys.ts';
 
-/**
- * Starts a manual run. As in Dkron, the checks for scheduled runs don't apply. Only disabled jobs are rejected, unless
- * they are triggered by other jobs.
- */
+/** Starts a manual run. Of the disabled jobs, only those that run after others accept it, as in Dkron. */
 export function applyRun(ledger: Ledger, command: RunRequest, out: Change[]): CommandResult {
   const { name, key, input, nowNs } = command;
   if (key === undefined) return launchManually(ledger, command, out);
@@ -30,8 +29,8 @@ function launchManually(ledger: Ledger, command: RunRequest, out: Change[]): Com
   const { name: job, nowNs, input, series, key, permission } = command;
   const isRerun = series !== undefined;
   const startedBy = { how: isRerun ? 'failed_nodes' : 'request', who: ledger.requester } as const;
-  // Like other reruns, one on failed nodes waits for the hours.
-  const isHeld = permission === 'queue' || (isRerun && command.opensAt !== undefined);
+  // Like other reruns, one on failed nodes waits for the hours, and for other runs.
+  const isHeld = isQueued(command) || (isRerun && (command.opensAt !== undefined || wouldOverlap(ledger, job)));
   const absentNodes = !isHeld && !isTrialRun({ input }) ? command.absentNodes : undefined;
   const run = {
     job,

@@ -108,7 +108,7 @@ export function placementOf(job: JobDefinition | undefined): PlacementWish {
 export function boundToNode(
   job: Pick<JobRecord, 'rollout' | 'placement' | 'tags' | 'executor' | 'executorConfig' | 'retry'> | undefined,
   { node, reason, isPart }: Pick<UnplacedWork, 'node' | 'reason' | 'isPart'>,
-  run: Pick<Run, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed' | 'absentNodes'> | undefined,
+  run: Pick<Run, 'cause' | 'input' | 'pending' | 'succeeded' | 'failed' | 'absentNodes' | 'impliedNode'> | undefined,
 ): { readonly needsItsNode?: true } {
   if (job === undefined || node === null) return {};
   // A manual run may only repeat the job on the nodes on which it has failed, even if this is a single one.
@@ -121,6 +121,7 @@ export function boundToNode(
     isPart === true ||
     keepsItsNodes(job) ||
     run?.input?.node === node ||
+    (run?.impliedNode === node && !mayMove) ||
     (!mayMove && isForEachNode && selectorOf(neededTags(job)).count === UNLIMITED);
   return isBound ? { needsItsNode: true } : {};
 }

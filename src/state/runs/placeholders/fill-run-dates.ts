@@ -2,11 +2,10 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { type WallMs, wallMs } from '../../../common/units.ts';
 import { civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
-import { hasStrictPlaceholders } from '../../jobs/definition/placeholder-modes.ts';
 import { currentName } from '../../jobs/former-names.ts';
 import type { TimedDefinition } from '../../jobs/job-changes.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
-import { isDueInDefaultZone, type Zone, zoneOfJob } from '../../schedules/local-time.ts';
+import { isAtNamedMidnights, type Zone, zoneOfJob } from '../../schedules/local-time.ts';
 import { formerZoneAt } from '../../settings/former-zones.ts';
 import { keyOfRun, type Run, type RunPurpose } from '../records.ts';
 import {
@@ -45,7 +44,7 @@ function shifted(atMs: WallMs, offsets: string, { offsetMs }: Zone): LocalTime {
   return { ...date, secondOfDay: ((localSeconds % SECONDS_PER_DAY) + SECONDS_PER_DAY) % SECONDS_PER_DAY };
 }
 
-type Rules = Pick<JobRules, 'defaultTimezone' | 'offsetSeconds' | 'dueTimes'>;
+type Rules = Pick<JobRules, 'defaultTimezone' | 'offsetSeconds' | 'dueTimes' | 'hasEarlierRules'>;
 
 const MINUTE_MS = 60_000;
 /** The previous due time is searched in these periods, so that few due times are computed, however often a job runs. */
@@ -78,8 +77,8 @@ export interface RunDate {
 }
 
 export function zoneOfDates(rules: Rules, job: TimedDefinition | undefined): Zone {
-  // In the time zone of the job, a run of `@monthly` could be due on the last day of the previous month.
-  const usesDefaultZone = hasStrictPlaceholders(job?.executorConfig) && isDueInDefaultZone(job?.schedule ?? '');
+  // Upgrading from 0.13: such a schedule is still due at midnight in the default zone.
+  const usesDefaultZone = rules.hasEarlierRules?.() === true && isAtNamedMidnights(job?.schedule ?? '');
   return zoneOfJob(rules, usesDefaultZone ? undefined : job);
 }
 

@@ -605,6 +605,13 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'run',
     text: (time = '') => `not retried: its hours ${time === '' ? 'have ended' : `end at ${time}`}`,
   },
+  time_passed: {
+    class: 'obstacle',
+    problem: 'obstacle',
+    notification: 'not_run',
+    subject: 'period',
+    text: 'its time had already passed when the schedule or a calendar was saved',
+  },
   queue_expired: {
     class: 'obstacle',
     problem: 'obstacle',

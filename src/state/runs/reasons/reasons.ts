@@ -121,6 +121,7 @@ export const reasonCodes = [
   /** The local time at which the hours end. */
   'not_retried',
   'queue_expired',
+  'time_passed',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

@@ -2,6 +2,7 @@ import { assert, assertNever } from '../../../common/assert.ts';
 import { type NodeName, stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
@@ -124,7 +125,7 @@ export function concludeRun(
   const current = ledger.job(run.job);
   if (current?.unrepeated != null && run.succeeded > 0) settleOtherWork(ledger, current, run, purpose, nowMs);
   settleEarlierParts(ledger, job, run, purpose);
-  listSkipsBehind(ledger, ended, out);
+  if (job.latestOnly === false && isUpgradingFrom013(ledger)) listSkipsBehind(ledger, ended, out);
   copyRepairedParts(ledger, job, run);
   if (listed?.wasDone !== true) return tellChildren(ledger, ended, outcome, out);
   // The children have already run, so they only get the missing parts, unless a backfill starts them again.
@@ -145,15 +146,9 @@ function noteDecision(ledger: Ledger, ended: Ended, outcome: WorkEnd['outcome'] 
     for (const child of childrenOf(ledger, job)) excuseWork(ledger, child.name, purpose.forMs);
 }
 
-/** Skipping due times while the job works is its owner's choice. A run on a frozen node holds the job without doing anything. */
+/** Upgrading from 0.13: that release only lists the due times that were skipped for a run that has done nothing. */
 function listSkipsBehind(ledger: Ledger, { job, run, purpose, lost, nowMs }: Ended, out: Change[]): void {
-  if (
-    job.latestOnly !== false ||
-    job.notesKept === 0 ||
-    lost !== undefined ||
-    (run.result !== 'lost' && run.result !== 'missed')
-  )
-    return;
+  if (job.notesKept === 0 || lost !== undefined || (run.result !== 'lost' && run.result !== 'missed')) return;
   const beganMs = wallMsOf(wallNs(run.runStamp));
   const skippedMs: WallMs[] = [];
   ledger.runs.visitAbsences(job.name, ({ reason, result, cause, scheduledAtMs }) => {

@@ -1,17 +1,22 @@
 import { type WallMs, wallMsOf, wallNs } from '../../../common/units.ts';
-import type { Run, RunRef, UnplacedWork } from '../records.ts';
+import type { Run, RunRef, StartPermission, UnplacedWork } from '../records.ts';
 
 /*
  * Work that waits for its hours, for its turn in a spread, or as a queued run for its node, is *held*. Its run is open, but
  * it overlaps nothing, and takes no place in a queue.
  */
 
+type Permitted = { readonly permission?: StartPermission | undefined };
+
+export const isQueued = ({ permission }: Permitted): boolean => permission === 'queue' || permission === 'queue_anyway';
+export const ignoresHours = ({ permission }: Permitted): boolean =>
+  permission === 'anyway' || permission === 'queue_anyway';
+
 export const hasAnyAttempt = ({ attempts, more, succeeded, failed }: Run): boolean =>
   attempts.length + succeeded + failed > 0 || more !== undefined;
 
 /** For code that only has the record of an open run. It may also wait for another run by now, which then counts instead. */
-export const mayBeHeld = (run: Run): boolean =>
-  !hasAnyAttempt(run) && (run.heldUntilMs !== undefined || run.permission === 'queue');
+export const mayBeHeld = (run: Run): boolean => !hasAnyAttempt(run) && (run.heldUntilMs !== undefined || isQueued(run));
 
 /** Returns since when a run could have started. Its wait for its first opening is no delay. */
 export const releasedMsOf = (of: { readonly scheduledAtMs: WallMs; readonly heldUntilMs?: WallMs }): WallMs =>

@@ -6,7 +6,7 @@ import { LocalTimes, zoneOfJob } from '../../schedules/local-time.ts';
 import type { OriginType } from '../entrance/requests.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import type { Run, UnplacedWork } from '../records.ts';
-import { hasAnyAttempt, releasedMsOf, requestedMsOf } from './held-work.ts';
+import { hasAnyAttempt, ignoresHours, isQueued, releasedMsOf, requestedMsOf } from './held-work.ts';
 import { originOfRun, timeRules } from './origins.ts';
 import { findPeriodReason } from './period.ts';
 
@@ -87,7 +87,7 @@ interface Attempt {
 
 /** Decides whether the hours of its job let a waiting attempt get a node now. */
 export function mayAssign(openings: Openings | null, { run, work, windowMs }: Attempt, nowMs: WallMs): Permission {
-  if (openings === null || run.permission === 'anyway') return unrestricted;
+  if (openings === null || ignoresHours(run)) return unrestricted;
   const opening = openings(nowMs);
   const permission = permissionAt(opening, nowMs);
   const origin = work.isCatchUp === true ? 'absent_parts' : originOfRun(run);
@@ -96,7 +96,7 @@ export function mayAssign(openings: Openings | null, { run, work, windowMs }: At
     const isSameOpening = permission.type === 'now' && opening.fromMs < (run.closing?.atMs ?? Number.POSITIVE_INFINITY);
     return isSameOpening ? permission : { type: 'ended' };
   }
-  if (run.permission === 'queue' || timeRules[origin].hours !== 'first_opening') return permission;
+  if (isQueued(run) || timeRules[origin].hours !== 'first_opening') return permission;
   // If the hours were edited before the promised opening, the work still waits for its first one.
   const releasedMs = Math.max(releasedMsOf(work), origin === 'manual' ? requestedMsOf(run) : 0);
   const dueMs = firstAllowedMs(openings, releasedMs);

@@ -25,7 +25,7 @@ import { cancelAttemptAheadOfSweep } from '../planned/cancel-prefix.ts';
 import { holdPlannedAttempt } from '../planned/plan-holds.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { ExecutionRecord, LateStartCause, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
-import { hasAnyAttempt, releasedMsOf, withoutHold } from '../timing/held-work.ts';
+import { hasAnyAttempt, isQueued, releasedMsOf, withoutHold } from '../timing/held-work.ts';
 import { queueFull, waitOf } from './capacity.ts';
 import { checkWaiting, withLatestWorkFirst } from './check-waiting.ts';
 import { dropWork, hasStarted, leaveOutNodes } from './drop-work.ts';
@@ -66,8 +66,8 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
     if (!stops && item.awaitsNode === true) {
       // While the attempt waits for its node, it gives up its capacity and its place in the queue, so that it doesn't
       // block other attempts.
-      const isQueued = ledger.runs.open(work)?.permission === 'queue' && isFirstAttempt(work.reason);
-      openUnplacedWork(ledger, { ...work, waits: null, ...(isQueued && { awaits: 'node' }) }, job, out);
+      const isHeld = isQueued(ledger.runs.open(work) ?? {}) && isFirstAttempt(work.reason);
+      openUnplacedWork(ledger, { ...work, waits: null, ...(isHeld && { awaits: 'node' }) }, job, out);
       continue;
     }
     const isUnmatched = item.isUnmatched === true;
@@ -77,7 +77,8 @@ export function applyAssign(ledger: Ledger, command: Assign, out: Change[]): Com
       continue;
     }
     if (stops && isFirstAttempt(work.reason) && endDisabledRun(ledger, work, command.nowNs, out)) continue;
-    if (!stops && followsParentNodes(job) && work.node !== null && isFirstAttempt(work.reason)) {
+    const needsParentNode = followsParentNodes(job) || ledger.runs.open(work)?.impliedNode !== undefined;
+    if (!stops && needsParentNode && work.node !== null && isFirstAttempt(work.reason)) {
       missParentNode(ledger, work, work.node, item, command.nowNs, out);
       continue;
     }

@@ -6,6 +6,7 @@ import type { StateReads } from '../../machine/state-reader.ts';
 import { activePauses, awaitEndOfPause, ignoresPauses } from '../../pauses/pause-rules.ts';
 import { skipWaitingIfPaused } from '../../pauses/waiting-runs.ts';
 import { giveUpPart, postponePart, withdrawPart } from '../absences/absent-parts.ts';
+import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import type { AssignItem } from '../command-fields.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { isPart, isRepair, purposeOf } from '../launch/purposes.ts';
@@ -106,6 +107,12 @@ function dropOvertaken(ledger: Ledger, { job, run, work, nowNs }: Waiting, hasSu
 
 /** A node that the job no longer selects owes nothing new. What it already owed stays listed. */
 function dropUnmatched(ledger: Ledger, { job, run, work, nowNs }: Waiting, out: Change[]): void {
+  if (run.impliedNode !== undefined) {
+    // The job has got tags since its parent has ended.
+    ledger.runs.change(run, ({ impliedNode: _, ...rest }) => rest);
+    openUnplacedWork(ledger, { ...work, node: null, waits: null }, job, out);
+    return;
+  }
   if (isPart(run.purpose) && giveUpPart(ledger, job, work)) return;
   withdrawPart(ledger, work, because('node_unmatched', work.node ?? ''), nowNs, out);
 }

@@ -1,6 +1,7 @@
 import { type JobName, type Stamp, type WallNs, wallMs, wallMsOf } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { openUnplacedWork } from '../attempts/open-attempt.ts';
 import type { AssignItem } from '../command-fields.ts';
@@ -48,6 +49,12 @@ export function findHeldRuns(ledger: Ledger, job: JobName): readonly Run[] {
 export function countActiveRuns(ledger: Ledger, { name, openRuns }: JobRecord): number {
   const held = openRuns === 0 ? 0 : findHeldRuns(ledger, name).length;
   return openRuns - held + countSleepers(ledger.runs.reads, name);
+}
+
+/** Whether a run that somebody requests now has to wait for its turn. */
+export function wouldOverlap(ledger: Ledger, name: JobName): boolean {
+  const job = ledger.job(name);
+  return job !== undefined && isExclusive(job) && countActiveRuns(ledger, job) > 0 && !isUpgradingFrom013(ledger);
 }
 
 /** Called when held work could start. Returns true if it has to wait for other runs of its job instead. */

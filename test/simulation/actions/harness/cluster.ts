@@ -1,11 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
 import { assert } from '../../../../src/common/assert.ts';
 import type { ExecutionRequest } from '../../../../src/state/jobs/executors.ts';
+import { shortLivedTag } from '../../../../src/state/nodes/targets.ts';
 import type { CliResult } from '../../../support/cli/cli.ts';
 import type { SimulationTable } from '../../host/table.ts';
 import { Fleet } from '../../support/fleet.ts';
 import type { OneNode } from '../../support/one-node.ts';
 import { Receivers, type Sent } from '../../support/receivers.ts';
+import type { RosterConfig } from '../../support/roster.ts';
 import type { HttpEnd } from '../../support/simulated-http.ts';
 import { SimulatedCommand } from './command-line.ts';
 import { DAY_MS, MIDNIGHT_MS, type Outcome, type Start, startOf, timeText } from './starts.ts';
@@ -22,6 +24,10 @@ interface ClusterOptions {
   /** See `SimulationOptions`. */
   readonly predictableActors?: readonly string[];
   readonly dropsWork?: boolean;
+  /** Whether the agents have `--short-lived`. */
+  readonly areShortLived?: boolean;
+  /** The time zone of the server. By default, it is UTC. */
+  readonly localZone?: string;
 }
 
 export interface Printed extends CliResult {
@@ -63,19 +69,24 @@ const TURN_MS = 500;
 export const MEMBERS_SETTLE_MS = 35_000;
 const MAX_WAIT_MS = 600_000;
 
-/** The settings that the flags of `npm start` give a new cluster, and a person who gets its alerts. */
-const settings = {
-  untagged_jobs: 'one',
-  clock_change: 'once',
-  catchup_window: 'half_interval',
-  default_recipients: ['mail:ops@example.com'],
-};
+/** Many tests have jobs without tags in Dkron's spelling, which are meant for one node. A person gets the alerts. */
+const settings = { untagged_jobs: 'one', default_recipients: ['mail:ops@example.com'] };
 
 /** Gives the server the default of `--serf-reconnect-timeout`. */
 function adapt(table: SimulationTable): SimulationTable {
   const children = table.children.map((row) =>
     row.id === 'relay' ? { ...row, config: Object.assign({}, row.config, { forgetFailedMs: DAY_MS }) } : row,
   );
+  return { ...table, children };
+}
+
+function withShortLivedAgent(table: SimulationTable): SimulationTable {
+  const children = table.children.map((row) => {
+    if (row.id !== 'membership') return row;
+    const config = row.config as RosterConfig;
+    const tags = { ...config.tags, [shortLivedTag]: 'true' };
+    return config.tags.server === 'true' ? row : { ...row, config: { ...config, tags } };
+  });
   return { ...table, children };
 }
 
@@ -156,6 +167,9 @@ export class Cluster {
     while (!isMet()) {
       assert(this.nowMs < limitMs, `a wait must end within ${withinMs} ms, after:\n${this.transcript.join('\n')}`);
       const turnEndMs = this.nowMs + TURN_MS;
+      // While all hosts are off, nothing else ends the turn.
+      if (this.#fleet.all.every(({ node }) => !node.running))
+        this.#fleet.simulation.after(TURN_MS + 1, () => undefined);
       this.#fleet.simulation.runUntil(() => isMet() || this.nowMs >= turnEndMs);
       if (!isMet()) await setImmediate();
     }
@@ -299,7 +313,9 @@ export class Cluster {
       outboundPrefix,
       receivers: this.#receivers,
       greetMs: GREET_MS,
-      adapt,
+      hasRelay: true,
+      adapt: this.#options.areShortLived === true ? (table) => withShortLivedAgent(adapt(table)) : adapt,
+      localZones: [this.#options.localZone ?? 'UTC'],
       simulation,
     });
     for (const { node, machine } of fleet.all) machine.behave = (request) => this.#begin(node.name, request);

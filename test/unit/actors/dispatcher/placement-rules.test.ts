@@ -4,7 +4,11 @@ import { PlacementRules } from '../../../../actors/dispatcher/core/placement-rul
 import { epoch, jobName, nodeName } from '../../../../src/common/units.ts';
 
 it('with placement `sticky`, jobs are distributed evenly, and only the jobs of a removed node move', () => {
-  const rules = new PlacementRules(new Nodes({ below: () => 0 }), { get: () => undefined });
+  const rules = new PlacementRules(new Nodes({ below: () => 0 }), {
+    get: () => undefined,
+    job: () => undefined,
+    executionsOfRun: () => [],
+  });
   const names = ['a', 'b', 'c', 'd'];
   const nodesWithout = (removed: string): readonly (string | undefined)[] => {
     const left = names.filter((name) => name !== removed);

@@ -57,6 +57,7 @@ describe('membership of one node', () => {
       httpConnectionsPerHost: 50,
       kubernetes: 'only',
       managesCrontabs: true,
+      isShortLived: true,
       inboundUrl: 'http://a/',
     });
     membership.deliver({ type: 'announceCertificate', until: '2030-01-31' });

@@ -410,9 +410,9 @@ describe('validation of the job form by the server', () => {
 });
 
 describe('adding the first recipient to a job', () => {
-  it('adding the first recipient selects failures, recoveries and runs that did not start, unless events are already selected', () => {
+  it('adding the first recipient selects failures, unless events are already selected', () => {
     const to = ['mail:ann@b.c'];
-    const on = ['failure', 'recovery_for_people', 'not_run'];
+    const on = ['failure'];
     expect(withEvents({ notify: { to } }, {}, false)).toEqual({ notify: { to, on } });
     expect(withEvents({ notify: { to, on: ['late'] } }, { notify: { on: ['late'] } }, false)).toEqual({
       notify: { to, on: ['late'] },

@@ -78,7 +78,7 @@ describe('the schedule fields of the job form', () => {
     let shown = 0;
     fc.assert(
       fc.property(schedule, context, (text, settings) => {
-        const repeat = readRepeat(text, settings);
+        const repeat = readRepeat(text, settings.clockChange);
         if (repeat === null) return;
         const expected = dueTimes(text, settings);
         // The server rejects a list with `L` that contains a day twice, so no job has such a schedule.
@@ -106,11 +106,11 @@ describe('the schedule fields of the job form', () => {
         dates: fc.tuple(days(1, 31), fc.boolean()).map(([all, isLast]) => (isLast ? [...all, 'L' as const] : all)),
       }),
     );
-    const usual = readRepeat('0 0 9 * * *', { timezone: '', clockChange: '' });
+    const usual = readRepeat('0 0 9 * * *');
     fc.assert(
       fc.property(selected, context, (part, settings) => {
         const repeat = { ...usual, ...part } as Repeat;
-        const read = readRepeat(writeRepeat(repeat), settings);
+        const read = readRepeat(writeRepeat(repeat), settings.clockChange);
         const sorted = (all: readonly unknown[] = []) => [...all].map(String).sort();
         expect(read?.kind).toBe(repeat.kind);
         for (const key of ['weekdays', 'dates', 'times'] as const)
@@ -165,7 +165,7 @@ describe('the schedule fields of the job form', () => {
     ['0 15 * * * *', 'Hourly at minute 15'],
     ['@daily', 'Daily at 00:00'],
   ])('describe %s as "%s"', (text, words) => {
-    const repeat = readRepeat(text, { timezone: '', clockChange: '' });
+    const repeat = readRepeat(text);
     expect(repeat && repeatWords(repeat)).toBe(words);
   });
 });

@@ -156,7 +156,7 @@ it("a schedule without a time zone is labelled with the cluster's zone, whatever
   expect(zoneLabel(job, 'Pacific/Chatham')).toBe('Pacific/Chatham');
   expect(zoneLabel({ ...job, timezone: 'Pacific/Marquesas' }, 'Pacific/Chatham')).toBe('Pacific/Marquesas');
   expect(zoneLabel({ ...job, schedule: '@daily', timezone: 'Pacific/Marquesas' }, 'Pacific/Chatham')).toBe(
-    'Pacific/Chatham',
+    'Pacific/Marquesas',
   );
   expect([zoneLabel(job, ownZone), zoneLabel(job, '')]).toEqual(['', '']);
 });

@@ -3,9 +3,7 @@ import { notForHeartbeats } from '../../../../state/inbound/job-rules.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
 import { importKeys } from '../../../../state/jobs/import-keys.ts';
 import { keyOf } from '../../../../state/jobs/job-fields.ts';
-import { impliedPartsOf } from '../../../../state/jobs/spelling/implied-settings.ts';
 import { DEFAULT, NOBODY } from '../../../../state/notifications/job-recipients.ts';
-import { recoveryForPeople } from '../../../../state/notifications/notify-policy.ts';
 import { readAddresses } from '../../../../state/notifications/recipients.ts';
 import { readInterval } from '../../../format/schedule-text.ts';
 
@@ -145,23 +143,14 @@ export function withTeamRecipients(draft: Draft, before: Draft): Draft {
   return follows ? withValue(draft, 'notify.to', recipientsFor(draft)) : draft;
 }
 
-/** As in a file, choosing a policy for catch-up keeps the window of the cluster. A job that has its own window keeps that. */
-export function withClusterWindow(draft: Draft, before: Draft): Draft {
-  const { catchup } = draft;
-  const hadWindow = isMap(before.catchup) && before.catchup.policy !== 'skip';
-  if (hadWindow || !isMap(catchup)) return draft;
-  return { ...draft, catchup: { ...impliedPartsOf('catchup', catchup), ...catchup } };
-}
-
 /** The events that are selected automatically when the user adds the first recipient of notifications. */
-const usualEvents = ['failure', recoveryForPeople, 'not_run'];
+const usualEvents = ['failure'];
 
 /**
  * Without `notify`, the address in `owner_email` is notified of each run, as in Dkron. For a new job, that is rarely
  * wanted.
  */
 export function withEvents(draft: Draft, before: Draft, isNew: boolean): Draft {
-  // With selected events, the default recipients would get no recoveries.
   if ([valueAt(draft, 'notify.to')].flat().includes(DEFAULT)) return draft;
   const isFirst = (path: string): boolean => valueAt(before, path) === undefined && valueAt(draft, path) !== undefined;
   const hasRecipients = (job: Draft): boolean =>
@@ -177,11 +166,9 @@ export function withEvents(draft: Draft, before: Draft, isNew: boolean): Draft {
 /** Returns the events about which the job's recipients are notified, even if `notify.on` doesn't list them. */
 export function eventsOf(draft: Draft): readonly unknown[] {
   const listed = valueAt(draft, 'notify.on');
-  if (Array.isArray(listed) && String(listed) !== 'failure') return listed;
-  const recipients = [valueAt(draft, 'notify.to') ?? []].flat();
-  const hasDefaults = recipients.length === 0 ? draft.owner_email === undefined : recipients.includes(DEFAULT);
-  if (hasDefaults) return ['failure', 'recovery', 'not_run'];
-  return draft.notify === undefined ? [] : ['failure'];
+  if (Array.isArray(listed)) return listed;
+  const hasOnlyOwner = draft.notify === undefined && draft.owner_email !== undefined;
+  return hasOnlyOwner ? [] : usualEvents;
 }
 
 /** Returns the draft as a request body. Its values may have wrong types, because the server checks them. */

@@ -316,9 +316,8 @@ export const eventsField: Field = {
   kind: 'choices',
   width: 'full',
   options: [
-    ['failure', 'a run fails after all retries'],
+    ['failure', 'work is not done, and when the job works again'],
     ['recovery', 'the job succeeds again'],
-    ['recovery_for_people', 'the job works again, but only by email and chat'],
     ['not_run', 'a run is missed, or no node is available'],
     ['missed', 'a run is missed or skipped for any reason'],
     ['late', 'a run starts more than 10 s late'],

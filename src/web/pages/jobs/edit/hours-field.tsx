@@ -14,7 +14,7 @@ export function HoursField({ form }: { readonly form: JobForm }) {
       <FieldView field={hoursField} form={form} />
       {!hasZoneField && textAt(draft, hoursField.path) !== '' && (
         <div className="field whole">
-          <Zone form={form} repeat={null} />
+          <Zone form={form} />
         </div>
       )}
     </>

@@ -74,7 +74,7 @@ export function IntervalFields({ form }: { readonly form: FormState }) {
         )}
       </Row>
       <FieldError>{error}</FieldError>
-      {interval.from !== '' && <Zone form={form} repeat={null} />}
+      {interval.from !== '' && <Zone form={form} />}
       <Except form={form} />
     </>
   );

@@ -11,7 +11,6 @@ import { countText } from '../../../format/formats.ts';
 import {
   type DayOfMonth,
   hasTimes,
-  isDescriptor,
   isMinute,
   isTime,
   minuteSteps,
@@ -54,10 +53,7 @@ const dates: readonly (readonly [day: DayOfMonth, short: string, name: string])[
 ];
 
 const repeatIn = (draft: Draft, defaultClockChange: string): Repeat | null =>
-  readRepeat(textAt(draft, 'schedule'), {
-    timezone: textAt(draft, 'timezone'),
-    clockChange: textAt(draft, 'clock_change') || defaultClockChange,
-  });
+  readRepeat(textAt(draft, 'schedule'), textAt(draft, 'clock_change') || defaultClockChange);
 
 /** Fields for a repeating schedule. They change the cron expression, which the user can also edit directly. */
 export function RepeatFields({ form }: { readonly form: FormState }) {
@@ -129,7 +125,7 @@ export function RepeatFields({ form }: { readonly form: FormState }) {
         )}
         {!hasNoDay && repeat !== null && <FieldError>{error}</FieldError>}
       </fieldset>
-      <Zone form={form} repeat={repeat} />
+      <Zone form={form} />
       <Except form={form} />
       <Cron form={form} isKnown={repeat !== null} error={repeat === null ? error : null} />
     </>
@@ -261,15 +257,11 @@ const zones = listZones();
 const zoneName = (zone: string): string => (zone === ownZone ? `${zone} (your time zone)` : zone || 'Cluster default');
 
 /** A field for the time zone of the schedule. */
-export function Zone({ form, repeat }: { readonly form: FormState; readonly repeat: Repeat | null }) {
+export function Zone({ form }: { readonly form: FormState }) {
   const id = useId();
   const zone = textAt(form.draft, 'timezone');
   const error = form.errorAt('timezone');
-  const select = (next: string): void => {
-    // Descriptors such as `@daily` ignore the job's time zone, so they are replaced with a cron expression.
-    if (repeat !== null && isDescriptor(textAt(form.draft, 'schedule'))) form.set('schedule', writeRepeat(repeat));
-    form.set('timezone', next);
-  };
+  const select = (next: string): void => form.set('timezone', next);
   return (
     <>
       <Row label="Time zone" field={id}>

@@ -10,17 +10,7 @@ import type { LeftOutTime, WaitingTime } from '../../../components/due-times.tsx
 import { useDebounced } from '../../../components/use-debounced.ts';
 import { scheduleGap } from '../../../format/schedule-text.ts';
 import { bodyWarnings } from './body-warnings.ts';
-import {
-  bodyOf,
-  type Draft,
-  type Kind,
-  kindOf,
-  textAt,
-  withClusterWindow,
-  withEvents,
-  withTeamRecipients,
-  withValue,
-} from './draft.ts';
+import { bodyOf, type Draft, type Kind, kindOf, textAt, withEvents, withTeamRecipients, withValue } from './draft.ts';
 import { bodyField, commandField } from './fields.ts';
 import type { FormState, SavingQuery, Warning } from './form-state.ts';
 import { inWordsOfForm } from './form-words.ts';
@@ -104,7 +94,7 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
       const value = path === 'latest_only' && given !== '' ? given === 'true' : given;
       if (path === bodyField.path) setBodyEdited(true);
       setDraft((before) => {
-        const changed = withClusterWindow(withValue(before, path, value), before);
+        const changed = withValue(before, path, value);
         return withEvents(withTeamRecipients(changed, before), before, isNew);
       });
     },

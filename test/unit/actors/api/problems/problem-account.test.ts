@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { jobLimits } from '../../../../../src/state/jobs/limits.ts';
-import { uploadErrorTag } from '../../../../../src/state/nodes/targets.ts';
+import { outboundTag, shortLivedTag, uploadErrorTag } from '../../../../../src/state/nodes/targets.ts';
 import { limits } from '../../../../../src/state/problems/problem-ledger.ts';
 import { jobState } from '../../../../../src/web/format/job-state.ts';
 import { effectOf, relapseOf, runbookLabel, statusOf } from '../../../../../src/web/pages/problems/words.ts';
@@ -206,7 +206,8 @@ it.each([true, false])('a dead host is only removed after a day if it is short-l
     nowMs: state.nowMs,
     changes: [{ type: 'end', name, after: '5e55', how: 'lost' }],
   });
-  api.members = [testMember, { ...testMember, name, status: 'failed' }];
+  const tags = { [outboundTag]: 'true', ...(isShortLived && { [shortLivedTag]: 'true' }) };
+  api.members = [testMember, { ...testMember, name, tags, status: 'failed' }];
   const counts = [23, 2].map((hours) => {
     pass(hours * 3_600_000);
     api.watchProblems();

@@ -153,7 +153,7 @@ describe('creating a job', () => {
       retention: { age: '24h' },
     };
     const own =
-      ',"catchup":{"policy":"once","window":"60s","cap":100},"on_lost":"rerun","queue_limit":2,"max_executions":3' +
+      ',"catchup":{"policy":"once","window":"default","cap":100},"on_lost":"rerun","queue_limit":2,"max_executions":3' +
       ',"retry":{"interval":"90s","backoff":1,"max_interval":"1h"},"retention":{"count":100,"age":"24h"}}';
     expect(textOf(create(sent)).endsWith(own)).toBe(true);
     expect(outcome('GET', '/v1/jobs/a')[1].endsWith(own)).toBe(true);

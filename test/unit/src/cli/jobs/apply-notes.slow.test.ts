@@ -117,31 +117,15 @@ describe('in a cluster with default recipients', () => {
   }
 
   it.each([
-    [
-      'owner_email: ann@example.com',
-      /only reported to ann@example.com, who also gets an email for each success.*to: \[default,/,
-    ],
-    ['notify: { on: [missed] }', /nobody is notified about failures.*add failure to notify.on$/m],
-    ['notify: { to: ["success:webhook:http://127.0.0.1/ok"] }', /nobody is notified.*add default to notify.to$/m],
-  ])('the plan and status say who hears of a failure with %s', async (settings, note) => {
-    const { plan, status } = await outputsFor(settings);
-    expect(plan.match(/^Note: .*/m)?.[0]).toMatch(note);
-    expect(status).toMatch(note);
-  });
-
-  it.each([
     ['', 'webhook:http://127.0.0.1/***'],
+    ['notify: { on: [missed] }', 'webhook:http://127.0.0.1/***'],
+    ['notify: { to: ["success:webhook:http://localhost/ok"] }', 'webhook:http://127.0.0.1/***'],
     ['notify: { to: [default, "success:webhook:http://localhost/ok"] }', 'webhook:http://127.0.0.1/***'],
     ['notify: { to: ["webhook:http://localhost/team"] }', 'webhook:http://localhost/***'],
   ])('status names the recipients of failures, and the plan has no note: %j', async (settings, recipient) => {
     const { plan, status } = await outputsFor(settings);
     expect(plan).toBe('');
     expect(status).toContain(`\nFailures are reported to: ${recipient}\n`);
-  });
-
-  it('status names the jobs that tell nobody', async () => {
-    const { api } = await outputsFor('notify: { on: [missed] }');
-    expect((await api.cli(['status'])).out).toContain('  The jobs: a\n');
   });
 });
 

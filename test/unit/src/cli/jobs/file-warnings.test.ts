@@ -130,7 +130,6 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [{ ...call, notify: { to: ['mail:ann'], cpu_over: '1m' } }, () => ({ notify: undefined })],
   [{ ...date, notify: { to: ['slack:team#ops'] } }, () => ({ notify: { to: ['slack:ops'] } })],
   [{ ...date, owner_email: 'ann' }, () => ({ owner_email: 'ann@example.com' })],
-  [{ ...date, schedule: '@monthly', timezone: 'America/New_York' }, schedule],
   [{ ...date, schedule: '@at 2020-01-01T00:00:00Z' }, () => ({ schedule: '@at 2030-01-01T00:00:00Z' })],
   ...['* * 2 * * *', '0 */45 * * * *', '0 0 9 ? * 2', '0 0 9 1-7 * MON', '0 0 0 */10 * *', '0 0 9 * * MON/2'].map(
     (text) => [{ ...date, schedule: text }, schedule] as const,

@@ -281,12 +281,6 @@ describe('with a server', () => {
     { executor: 'http', executor_config: { url: 'http://a/${var.region}' } },
     { executor: 'http', executor_config: { url: 'http://a/${value.id}' } },
     { executor_config: { command: 'date' }, params: [{ name: 'day', default: '${run.date:yyyyMMdd}' }] },
-    {
-      executor_config: { command: 'date' },
-      schedule: '@monthly',
-      timezone: 'America/New_York',
-      params: [{ name: 'month', default: '${run.month-1mo:%Y-%m}' }],
-    },
   ])('only a file changes what the placeholders of a job from release 0.6 do, and shows it: %j', async (keys) => {
     const job = JSON.stringify({ ...withDate, ...keys });
     const decoded = decodeJob(Buffer.from(job));

@@ -28,7 +28,7 @@ it('jobs disable names the pause that holds planned runs, if the job has any', a
   const { world, cli } = await start();
   world.state.setJob('other');
   expect((await cli('jobs disable other')).error).toBe('');
-  expect((await cli('jobs disable remind')).error).toMatch(/2 planned runs .*carillon pause .*--hold-planned/);
+  expect((await cli('jobs disable remind')).error).toMatch(/2 planned runs .*carillon pause .*--until/);
 });
 
 it('why counts the planned runs, because the latest run says nothing about a backlog', async () => {

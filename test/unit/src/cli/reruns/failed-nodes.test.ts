@@ -206,11 +206,11 @@ describe('a job with per_node', () => {
     expect(finish()).toEqual([]);
   });
 
-  it('only warns of an overlap on the chosen nodes, and starts beside that run', async () => {
+  it('only waits for a run on the chosen nodes', async () => {
     const { state, run } = await start({ per_node: true, concurrency: 'forbid' });
     runInstances(state, 'purge', ['db-1'], DAY_MS, () => undefined);
     expect((await run('--node', 'db-2')).error).toMatch(/^purge: started on db-2/);
-    expect((await run('--node', 'db-1')).error).toMatch(/^Warning: .* active on db-1 .*\npurge: started on db-1/);
+    expect((await run('--node', 'db-1')).error).toMatch(/^The run waits, .* active on db-1 .*\npurge: queued on db-1/);
   });
 
   it('names nodes that are offline, and is refused without any other', async () => {

@@ -36,7 +36,7 @@ async function start(situation: keyof typeof settings, more: object = {}) {
 describe('in a terminal', () => {
   it.each([
     ['running', 'y', 'Run it afterwards?', ['queue']],
-    ['running', 'a', 'Run it afterwards?', ['now']],
+    ['running', 'a', 'Run it afterwards?', ['anyway']],
     ['running', '', 'Run it afterwards?', []],
     ['closed', 'y', 'Run it at 2027-01-08T22:00:00Z?', ['queue']],
     ['closed', 'a', 'Run it at 2027-01-08T22:00:00Z?', ['anyway']],
@@ -53,7 +53,7 @@ describe('in a terminal', () => {
 
   it.each([
     ['free', '-d', 'now'],
-    ['running', '--yes', 'now'],
+    ['running', '--yes', 'queue'],
     ['running', '--queue', 'queue'],
     ['closed', '--anyway', 'anyway'],
   ] as const)('nothing is asked if the job is %s, with %s', async (situation, flag, sent) => {
@@ -62,14 +62,14 @@ describe('in a terminal', () => {
   });
 });
 
-it.each(['running', 'away'] as const)(
-  'a script gets a warning that names --queue if the job is %s',
-  async (situation) => {
-    const { error, requested } = await (await start(situation)).run(['run', 'a', '-d']);
-    expect(error).toMatch(/^Warning: .*use --queue$/m);
-    expect(requested).toEqual(['now']);
-  },
-);
+it.each([
+  ['running', /^The run waits, because run .* has been active/, 'queue'],
+  ['away', /^Warning: .*use --queue$/m, 'now'],
+] as const)('a script is told what happens if the job is %s', async (situation, text, sent) => {
+  const { error, requested } = await (await start(situation)).run(['run', 'a', '-d']);
+  expect(error).toMatch(text);
+  expect(requested).toEqual([sent]);
+});
 
 it('a queued run says what it waits for', async () => {
   const { out, error } = await (await start('closed')).run(['run', 'a', '--queue', '-d']);
@@ -78,7 +78,6 @@ it('a queued run says what it waits for', async () => {
 });
 
 it.each([
-  [['run', 'a', '--queue', '--anyway'], 'use only one of them'],
   [['run', 'a', '--anyway', '--at', '13:00'], "--anyway can't be combined with --at"],
   [['rerun', 'a', '--queue'], '--queue requires --again'],
 ])('%j is refused', async (words, message) => {

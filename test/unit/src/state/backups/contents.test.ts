@@ -39,6 +39,13 @@ function setUpEverything(): StateHarness {
   };
   state.setJob('old-report', { trigger: { from: 'url', secret: null, when: null, params: null } });
   state.setJob(fragile, { pauseAfterFailures: 1 });
+  const away = { sinceMs: T0, hasDied: true };
+  const agent = { name: nodeName('db-9'), address: '10.0.0.9', port: 8946, tags: {}, taggedMs: T0, storeId: null };
+  for (const changed of [
+    { ...agent, away: null },
+    { ...agent, away },
+  ])
+    apply({ type: 'recordNodes', nowMs: T0, changed: [changed], drained: [], gone: [] });
   const summary = {
     name: 'night',
     at: '07:00',

@@ -155,7 +155,7 @@ describe('decodeJob', () => {
     });
     expect(draftOf('{"retention":{"age":"1h","age":null}}').retention).toEqual({ count: 100n, age: null });
     expect(draftOf('{"queue_limit":5,"queue_limit":null}').queueLimit).toBeNull();
-    expect(draftOf('{"catchup":{"policy":"once"}}').catchup).toEqual({ policy: 'once', window: '60s', cap: 100n });
+    expect(draftOf('{"catchup":{"policy":"once"}}').catchup).toEqual({ policy: 'once', window: 'default', cap: 100n });
   });
 });
 

@@ -309,6 +309,8 @@ describe('log entries', () => {
       setDisabled: 3,
       deleteExecutions: 4,
       continueFinalDeletion: 242,
+      dropKeptRuns: 243,
+      recordNodes: 127,
       launch: 5,
       run: 6,
       missed: 7,

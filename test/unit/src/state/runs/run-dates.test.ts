@@ -68,17 +68,14 @@ it.each([
 });
 
 it.each([
-  ['@monthly', '${run.month-1mo:%Y-%m}', '2026-11'],
-  ['@daily', '${run.date}', '2026-12-01'],
+  ['@monthly', '${run.month-1mo:%Y-%m}', '2026-10'],
+  ['@daily', '${run.date}', '2026-11-30'],
   ['@hourly', '${run.date:%d %H}', '30 19'],
-])(
-  'the dates of %s are in the time zone in which it is due, even if the job has another one',
-  (schedule, day, expected) => {
-    const dueMs = wallMs(Date.parse('2026-12-01T00:00:00Z'));
-    const job = { ...jobWith(schedule, 'America/New_York'), executorConfig: { placeholders: 'strict' } };
-    expect(fillRunDates({ day }, testRules, { job, dueMs })).toEqual({ day: expected });
-  },
-);
+])('the dates of %s are in the time zone of the job', (schedule, day, expected) => {
+  const dueMs = wallMs(Date.parse('2026-12-01T00:00:00Z'));
+  const job = { ...jobWith(schedule, 'America/New_York'), executorConfig: { placeholders: 'strict' } };
+  expect(fillRunDates({ day }, testRules, { job, dueMs })).toEqual({ day: expected });
+});
 
 it('the dates of a job from release 0.6 stay in its own time zone', () => {
   const [job, dueMs] = [jobWith('@monthly', 'America/New_York'), wallMs(Date.parse('2026-12-01T00:00:00Z'))];

@@ -165,7 +165,6 @@ interface Case {
   readonly report: Report;
 }
 
-const isLoss = ({ type }: Case): boolean => type === 'lost';
 const isConfirmation = ({ past, report }: Case): boolean => past.at(-1)?.[1] === report[1];
 const isCorrection = (given: Case): boolean => !isConfirmation(given);
 const isOverturned = (given: Case): boolean => isCorrection(given) && given.past.at(-1)?.[1] === 'success';
@@ -201,10 +200,9 @@ const declared: Readonly<Record<string, Difference>> = {
     paths: /omparison\/output\//,
     appliesTo: ({ report }) => report[0] === 'report',
   },
-  'the message about a success takes back that about the loss': {
-    paths: /^\/(emails|webhooks)\/0\/(subject|text)$/,
-    appliesTo: isLoss,
-    parts: /was reported as lost, but has |(?<=succeeded on n0) at \S+ UTC/g,
+  'whoever has heard of the failure gets its recovery': {
+    paths: /^\/(emails|webhooks)\//,
+    appliesTo: (given) => isCorrection(given) && given.report[1] === 'success',
   },
   'the problem of the first failure stays open until a success': {
     paths: /^\/(problems|why\/problem)\//,

@@ -3,8 +3,8 @@ import { describeSchedules } from '../../../../../../src/cli/jobs/import/schedul
 import { wallMs } from '../../../../../../src/common/units.ts';
 
 it.each([
-  [{ clock_change: 'once' }, 1],
-  [{}, 2],
+  [{}, 1],
+  [{ clock_change: 'wall_clock' }, 2],
 ])('with %j, a time that daylight saving time repeats occurs %i times among the next times', (more, count) => {
   const job = { name: 'a', schedule: '0 30 2 * * *', timezone: 'Europe/Berlin', ...more };
   expect(describeSchedules([job], wallMs(Date.UTC(2026, 9, 24, 12))).match(/2026-10-25T02:30/g)).toHaveLength(count);
