@@ -53,6 +53,7 @@ export class DefaultZone {
     if (stored === null || (stored.name === this.#current?.name && stored.index === this.#current.index)) return null;
     const isOtherZone = stored.name !== this.#current?.name;
     this.#current = stored;
+    this.#proposeAtMs = 0;
     if (isOtherZone && !isSameZone(stored.name, this.#localZone)) {
       this.#context.log.warn(
         'the time zone of this server differs from that of the cluster. Schedules without a time zone use that of the cluster; to change it, use `carillon settings --timezone`',
@@ -89,7 +90,6 @@ export class DefaultZone {
   #takeOwnZone(atMs: MonoMs): MaintenanceCommand | null {
     if (atMs < this.#proposeAtMs) return null;
     this.#proposeAtMs = atMs + scheduleLimits.dueRetryMs;
-    if (isUpgradingFrom013(this.#reader)) return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };
     const { clockChange = 'once', catchupWindow = 'half_interval' } = this.#initial;
     return { type: 'adoptScheduleDefaults', timezone: this.#localZone, clockChange, catchupWindow };
   }

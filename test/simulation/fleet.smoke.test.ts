@@ -303,7 +303,9 @@ it('a node that was frozen for longer than its lease does not start jobs that th
   const fleet = new Fleet(1, { servers: 3, agents: 1 });
   const { simulation } = fleet;
   const leader = fleet.awaitLeader();
-  const job = { name: 'a', schedule: '@every 1s', executor: 'simulated', executor_config: { run_ms: '20' } };
+  // With a longer window, the node would catch up on the parts that it has missed.
+  const catchup = { window: '10s' };
+  const job = { name: 'a', schedule: '@every 1s', catchup, executor: 'simulated', executor_config: { run_ms: '20' } };
   expect(fleet.request(leader, 'POST', '/v1/jobs', JSON.stringify(job))).toMatchObject({ answer: { status: 201 } });
   simulation.runFor(4_300);
   const [agent] = fleet.agents;

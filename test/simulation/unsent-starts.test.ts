@@ -118,6 +118,7 @@ it('a run on all nodes opens no attempt for an agent that is known to be away', 
 
 it('a run on all nodes does not succeed without an agent that stays away after a crash of the server', () => {
   const restart = new Restart();
+  restart.call('PUT', '/v1/settings', { catchup_window: 'minute' });
   restart.restartWith({}, 'crash');
   restart.simulation.runFor(giveUpTimeoutMs + 70_000);
   expect(restart.attempts()).toEqual(['o1 1 succeeded']);

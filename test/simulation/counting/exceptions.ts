@@ -193,11 +193,17 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
         ...both('POST /v1/jobs/work/runs', 'carillon why', 'carillon runs'),
         ...totals('GET /v1/executions?_end=5&job', 'GET /v1/executions?_end=5&state=failed&job'),
         ...turns('GET /v1/backup', 'notifier'),
-        ...commands('renameJob', 'deleteJob', 'deleteExecutions'),
+        ...both('POST /v1/jobs/work/stop'),
+        ...commands('renameJob', 'deleteExecutions'),
       ],
       bound: { perItem: 6 },
       because:
         "a job's stored runs are handled together. They are 100, unless `retention.count` raises this up to 10,000",
+    },
+    {
+      costs: commands('deleteJob', 'setJob'),
+      bound: { perItem: 11 },
+      because: 'a deletion also keeps these runs for an undo, which brings them back',
     },
   ],
 };

@@ -153,6 +153,7 @@ export const uncountedCommands: Readonly<Record<string, readonly Command['type']
     'raiseAlarms',
     'recordPlanFindings',
   ],
+  'it ends after the job with which it has deleted 1,000 records': ['dropKeptRuns'],
   'it changes no run, and at most one record for each time zone': ['setZoneRules'],
   'they record a message or a refusing host': ['holdHost', 'recordNotified', 'recordSentSummary'],
   'their routes have no probe': [
@@ -162,6 +163,7 @@ export const uncountedCommands: Readonly<Record<string, readonly Command['type']
     'revokeRegistrationToken',
     'lapseAgent',
     'changeAgentSessions',
+    'recordNodes',
     'setSecret',
     'deleteSecret',
     'changeAccess',

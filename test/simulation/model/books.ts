@@ -138,7 +138,7 @@ export class Books {
     const { job, inputs } = request.purpose;
     if (request.isTurnedAway === true) return untilMs;
     const { timeline } = this;
-    const isInLine = job.concurrency !== undefined && origin !== 'manual' && origin !== 'plan';
+    const isInLine = job.concurrency !== undefined && origin !== 'plan';
     // Like the steps of a rerun, the children that it starts wait for their turn.
     const isRepair = inputs.some((input) => followsUser(input) || input.mayBeLate);
     // After a pause, a new webhook delivery waits until the deliveries from the pause have run.
@@ -152,7 +152,7 @@ export class Books {
       if (run === own || run.first.startMs > atMs + SLACK_MS) return false;
       if (job.pool !== undefined && run.job.pool !== undefined) return true;
       const waitsForOthers =
-        (isInLine && (job.concurrency !== 'forbid' || isRepair)) ||
+        (isInLine && (job.concurrency !== 'forbid' || isRepair || origin === 'manual')) ||
         (origin !== 'manual' && isHeld(atMs) && (isInLine || canBeHeld(request)));
       return run.job === job && ((job.max_executions ?? job.rollout) !== undefined || waitsForOthers);
     };

@@ -3,6 +3,7 @@ import { Books } from './books.ts';
 import { checkChannels } from './channel-rules.ts';
 import { checkHealth } from './health-rules.ts';
 import type { Contradiction, History } from './history.ts';
+import { checkIncidents } from './incident-rules.ts';
 import { jobOfInstance, withInstances } from './instances.ts';
 import { checkLists } from './list-rules.ts';
 import { checkNotes } from './note-rules.ts';
@@ -42,6 +43,7 @@ export function* contradictionsIn(played: History): Generator<Contradiction> {
     checkNotes,
     checkAlarms,
     checkChannels,
+    checkIncidents,
   ])
     yield* check(books);
   yield* checkPrivacy(played);

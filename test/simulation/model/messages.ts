@@ -39,6 +39,12 @@ export function noticesOf(received: readonly Received[], address: string, label:
   });
 }
 
+/** Returns the name of the incident that an event opens or resolves. Undefined for events about one job. */
+export function incidentIn({ text }: Received): string | undefined {
+  const { job = '', known_as: name = job } = text.startsWith('{') ? JSON.parse(text) : {};
+  return name.includes(':') ? name : undefined;
+}
+
 const eventOf = (name: string): Event => (name === 'not_run' ? 'missed' : (name as Event));
 const eventIn = (text: string): Event | undefined =>
   (Object.keys(words) as Event[]).find((event) => words[event].test(text.split(': ')[0] ?? ''));
@@ -73,6 +79,7 @@ function readMessages(
     if (address !== recipient || isNotice(one)) return [];
     if (channel === 'ping') return [{ atMs: one.atMs, event: eventOf(query), isOver: false, text: '' }];
     if (channel === 'email' || channel === 'chat') return readForPeople(one, job);
+    if (incidentIn(one) !== undefined) return [];
     const { job: name, event, text, problem, execution, group } = JSON.parse(one.text);
     // A rename only appends letters.
     if (!name.startsWith(job.name)) return [];

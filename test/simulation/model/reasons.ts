@@ -51,7 +51,7 @@ const skippedOrNotDone = ['none', 'absent'] as const;
 
 /** Nobody means to skip a planned run by changing its job. */
 const ofInactiveJob = {
-  ...{ due: skipped, cycle: skipped, blocked: skipped, manual: skipped, step: skipped },
+  ...{ due: skipped, cycle: skipped, blocked: skipped, manual: skippedOrNotDone, step: skipped },
   ...{ delivery: skippedOrNotDone, plan: notDone },
 };
 /** A tick that overlaps isn't needed, but each delivery and each cycle has its own input. */
@@ -289,7 +289,7 @@ export const reasons: readonly Reason[] = [
     name: 'replaced',
     reportedFor: ['due', 'cycle', 'delivery'],
     text: /a newer launch takes its place/,
-    fates: { ...ofOverlap, plan: skippedOrNotDone, manual: skipped, step: skipped },
+    fates: { ...ofOverlap, plan: skippedOrNotDone, manual: skippedOrNotDone, step: skipped },
     wasTrue: ({ job, rivals, fromMs, untilMs }) =>
       job.concurrency === 'replace' &&
       rivals.some(({ request }) => request.untilMs >= fromMs - SLACK_MS && request.fromMs <= untilMs + SLACK_MS),

@@ -65,9 +65,8 @@ export function addressOf({ name, recipients }: Job, channel: Channel): string {
 
 /** Returns the events that the recipients of a job get, apart from alarms. */
 export function eventsOf({ notify, recipients }: Job): readonly string[] {
-  if (recipients !== 'default') return notify?.on ?? [];
-  const on = notify?.on ?? ['failure'];
-  return on.join() === 'failure' ? ['failure', 'recovery'] : on;
+  const on = [...(notify?.on ?? []), ...(recipients === 'default' ? ['failure'] : [])];
+  return [...new Set(on.includes('failure') ? [...on, 'recovery'] : on)];
 }
 
 export const hasObserver = (job: Job): boolean =>
@@ -101,9 +100,20 @@ export function recipientsOf(scenario: Scenario, job: Job): readonly string[] | 
   ];
 }
 
+const namesNobodyForFailures = (job: Job): boolean =>
+  job.recipients === undefined && !eventsOf(job).includes('failure');
+
+const defaultAddressesIn = ({ breakages = [] }: Scenario): readonly string[] =>
+  [
+    ...Object.values({ ...reliableDefaults, defaultObserver }),
+    ...Object.values(newcomers),
+    ...breakages.filter(({ job }) => job === undefined).map(recipientOf),
+  ].map(({ address }) => address);
+
 /** Returns all addresses that may get messages about a job. */
 export const audienceOf = (scenario: Scenario, job: Job): readonly string[] => [
   ...[...channelsOf(job), 'observer' as const].map((channel) => addressOf(job, channel)),
   ...breakagesOf(scenario, job).map((one) => recipientOf(one).address),
   ...(job.recipients === 'default' ? Object.values(newcomers).map(({ address }) => address) : []),
+  ...(namesNobodyForFailures(job) ? defaultAddressesIn(scenario) : []),
 ];

@@ -115,11 +115,12 @@ function* checkLimits(books: Books, job: Job, start: Start): Generator<string> {
     .entriesOf(job)
     .filter(isStart)
     .filter((one) => one !== start);
-  // A manual run starts at any time, so only those count that were there first.
+  const takesTurns = (one: Start): boolean => isAutomatic(one) || one.request.origin === 'manual';
+  // A planned run starts at any time, so only those count that were there first.
   const isInTheWay = (other: Start): boolean =>
-    (isAutomatic(other) || other.run.first.startMs < request.fromMs - SLACK_MS) &&
+    (takesTurns(other) || other.run.first.startMs < request.fromMs - SLACK_MS) &&
     other.run.processes.some((one) => isRunningAt(one, run.first.startMs));
-  if (job.concurrency !== undefined && isAutomatic(start) && others.some(isInTheWay)) yield 'runs overlap';
+  if (job.concurrency !== undefined && takesTurns(start) && others.some(isInTheWay)) yield 'runs overlap';
   const isAhead = (other: Start): boolean =>
     other.request.origin === 'due' &&
     other.request.fromMs < request.fromMs &&

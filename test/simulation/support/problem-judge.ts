@@ -239,7 +239,7 @@ class ProblemJudge {
         // If a job fails, is disabled and is enabled again, it returns to its problem with its old revision, not 0.
         const isFailing = this.#reader.job(name)?.failure !== null;
         const isFromBefore = ({ awaits, revision, failures, misses }: AffectedJob): boolean =>
-          awaits === 'success' && (revision === 0 || isFailing) && failures + misses > 0;
+          (revision === 0 ? awaits !== null : awaits === 'success' && isFailing) && failures + misses > 0;
         if (problemsOfJob(this.#reader, name).some(({ affected }) => isFromBefore(affected))) this.#troubled.add(name);
       }
     }

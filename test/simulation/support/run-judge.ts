@@ -269,7 +269,10 @@ class RunJudge {
       reason.request === 'plan'
         ? reason.code === 'disabled' || isOverlap
         : isOverlap && (startedBy?.how === 'parents' || reason.request !== undefined) && reason.isOwed === true;
-    const wanted = isOwed ? 'missed' : absenceResults[reason.code];
+    // Nor does anything take the place of a manual run that has waited. A trial owes nothing.
+    const wasRequested =
+      startedBy?.how === 'request' && (isOverlap || reason.code === 'disabled') && reason.isOwed === true;
+    const wanted = isOwed || wasRequested ? 'missed' : absenceResults[reason.code];
     this.#expect(result, wanted ?? result, `the result of a run of ${job} (${reason.code})`);
     this.#count(result);
   }

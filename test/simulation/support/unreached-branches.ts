@@ -15,8 +15,6 @@ export const unreachedBranches: Readonly<Record<string, string>> = {
     'Refuses a request before anything is proposed.',
   'actors/scheduler/default-zone.ts: if (this.#current === null || (lacksRules && !isUpgradingFrom013(this.#reader))) return this.#takeOwnZone(atMs);':
     'The leader decides whether it proposes its settings for times.',
-  "actors/scheduler/default-zone.ts: if (isUpgradingFrom013(this.#reader)) return { type: 'setTimezone', timezone: this.#localZone, changedAtMs: null };":
-    'The leader decides which settings for times it proposes.',
   'src/state/backups/backup.ts: const omitsDkronsRules = hasPreviousFormat === true || isUpgradingFrom013(snapshot);':
     'Decides what a backup contains.',
   'src/state/schedules/edit-effects.ts: if (after.job.latestOnly !== false || !isActive(stored) || !isActive(after.job) || isUpgradingFrom013(state))':

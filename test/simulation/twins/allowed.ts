@@ -34,18 +34,6 @@ function absentHostsOf({ jobs, steps }: History): readonly string[] {
 const namesAbsentHost = ({ history }: Difference, facts: readonly string[]): boolean =>
   absentHostsOf(history).some((host) => facts.some((fact) => fact.includes(` ${host}`)));
 
-/** Whether only the second twin has waited for an absent host, and has then run or listed its part. */
-function isOnlyAboutAbsentPart(difference: Difference): boolean {
-  const { first, second } = difference;
-  const own = second.filter((fact) => /^w (attempt|not done)/.test(fact));
-  const isAboutPart = own.length > 0 && own.every((fact) => namesAbsentHost(difference, [fact]));
-  return isAboutPart && !first.some((fact) => fact.startsWith('w attempt'));
-}
-
-/** Whether the next step has only started in the first twin, because its parent still waits for a host in the second. */
-const isOnlyDelayedStep = ({ history, first, second }: Difference): boolean =>
-  absentHostsOf(history).length > 0 && second.length === 0 && first.every((fact) => fact.startsWith('c attempt 1 '));
-
 const onA1 = { tags: { node: 'a1' }, schedule: '1,2 0 * * *' };
 const onAll = { ...onA1, tags: { kind: 'agent' } };
 
@@ -79,22 +67,6 @@ export const allowances: readonly Allowance[] = [
       !hasAttempt(difference.second) &&
       namesAbsentHost(difference, difference.second),
     witness: { jobs: { w: { ...onAll, catchup: { window: '10m' } } }, steps: [[0, 'crash', 'a1']], rounds: 3 },
-  },
-  {
-    pair: 'defaults',
-    page: 'operate/clusters.md',
-    sentence: 'It only waits for other nodes if it sets [`catchup`]',
-    covers: (difference) =>
-      difference.history.jobs.w?.catchup === undefined &&
-      (isOnlyAboutAbsentPart(difference) || isOnlyDelayedStep(difference)),
-    witness: {
-      jobs: { w: onAll },
-      steps: [
-        [0, 'crash', 'a1'],
-        [2, 'start', 'a1'],
-      ],
-      rounds: 3,
-    },
   },
   {
     pair: 'restore',

@@ -36,19 +36,19 @@ describe('when a commit that has removed jobs is reverted', () => {
     expect((await cluster.apply([failing, hook, other], '--prune')).text).toContain('3 unchanged');
   });
 
-  it.each([true, false])('nothing offers a deleted output, or calls the job new (per_node: %s)', async (perNode) => {
+  it.each([true, false])('the output is back, and nothing calls the job new (per_node: %s)', async (perNode) => {
     const job = { ...dump, per_node: perNode };
     const nights = await Nights.with(job, other);
     const { cluster } = nights;
-    cluster.script = () => ({ fails: true });
+    cluster.script = () => ({ fails: true, output: 'disk full' });
     await nights.pass();
-    expect(await nights.do('status dump')).toContain('carillon logs dump');
     await cluster.apply([other], '--prune');
     await cluster.apply([job, other], '--prune');
     await cluster.runFor(40_000);
     const texts = [await nights.do('status dump'), await nights.do('why dump')].join('');
-    expect(texts).not.toMatch(/carillon logs dump|Created/);
-    expect((await cluster.cli('logs dump')).text).toContain('the outputs of dump are no longer stored');
+    expect(texts).toContain('carillon logs dump');
+    expect(texts).not.toContain('Created');
+    expect((await cluster.cli('logs dump')).text).toContain('disk full');
   });
 
   it('a changed job is new, and the commands of the note bring the old one back', async () => {

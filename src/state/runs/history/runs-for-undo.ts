@@ -32,9 +32,8 @@ export function keepRunsForUndo(ledger: Ledger, job: JobRecord): boolean {
 }
 
 /** Also called when a run ends, or gets another result, after the deletion of its job. */
-export function keepRun({ overlay }: Ledger, { more: _, plan: __, ...run }: Run): void {
+export function keepRun({ overlay }: Ledger, { more: _, ...run }: Run): void {
   if (overlay.table('jobsForUndo').get(run.job) === undefined) return;
-  // A planned run has a record of its own, which returns with the other planned runs.
   overlay.table('runsForUndo').put(keyOfRun(run.job, run.runStamp), { ...run, attempts: [] });
 }
 

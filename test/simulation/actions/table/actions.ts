@@ -72,7 +72,7 @@ const rows = {
   'stop --waiting during a pause': {
     expects: { ...stopped, upcoming: 'dropped' },
     onlyIf: (_, phase) => phase === 'upcoming',
-    act: command('pause work --until 1h --hold-planned'),
+    act: command('pause work --until 1h'),
     undo: async ({ cluster }) => {
       await cluster.must('stop work --all --waiting --wait');
       return await cluster.cli('resume work');
@@ -85,10 +85,10 @@ const rows = {
     undo: command('resume work'),
     says: sentences.ofPause,
   },
-  'pause --hold-planned': {
+  'pause --no-hold-planned': {
     expects: paused,
     onlyIf: ({ keys }) => keys.schedule === '@manually' && keys.tags === undefined,
-    act: command('pause work --until 1h --hold-planned'),
+    act: command('pause work --until 1h --no-hold-planned'),
     undo: command('resume work'),
     says: sentences.ofPause,
   },

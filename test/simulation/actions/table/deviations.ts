@@ -18,7 +18,7 @@ export interface Deviation {
 }
 
 const stops = ['stop', 'stop --waiting'] as const;
-const pauses = ['pause', 'pause --hold-planned', 'pause --on-resume skip', 'stop --waiting during a pause'] as const;
+const pauses = ['pause', 'pause --no-hold-planned', 'pause --on-resume skip', 'stop --waiting during a pause'] as const;
 const plannedRuns = ['planned runs', 'planned runs without a node', 'repeated planned runs'] as const;
 const manualRuns = [
   'a manual run',
@@ -75,7 +75,8 @@ export const deviations: readonly Deviation[] = [
   },
   {
     actions: stops,
-    kinds: ['a due time that counts'],
+    // The job of the backfill is daily, and uses the date of its run.
+    kinds: ['a due time that counts', 'a backfill'],
     fates: { waiting: 'listed', running: 'listed' },
     page: 'reference/retries.md',
     quote: 'These runs are then listed as not done too: - runs that you have stopped',
@@ -118,11 +119,11 @@ export const deviations: readonly Deviation[] = [
     quote: 'A manual run, a rerun or a backfill | It starts',
   },
   {
-    actions: ['pause'],
+    actions: ['pause --no-hold-planned'],
     kinds: [...plannedRuns],
     fates: { upcoming: 'done', waiting: 'done' },
     page: 'reference/pauses.md',
-    quote: 'A planned run, or its retry | It starts',
+    quote: 'With `--no-hold-planned` (`"hold_planned": false`), it starts',
   },
   {
     actions: pauses,
@@ -140,18 +141,18 @@ export const deviations: readonly Deviation[] = [
     quote: 'Pings for a paused time are recorded, without an alert',
   },
   {
-    actions: ['pause --hold-planned'],
+    actions: ['pause'],
     kinds: [...plannedRuns],
     fates: { sleeping: 'held' },
     page: 'reference/pauses.md',
-    quote: 'A planned run, or its retry | It starts. With `--hold-planned` (`hold_planned`), it is accepted, and waits',
+    quote: 'A planned run, or its retry | It is accepted, and waits',
   },
   {
     actions: ['pause --on-resume skip'],
     kinds: [...plannedRuns],
     fates: { upcoming: 'listed', waiting: 'listed', sleeping: 'listed' },
     page: 'reference/pauses.md',
-    quote: 'With `--on-resume skip`, they are listed as not done instead',
+    quote: 'Only with both `--hold-planned` and `--on-resume skip`, they are listed as not done instead',
   },
   {
     actions: ['pause --on-resume skip'],
@@ -184,10 +185,10 @@ export const deviations: readonly Deviation[] = [
   },
   {
     actions: ['disable'],
-    kinds: ['a delivery'],
+    kinds: ['a delivery', ...manualRuns],
     fates: { waiting: 'listed' },
     page: 'reference/concurrency.md',
-    quote: 'Its waiting deliveries are listed as not done',
+    quote: 'Its waiting deliveries and manual runs are listed as not done',
   },
   {
     actions: ['disable'],

@@ -43,7 +43,7 @@ export const ofPause: Check = ({ text, isRefused }, { parts, hasPlannedRuns }) =
 
 export const ofDisable: Check = ({ text, isRefused }, { hasPlannedRuns }) => ({
   'it says that the job was disabled and enabled': !isRefused && /Disabled.*Enabled/s.test(text),
-  'it names --hold-planned exactly if runs are planned': text.includes('--hold-planned') === hasPlannedRuns,
+  'it names a pause exactly if runs are planned': text.includes('carillon pause') === hasPlannedRuns,
 });
 
 export const ofRerun: Check = ({ text, isRefused }, { parts, starts }) => {
