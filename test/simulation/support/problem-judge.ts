@@ -257,7 +257,9 @@ class ProblemJudge {
     const isLatest =
       run !== undefined && run.purpose === undefined && this.#reader.runs(job, 1)[0]?.runStamp === success;
     const isCaughtUp = run !== undefined && run.scheduledAtMs >= (this.#missedMs.get(job) ?? 0);
-    return isLatest && isCaughtUp && this.#reader.job(job)?.failure === null;
+    // A node that took no part in the run may still fail.
+    const hasFailingNode = (this.#reader.get('nodeTotals', job)?.counting ?? 0) > 0;
+    return isLatest && isCaughtUp && !hasFailingNode && this.#reader.job(job)?.failure === null;
   }
 
   #partsOf(job: JobName): readonly AffectedJob[] {

@@ -84,6 +84,7 @@ function definitionFacts({
   quarantine,
   outcome,
   unrepeated,
+  atMs,
 }: Situation): readonly Fact[] {
   const facts: Fact[] = [];
   if (deleted !== null) facts.push(fact('deleted', `Deleted${byWhom(deleted)}`, deleted.atMs));
@@ -96,7 +97,8 @@ function definitionFacts({
     job.parentJob === ''
       ? `${job.schedule === '' ? 'no schedule' : `Schedule ${shortSchedule(job.schedule)}`}, ${jobTimes.zone.name}`
       : 'Runs after other jobs';
-  const change = by === null ? '' : `. ${isCreated ? 'Created' : 'Changed'} at ${times.at(by.atMs)}${byWhom(by)}`;
+  const beginning = by !== null && by.atMs > atMs && outcome !== null ? 'Restored' : 'Created';
+  const change = by === null ? '' : `. ${isCreated ? beginning : 'Changed'} at ${times.at(by.atMs)}${byWhom(by)}`;
   facts.push(fact('definition', `${schedule}${change}`, by?.atMs ?? null, { definition }));
   if (job.disabled) {
     const who = disabledBy === null ? '' : byWhom(disabledBy);

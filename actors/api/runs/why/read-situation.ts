@@ -245,7 +245,13 @@ export class JobTimes {
     const due = this.#dueInfo(askedMs);
     const isExact = due.isDue || this.#outcomes.of(askedMs) !== null || this.#isOnSchedule(job, askedMs);
     const atMs = isExact ? askedMs : this.#nearbyRun(askedMs);
-    const record = this.#runAt(atMs);
+    const stored = this.#runAt(atMs);
+    // Of the planned runs that share a time, one that still waits is of more interest than one that has ended.
+    const isOtherWaiting =
+      stored?.plan !== undefined &&
+      stored.result !== null &&
+      state.waitingWork(this.#name).some(({ scheduledAtMs }) => scheduledAtMs === atMs);
+    const record = isOtherWaiting ? null : stored;
     const runs = record?.executions.toSorted((a, b) => a.attempt - b.attempt) ?? [];
     const waiting =
       record !== null && runs.length > 0

@@ -36,7 +36,7 @@ export const ofPause: Check = ({ text, isRefused }, { parts, hasPlannedRuns }) =
   const startsAnyway = parts.some(({ state, fate }) => state === 'upcoming' && fate === 'done');
   return {
     'it says that the job was paused and resumed': !isRefused && /Paused.*Resumed/s.test(text),
-    'it says that planned runs start anyway': !(hasPlannedRuns && startsAnyway) || text.includes('--hold-planned'),
+    'it says that planned runs start anyway': !(hasPlannedRuns && startsAnyway) || text.includes('will still start'),
     'a run that it announces starts': !text.includes('now run once') || parts.some(({ fate }) => fate === 'held'),
   };
 };
