@@ -1,3 +1,5 @@
+import { emptyTotals } from '../../../src/state/runs/node-rows/records.ts';
+import { countingNodes } from '../../../src/state/runs/node-rows/spread.ts';
 import { expect } from 'vitest';
 import { Prng } from '../../../bench/support/prng.ts';
 import {
@@ -258,7 +260,7 @@ class ProblemJudge {
       run !== undefined && run.purpose === undefined && this.#reader.runs(job, 1)[0]?.runStamp === success;
     const isCaughtUp = run !== undefined && run.scheduledAtMs >= (this.#missedMs.get(job) ?? 0);
     // A node that took no part in the run may still fail.
-    const hasFailingNode = (this.#reader.get('nodeTotals', job)?.counting ?? 0) > 0;
+    const hasFailingNode = countingNodes(this.#reader.get('nodeTotals', job) ?? emptyTotals) > 0;
     return isLatest && isCaughtUp && !hasFailingNode && this.#reader.job(job)?.failure === null;
   }
 
