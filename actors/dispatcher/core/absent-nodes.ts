@@ -16,6 +16,7 @@ import { isShortLivedNode, outboundTag } from '../../../src/state/nodes/targets.
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { keyOfRun, type RunRef, type UnplacedWork } from '../../../src/state/runs/records.ts';
 import { releasedMsOf } from '../../../src/state/runs/timing/held-work.ts';
+import { hasDefaultWindow } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import { dispatcherLimits } from './limits.ts';
 import type { NodeRecord, Nodes } from './nodes.ts';
@@ -23,7 +24,7 @@ import type { StoredRuns, WaitingWorkInput } from './types.ts';
 import type { WaitingWork, WaitingWorkItem } from './waiting-work.ts';
 
 /**
- * Returns the absent nodes for which a run on all matching nodes waits. Only a job with `catchup` waits for one that has been
+ * Returns the absent nodes for which a run on all matching nodes waits. Only a job with its own window waits for one that has been
  * away for long. A short-lived node only counts during a handover, or if the job lists its name.
  */
 export function awaitedNodes(
@@ -37,7 +38,7 @@ export function awaitedNodes(
     if (isShortLivedNode(tags) && !areNamed) return false;
     // A node without a record has left before the cluster had 0.14.
     const isExpected = areNamed || tags?.[outboundTag] !== undefined || stored.get('expectedNodes', name) !== undefined;
-    return job.catchup !== null || (isExpected && !isLongAway);
+    return !hasDefaultWindow(job.catchup) || (isExpected && !isLongAway);
   };
   return absent.filter((node) => isAwaited(node) || nodes.isHandingOver(node)).map(({ name }) => name);
 }

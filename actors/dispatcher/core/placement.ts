@@ -812,10 +812,10 @@ export class Placement {
     return pending + succeeded + failed > 1;
   }
 
-  /** A job with its own `catchup` has said how late its scheduled runs may start, whatever the reason is. */
+  /** A job with its own window has said how late its scheduled runs may start, whatever the reason is. */
   #excusedUntilMs({ work, tags, needsItsNode }: WaitingWorkInput, countsDrains: boolean): number {
     const isLaunch = work.cause === 'schedule' && work.reason === 'start' && work.waits === null;
-    if (isLaunch && this.#stored.job(work.job)?.catchup !== null) return Number.NEGATIVE_INFINITY;
+    if (isLaunch && !hasDefaultWindow(this.#stored.job(work.job)?.catchup ?? null)) return Number.NEGATIVE_INFINITY;
     return this.#nodes.excusedUntilMs(tags, needsItsNode === true ? work.node : null, countsDrains);
   }
 

@@ -79,10 +79,8 @@ export const allowances: readonly Allowance[] = [
       hasAttempt(first) &&
       !hasAttempt(second),
     witness: {
-      jobs: { w: { ...onAll, schedule: '1,4,7,10 0 * * *' } },
+      jobs: { w: { ...onAll, schedule: '1,4,7,10 0 * * *', retention: { count: 1 } } },
       steps: [
-        [4, 'delete'],
-        [8, 'undo deletion'],
         [10, 'backup'],
         [11, 'carillon', 'jobs backfill $w@ --from 2026-01-01 --run'],
       ],
