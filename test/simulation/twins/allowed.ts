@@ -69,25 +69,6 @@ export const allowances: readonly Allowance[] = [
     witness: { jobs: { w: { ...onAll, catchup: { window: '10m' } } }, steps: [[0, 'crash', 'a1']], rounds: 3 },
   },
   {
-    pair: 'restore',
-    page: 'api/backup.md',
-    sentence: 'the records of what happened each time a job was due',
-    // The restored cluster may repeat fewer of the due times from before its backup, but never more.
-    covers: ({ history, first, second }) =>
-      hasStep(history, /^backup/) &&
-      endsWith(history, /(backfill|rerun) .*--from/) &&
-      hasAttempt(first) &&
-      !hasAttempt(second),
-    witness: {
-      jobs: { w: { ...onAll, schedule: '1,4,7,10 0 * * *', retention: { count: 1 } } },
-      steps: [
-        [10, 'backup'],
-        [11, 'carillon', 'jobs backfill $w@ --from 2026-01-01 --run'],
-      ],
-      rounds: 12,
-    },
-  },
-  {
     pair: 'per_node',
     page: 'reference/chains.md',
     sentence: 'the jobs after the parent then run on these nodes too. Otherwise, these jobs only start if',
