@@ -366,11 +366,8 @@ class ApiActor implements Actor<ApiCommand> {
     this.#access = new TokenRequirement(context, this.#state.access, config, ports.newSecret);
     this.#proposer = new Proposer(context, config.nodeName, { mayForward: true, state: this.#state });
     this.#consistency = new Consistency(context, this.#timers, this.#appliedIndex);
-    this.#cluster = new KnownCluster(
-      context,
-      config.region,
-      () => this.#state.list('cordons'),
-      (done) => this.#consistency.awaitConsistency(done),
+    this.#cluster = new KnownCluster(context, config.region, this.#state, (done) =>
+      this.#consistency.awaitConsistency(done),
     );
     this.#jobLoads = new JobLoads(
       this.#state,

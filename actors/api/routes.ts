@@ -24,6 +24,7 @@ import { latestJobChangeRoutes } from './jobs/latest-job-changes.ts';
 import { jobNodeRoutes } from './jobs/nodes/routes.ts';
 import { orphanedPlanRoutes } from './jobs/orphaned-plans.ts';
 import { rehearsalRoutes } from './jobs/rehearsals.ts';
+import { allowListRoutes } from './nodes/allow-lists.ts';
 import { cordonRoutes } from './nodes/cordons.ts';
 import { drainRoutes } from './nodes/drains.ts';
 import { encryptionKeyRoutes } from './nodes/encryption-keys.ts';
@@ -128,6 +129,7 @@ export const routes: readonly Route[] = [
   ...nodeListRoutes,
   ...nodeMatchRoutes,
   ...cordonRoutes,
+  ...allowListRoutes,
   ...nodeWorkRoutes,
   ...jobRoutes,
   ...submissionPauseRoutes,

@@ -34,6 +34,8 @@ import { isJobIntact } from '../../src/state/machine/checksums.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { Origin } from '../../src/state/machine/command-results.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
+import { withAllowLists } from '../../src/state/nodes/allow-lists.ts';
+import type { AllowList } from '../../src/state/nodes/records.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { deletedJob, executionStart } from '../../src/state/runs/attempts/execution-start.ts';
 import type { AttachRefusal, BusyExecution, RefusedAttach } from '../../src/state/runs/attempts/node-messages.ts';
@@ -62,6 +64,7 @@ import type { DueWanted, Effect, OpenExecution } from './core/types.ts';
 import { findWorkers } from './find-workers.ts';
 import { InboundStarts } from './inbound-starts.ts';
 import { NodeInput } from './node-input.ts';
+import { OperatorGate } from './operator-gate.ts';
 import { OutputSubscriptions } from './output-subscriptions.ts';
 import type { DispatcherCommand } from './protocol.ts';
 import { QuorumCheck } from './quorum-check.ts';
@@ -175,6 +178,10 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   readonly #proposer: Proposer;
   readonly #core: DispatcherCore;
   readonly #memberList = new MemberList();
+  /** The members before their lists are added. */
+  #announced: readonly Member[] = [];
+  #allowLists: readonly AllowList[] = [];
+  readonly #gate: OperatorGate;
   readonly #watch: OutputSubscriptions;
   /** The origins of manual runs whose outcome isn't known yet. Their requesters may send them again. */
   readonly #requests = new Set<string>();
@@ -212,6 +219,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     const secretKeys = ports.secretKeys ?? new SecretKeys(null);
     this.#receipts = new Receipts(this.#reader, secretKeys);
     this.#parentRuns = new ParentRuns(this.#reader);
+    this.#gate = new OperatorGate(config.nodeName);
     this.#secrets = new SecretDelivery(config, secretKeys, (name) => this.#reader.get('secrets', name));
     this.#inbound = new InboundStarts(config.resultsUrl ?? '', (id) => this.#reader.get('deliveryBodies', id));
     this.#rules =
@@ -417,6 +425,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     this.#knownIndex = event.appliedIndex;
     this.#reader.refresh();
     if (event.type === 'changed') this.#receipts.changed(event.changes);
+    if (hasGap || event.changes.some(({ type }) => type === 'allowListSet')) this.#readAllowLists(out);
     if (hasGap && this.#begunTerm !== null) this.#begin(this.#begunTerm, out);
     else if (event.type === 'changed') this.#core.changed(this.#now(), event.changes, out);
     this.#followLeadership(out);
@@ -486,13 +495,26 @@ class DispatcherActor implements Actor<DispatcherCommand> {
     return hasEarlierJobs || rollback !== null ? startedMs : null;
   }
 
+  #readAllowLists(out: Effect[]): void {
+    const before = this.#allowLists;
+    this.#allowLists = this.#reader.list('allowLists');
+    if (this.#announced.length > 0 && before.length + this.#allowLists.length > 0)
+      this.#setMembers(this.#announced, out);
+  }
+
   #setWorkers(event: MembersEvent, out: Effect[]): void {
     const members = this.#memberList.update(event);
-    if (members === null) return;
+    if (members !== null) this.#setMembers(members, out);
+  }
+
+  #setMembers(announced: readonly Member[], out: Effect[]): void {
+    this.#announced = announced;
+    const members = withAllowLists(announced, this.#allowLists);
     const changed = changedNames(this.#members, members);
     this.#members = members;
     this.#secrets.setMembers(members);
     this.#receipts.setMembers(members);
+    this.#gate.setMembers(members);
     const { workers, unannounced, listed, longAway } = findWorkers(members, this.#config);
     this.#core.setWorkers(workers, unannounced, out);
     this.#core.setListed(this.#now(), listed, longAway, changed);
@@ -588,7 +610,13 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         this.#context.send(this.#executor(effect.node), { type: 'giveUp', ids: effect.ids });
         return;
       case 'process':
-        this.#context.send(localRef<ProcessorCommand>('processor'), createProcessCommand(effect, this.#context.self));
+        this.#context.send(
+          localRef<ProcessorCommand>('processor'),
+          createProcessCommand(
+            { ...effect, start: this.#gate.withAllowedProcessors(effect.start) },
+            this.#context.self,
+          ),
+        );
         return;
       case 'requestEnded':
         this.#endRequest(effect);
@@ -610,7 +638,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
   #sendStart({ node, start: given, ...command }: Extract<Effect, { type: 'start' }>): void {
     // The state only adds the key for a planned run itself, which has no parents. So its record needn't be read.
     const withOrigin = given.planKey === undefined ? this.#withPlanKey(this.#withParents(given)) : given;
-    const start = this.#inbound.complete(this.#withValues(withOrigin));
+    const start = this.#gate.admit(this.#inbound.complete(this.#withValues(withOrigin)));
     this.#context.send(this.#executor(node), { ...command, start, ...this.#receipts.forStamp(node, start.stamp) });
     this.#watch.executionSent(start.id);
   }

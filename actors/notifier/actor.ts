@@ -149,7 +149,7 @@ class NotifierActor implements Actor<NotifierCommand> {
     );
     this.#rules = rules;
     this.#timers = new CallbackTimers(context);
-    this.#cluster = new KnownCluster(nodeName, () => this.#reader.list('cordons'), context.wallNow());
+    this.#cluster = new KnownCluster(nodeName, this.#reader, context.wallNow());
     this.#summaries = new SummarySchedule(rules);
     this.#runReads = new RunReads(this.#reader);
     const reads = {

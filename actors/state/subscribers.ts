@@ -34,6 +34,7 @@ const urgent: ReadonlySet<Change['type']> = new Set<Change['type']>([
   'poolFreed',
   'untaggedSet',
   'cordonSet',
+  'allowListSet',
   'agentChanged',
   'timezoneSet',
 ]);

@@ -199,7 +199,7 @@ const listChanges = route('GET /v1/jobs/:job/changes', {
   errors: ['job_not_found'],
   handle({ path }, { state, secrets }: Pick<Services, 'state' | 'secrets'>) {
     const changes = findChanges(state, path.job);
-    const applied = state.get('appliedJobs', path.job);
+    const applied = state.get('appliedJobs', path.job)?.isEdited === false;
     return changes.map((change, index) => ({
       ...changeJson(change, (job) => secrets.hide(job)),
       ...(index === 0 && applied && { applied }),

@@ -3,6 +3,7 @@ import type { Timers } from '../../../src/runtime/callback-timers.ts';
 import { type AskOutcome, type Context, localRef, type Ref, type Replies } from '../../../src/runtime/types.ts';
 import { readSealingKeyId, type SecretKeys } from '../../../src/security/secret-keys.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { withAllowLists } from '../../../src/state/nodes/allow-lists.ts';
 import type { Cordon } from '../../../src/state/nodes/records.ts';
 import { isShortLivedNode } from '../../../src/state/nodes/targets.ts';
 import type { ClusterSituation } from '../../../src/state/runs/waiting/held-runs.ts';
@@ -72,8 +73,8 @@ export class KnownCluster implements ClusterView {
   readonly #context: ClusterContext;
   readonly #region: string;
   #members: MembersEvent['members'] = [];
-  readonly #readCordons: () => readonly Cordon[];
-  /** The members with their cordons. Null if they have to be read again. */
+  readonly #state: Pick<StateReads, 'list'>;
+  /** The members with their cordons and lists. Null if they have to be read again. */
   #shown: readonly ClusterMember[] | null = null;
   #ofRegion: { readonly among: readonly ClusterMember[]; readonly found: readonly ClusterMember[] } | null = null;
   readonly #changes = new Map<NodeName, { readonly status: MemberStatus; readonly atMs: WallMs }>();
@@ -94,10 +95,10 @@ export class KnownCluster implements ClusterView {
   constructor(
     context: ClusterContext,
     region: string,
-    readCordons: () => readonly Cordon[],
+    state: Pick<StateReads, 'list'>,
     whenConsistent: WhenConsistent,
   ) {
-    this.#readCordons = readCordons;
+    this.#state = state;
     this.#context = context;
     this.#region = region;
     this.#leaderlessSinceMs = context.wallNow();
@@ -158,9 +159,11 @@ export class KnownCluster implements ClusterView {
   }
 
   #withCordons(): readonly ClusterMember[] {
-    const cordons = new Map((this.#isStateReadable ? this.#readCordons() : []).map((one) => [one.node, one]));
-    if (cordons.size === 0) return this.#members;
-    return this.#members.map((member) => {
+    if (!this.#isStateReadable) return this.#members;
+    const members = withAllowLists(this.#members, this.#state.list('allowLists'));
+    const cordons = new Map(this.#state.list('cordons').map((one) => [one.node, one]));
+    if (cordons.size === 0) return members;
+    return members.map((member) => {
       const cordon = cordons.get(member.name);
       return cordon === undefined ? member : { ...member, cordon };
     });

@@ -1,19 +1,20 @@
 import type { NodeName, WallMs } from '../../../src/common/units.ts';
+import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import { withAllowLists } from '../../../src/state/nodes/allow-lists.ts';
 import type { TaggedNode } from '../../../src/state/nodes/live-tags.ts';
-import type { Cordon } from '../../../src/state/nodes/records.ts';
 import type { ClusterSituation } from '../../../src/state/runs/waiting/held-runs.ts';
 
 /** What the notifier knows about the cluster. Summaries use it to explain why runs are late. */
 export class KnownCluster implements ClusterSituation {
   readonly #nodeName: NodeName;
-  readonly #readCordons: () => readonly Cordon[];
+  readonly #state: Pick<StateReads, 'list'>;
   #members: readonly TaggedNode[] = [];
   #leader: NodeName | null = null;
   #leaderlessSinceMs: WallMs | null;
 
-  constructor(nodeName: NodeName, readCordons: () => readonly Cordon[], nowMs: WallMs) {
+  constructor(nodeName: NodeName, state: Pick<StateReads, 'list'>, nowMs: WallMs) {
     this.#nodeName = nodeName;
-    this.#readCordons = readCordons;
+    this.#state = state;
     this.#leaderlessSinceMs = nowMs;
   }
 
@@ -28,8 +29,8 @@ export class KnownCluster implements ClusterSituation {
 
   regionMembers(): readonly TaggedNode[] {
     const region = this.#members.find(({ name }) => name === this.#nodeName)?.tags.region;
-    const cordons = new Map(this.#readCordons().map((cordon) => [cordon.node, cordon]));
-    return this.#members
+    const cordons = new Map(this.#state.list('cordons').map((cordon) => [cordon.node, cordon]));
+    return withAllowLists(this.#members, this.#state.list('allowLists'))
       .filter(({ tags }) => tags.region === region)
       .map((member) => ({ ...member, cordon: cordons.get(member.name) }));
   }

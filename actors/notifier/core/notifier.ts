@@ -345,6 +345,7 @@ export class NotifierCore {
       case 'timezoneSet':
       case 'rolledBack':
       case 'cordonSet':
+      case 'allowListSet':
       case 'agentChanged':
       case 'pauseChanged':
       case 'bulkChangeBegan':

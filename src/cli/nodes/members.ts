@@ -17,6 +17,7 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
+import { addAllowCommand } from './allow.ts';
 import { addCordonCommands } from './cordon.ts';
 import { addDrainCommand, addLeaveCommand, addUndrainCommand } from './drain.ts';
 import { isSelected, type NodeTagOptions, nodeTagOption } from './node-tags.ts';
@@ -78,6 +79,7 @@ export function addNodesCommand(program: Command, host: CliHost, name: 'nodes' |
     .option('--yes', 'Remove them without asking for confirmation')
     .action((duration: string, options: ApiOptions) => removeAbsentHosts(duration, options, host));
   addOutboundCommands(members, host);
+  addAllowCommand(members, host);
   addMaintenanceCommands(members, host);
 }
 

@@ -2,6 +2,7 @@ import type { WallMs } from '../../common/units.ts';
 import {
   amount,
   bytes,
+  constant,
   count,
   later,
   listOf,
@@ -59,6 +60,8 @@ export const requester = record({
   atMs: amount<WallMs>(),
   /** Only set under the rules of release 0.12, because earlier servers would drop it. */
   runnable: runnableJobs,
+  /** Set if the requester is not an admin. */
+  isOperator: later(constant(true)),
 });
 export type Requester = Static<typeof requester>;
 

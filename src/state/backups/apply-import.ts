@@ -4,6 +4,7 @@ import { openAnchorMs } from '../../schedule/after-end.ts';
 import { addConvertedAttempt, convertNote, storeConvertedRun, withPurpose } from '../conversion/convert-runs.ts';
 import { upgradeJob, upgradePause } from '../conversion/upgrade-jobs.ts';
 import { applySetJobUrl } from '../inbound/job-urls.ts';
+import { noteSave } from '../jobs/applied-jobs.ts';
 import { applySetJob, putAndNotify } from '../jobs/apply-job.ts';
 import type { FormerName } from '../jobs/history-records.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
@@ -13,6 +14,7 @@ import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import type { CommandResult, ImportRefusal } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import type { OverlayTable } from '../machine/overlay.ts';
+import { putAllowList } from '../nodes/apply-allow-list.ts';
 import { applySetCordon } from '../nodes/apply-cordon.ts';
 import { restoreOutbound } from '../nodes/apply-outbound.ts';
 import { defaultRecipientsIn, setDefaultRecipients } from '../notifications/default-recipients.ts';
@@ -156,7 +158,8 @@ function importJob(
   const identity = id === undefined ? {} : { jobId: id };
   const result = applySetJob(ledger, { nowMs, job, next: job.next, ...identity }, changes, index);
   if (result.type === 'refused') return { job: job.name, code: result.code, message: result.message };
-  ledger.setApplied(job.name, item.isApplied === true);
+  noteSave(ledger, job.name, item.isApplied === true, false);
+  if (item.applied !== undefined) ledger.overlay.table('appliedJobs').put(job.name, item.applied);
   // A job that already has a URL keeps it.
   if (item.urlSecret !== undefined) applySetJobUrl(ledger, { job: job.name, secret: item.urlSecret, replaces: false });
   excuseWork(ledger, job.name, wallMs(Math.max(nowMs, highWaterMs)));
@@ -191,11 +194,11 @@ function importFutureRuns(ledger: Ledger, nowMs: WallMs, item: Item<'job'>, isNe
   }
 }
 
-/** Restores pauses and cordons. They come before the jobs, so that no job starts that a user has held back. */
+/** Restores pauses, cordons and the nodes' lists. They come before the jobs, so that no job starts that a user has held back. */
 function importHolds(
   ledger: Ledger,
   nowMs: WallMs,
-  { pauses = [], cordons = [] }: Item<'settings'>,
+  { pauses = [], cordons = [], allowLists = [] }: Item<'settings'>,
   out: Change[],
 ): void {
   for (const pause of pauses) {
@@ -205,6 +208,8 @@ function importHolds(
     out.push({ type: 'pauseChanged', how: 'began', pause });
   }
   for (const value of cordons) applySetCordon(ledger, { node: value.node, value }, out);
+  for (const { node, prefixes } of allowLists)
+    if (ledger.overlay.table('allowLists').get(node) === undefined) putAllowList(ledger, node, prefixes, out);
 }
 
 /** Restores records that are identified by a name, unless this cluster already uses the name. */

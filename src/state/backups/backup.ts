@@ -15,6 +15,7 @@ import { isOwnTokenName } from '../access/access.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
 import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { noNode } from '../inbound/records.ts';
+import { type AppliedJob, isJustApplied } from '../jobs/applied-jobs.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
 import { jobForPreviousRelease } from '../jobs/newer-features.ts';
 import type { JobRecord } from '../jobs/records.ts';
@@ -443,7 +444,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
         ...attachmentsOf(stored.name),
         days,
         health: healthOf(snapshot, stored, origin.createdAtMs),
-        ...(snapshot.get('appliedJobs', stored.name) && { isApplied: true }),
+        ...appliedPart(snapshot.get('appliedJobs', stored.name), isPrevious),
       }),
     );
     yield* historyFrames(snapshot, writer, stored, isPrevious);
@@ -458,6 +459,15 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
       yield writer.frame(frameKinds.delivery, backedUpDelivery.write(delivery, '') as readonly Plain[]);
   }
   yield writer.end();
+}
+
+function appliedPart(
+  applied: AppliedJob | undefined,
+  isPrevious: boolean,
+): Pick<JobAttachments, 'isApplied' | 'applied'> {
+  if (applied === undefined) return {};
+  if (!isPrevious && !isJustApplied(applied)) return { applied };
+  return applied.isEdited ? {} : { isApplied: true };
 }
 
 /** Empty lists are left out, so that servers of older releases can restore a backup that doesn't need them. */
@@ -490,6 +500,7 @@ function settingsOf(snapshot: StoredTables, { defaultUntagged, hasPreviousFormat
       (catchupWindow.rule === 'half_interval' || !omitsDkronsRules) && { catchupWindow: catchupWindow.rule }),
     ...(snapshot.single('hasWeeklySummary') === false && { weeklySummary: 'never' }),
     ...ifAny('formerZones', meta.timezone?.former),
+    ...ifAny('allowLists', hasPreviousFormat === true ? [] : snapshot.list('allowLists')),
   };
 }
 

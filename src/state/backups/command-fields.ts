@@ -18,7 +18,7 @@ import { type PreviousExecution, previousNote } from '../conversion/previous-rec
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release014Level } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
@@ -31,7 +31,7 @@ const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => 
   read: (plain, here) => decode(bytes.read(plain, here)),
 });
 
-const { urlSecret, days, health, isApplied, ...earlierAttachments } = jobAttachments;
+const { urlSecret, days, health, isApplied, applied, ...earlierAttachments } = jobAttachments;
 
 /** A record from a backup. Executions in a backup are always finished. Codes must never be changed or reused. */
 export const importItem = tagged({
@@ -51,6 +51,7 @@ export const importItem = tagged({
       days,
       health,
       isApplied,
+      applied,
     }),
   ],
   execution: [2, record({ record: stored<PreviousExecution>(tables.attempts), output: bytes })],
@@ -88,7 +89,9 @@ export const importFields = record({
 export type Import = Static<typeof importFields>;
 
 export function importLevel(item: ImportItem): number {
-  return item.type === 'job' ? jobLevel(item.job) : oldestLevel;
+  if (item.type === 'settings' && item.allowLists !== undefined) return release014Level;
+  if (item.type !== 'job') return oldestLevel;
+  return item.applied === undefined ? jobLevel(item.job) : release014Level;
 }
 
 /** What all batches of a restore have in common. */

@@ -14,9 +14,10 @@ import {
 } from '../../encoding/shapes.ts';
 import { accessToken, loginGroup, tokenRules } from '../access/records.ts';
 import { delivery } from '../inbound/records.ts';
+import { appliedJob } from '../jobs/applied-jobs.ts';
 import { formerName } from '../jobs/history-records.ts';
 import { progressFields } from '../jobs/records.ts';
-import { cordon } from '../nodes/records.ts';
+import { allowList, cordon } from '../nodes/records.ts';
 import { namedWebhook, runSummary } from '../notifications/records.ts';
 import { pausedJob, schedulePause } from '../pauses/records.ts';
 import { acknowledgement } from '../problems/records.ts';
@@ -57,6 +58,7 @@ export const backedUpSettings = record({
   /** Absent if it has its default value. */
   weeklySummary: later(oneOf('never')),
   formerZones: later(formerZones),
+  allowLists: later(listOf(allowList)),
 });
 export type BackedUpSettings = Static<typeof backedUpSettings>;
 
@@ -83,8 +85,9 @@ export const jobAttachments = {
       formerZones: progressFields.formerZones,
     }),
   ),
-  /** See the table `appliedJobs`. */
+  /** Set if the job has the usual record in `appliedJobs`. Any other one is in `applied`. */
   isApplied: later(flag),
+  applied: later(appliedJob),
 };
 
 export const backedUpPool = record({ name: text(), size: count(), rate: later(text()) });

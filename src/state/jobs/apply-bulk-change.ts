@@ -14,6 +14,7 @@ import { deleteNextInstances, needsDeletionSteps } from './instances/delete-in-s
 import { applyRunInstances } from './instances/run-instances.ts';
 import { definitionChecksum, readVersion, restoredFields } from './job-changes.ts';
 import { jobLimits } from './limits.ts';
+import { withSaver } from './saved-by.ts';
 
 export const limits = {
   /** Number of bulk changes that are stored, so that they can be undone. Beyond that, the oldest are deleted. */
@@ -147,7 +148,7 @@ function changeJob(
     if (!ledger.changes.canKeep(job)) return { problem: 'the previous settings are too long to be stored' };
     const notKept = move === undefined ? null : keepRuns(ledger, job, move, change);
     if (notKept !== null) return { problem: `its next run can't keep its time: ${notKept.message}` };
-    const result = applySetJob(ledger, { nowMs, job: definition, next }, out, index);
+    const result = applySetJob(ledger, { nowMs, job: withSaver(definition, job, change.by, true), next }, out, index);
     if (result.type === 'refused') return { problem: result.message };
     const moved = ledger.job(name);
     if (move !== undefined && moved !== undefined) ledger.putJob({ ...moved, movedUntilMs: move.untilMs });

@@ -52,6 +52,7 @@ import { beforeTime } from '../runs/unrepeated/undone-plans.ts';
 import { adoptUndonePlans, forgetUnrepeated, recountUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { decisionAfterEdit, recordDecision } from '../runs/verdict/decisions.ts';
 import { withFormerZone } from '../settings/former-zones.ts';
+import { noteEnabled } from './applied-jobs.ts';
 import type { DeleteExecutions, SetDisabled, SetJob } from './command-fields.ts';
 import { formerNameInUse, releaseFormerName } from './former-names.ts';
 import { instanceNames } from './instances/instance-reads.ts';
@@ -100,7 +101,7 @@ function disabledPeriod(stored: JobRecord | undefined, disabled: boolean, nowMs:
 /** Past work can't be judged by other parents or other nodes. */
 function excusedAfterEdit(stored: JobRecord | undefined, job: SubmittedJob, nowMs: WallMs): WallMs {
   if (stored === undefined) return wallMs(0);
-  const demandOf = ({ parentJob, after, tags, placement, perNode, executor }: JobDefinition): string =>
+  const demandOf = ({ parentJob, after, tags, placement, perNode, executor, savedByOperator }: JobDefinition): string =>
     JSON.stringify([
       parentJob,
       after?.jobs,
@@ -110,6 +111,7 @@ function excusedAfterEdit(stored: JobRecord | undefined, job: SubmittedJob, nowM
       placement,
       perNode,
       executor,
+      savedByOperator,
     ]);
   return demandOf(stored) === demandOf(job) ? stored.excusedUntilMs : wallMs(Math.max(nowMs, stored.highWaterMs));
 }
@@ -173,6 +175,7 @@ export function applySetJob(ledger: Ledger, command: SetJob, out: Change[], inde
     submitted === command.job ? command.encodedDefinition : undefined,
   );
   ledger.identifyJob(job.name, command.nowMs, command.jobId);
+  if (stored?.disabled === true && !job.disabled) noteEnabled(ledger, job.name);
   if (stored === undefined) takeBackRuns(ledger, job.name);
   if (stored === undefined && command.url !== undefined) restoreUrl(ledger, job.name, command.url);
   const isUndone = stored === undefined && isRestored;
@@ -466,6 +469,7 @@ export function applySetDisabled(ledger: Ledger, command: SetDisabled, out: Chan
     effectiveFromMs: enabled ? command.nowMs : stored.effectiveFromMs,
     next: enabled && stored.schedule !== '' ? (command.next ?? ZERO_INSTANT) : stored.next,
   };
+  if (enabled) noteEnabled(ledger, stored.name);
   const isRepaired = enabled && stored.quarantine !== null;
   const how = command.disabled ? 'disabled' : 'enabled';
   return { type: 'job', job: putAndNotify(ledger, isRepaired ? recounted(ledger, job) : job, how, out) };

@@ -1,10 +1,11 @@
-import { record } from '../../encoding/shapes.ts';
+import { listOf, record } from '../../encoding/shapes.ts';
 import { job } from '../machine/command-fields.ts';
-import { isUpgradingFrom013, oldestLevel } from '../machine/command-levels.ts';
+import { isUpgradingFrom013, oldestLevel, release014Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { childrenOf } from '../runs/chains/after.ts';
 import { applyEditEffects, runForPassedTime } from '../schedules/passed-times.ts';
+import { filedJob, noteFiledJobs, noteSave } from './applied-jobs.ts';
 import { applyBeginBulkChange, applyContinueBulkChange } from './apply-bulk-change.ts';
 import { applySetDisabled, applySetJob } from './apply-job.ts';
 import { applyRenameJob, renameJobFields } from './apply-rename.ts';
@@ -20,6 +21,7 @@ import {
 import { releaseFormerName } from './former-names.ts';
 import { applyDeletion, needsDeletionSteps } from './instances/delete-in-steps.ts';
 import { applyRunInstances, runInstancesFields } from './instances/run-instances.ts';
+import { withSaver } from './saved-by.ts';
 
 export const jobCommands = {
   /** Creates or replaces a job. */
@@ -34,13 +36,34 @@ export const jobCommands = {
     apply(ledger, edit, out, index) {
       const { job, nowMs, effects, jobId } = edit;
       const before = ledger.job(job.name);
-      const result = applySetJob(ledger, edit, out, index);
-      if (result.type === 'refused' || isUpgradingFrom013(ledger)) return result;
+      // A deleted job returns as it was saved.
+      const saved = ledger.by === null || jobId !== undefined ? job : withSaver(job, before, ledger.by);
+      const result = applySetJob(
+        ledger,
+        saved === job ? edit : { ...edit, job: saved, encodedDefinition: undefined },
+        out,
+        index,
+      );
+      if (result.type === 'refused') return result;
+      const hasDisabled = job.disabled && before?.disabled !== true && jobId === undefined;
+      noteSave(ledger, job.name, edit.isApplied === true, hasDisabled);
+      if (isUpgradingFrom013(ledger)) return result;
       if (effects !== undefined) applyEditEffects(ledger, job.name, effects, nowMs, out);
       // A job that returns, or comes from elsewhere with its counters, has had its run.
       const hasPast = before === undefined && (jobId !== undefined || job.successCount + job.errorCount > 0);
       if (job.schedule !== before?.schedule && !hasPast) runForPassedTime(ledger, job.name, nowMs, out);
       return result;
+    },
+  }),
+  /** `apply` has found these jobs as they are in its files. */
+  noteFiledJobs: command({
+    code: 129,
+    fields: record({ jobs: listOf(filedJob) }),
+    level: release014Level,
+    purpose: 'change',
+    apply(ledger, { jobs }) {
+      noteFiledJobs(ledger, jobs);
+      return DONE;
     },
   }),
   deleteJob: command({

@@ -5,7 +5,7 @@ import type { Requester } from '../access/records.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
 import type { BulkChange } from './bulk-changes.ts';
 import type { DeletedJobRecord, deletedJobsSize, JobChangeRecord } from './history-records.ts';
-import { definitionFields } from './job-fields.ts';
+import { storedFields } from './job-fields.ts';
 import type { JobDefinition, JobRecord, SubmittedJob } from './records.ts';
 
 export const limits = {
@@ -51,7 +51,7 @@ type KeptResults = Pick<JobRecord, 'successCount' | 'errorCount' | 'lastSuccess'
  */
 const definitionOf = (job: JobDefinition): Readonly<Record<string, unknown>> =>
   Object.fromEntries(
-    definitionFields.flatMap(({ property }) => (job[property] === null ? [] : [[property, job[property]]])),
+    storedFields.flatMap(({ property }) => (job[property] === null ? [] : [[property, job[property]]])),
   );
 
 const versionText = (job: JobDefinition): string => JSON.stringify(definitionOf(job));
@@ -78,7 +78,7 @@ const sortedText = (job: JobDefinition): string => sortedJson(definitionOf(job))
 export const definitionChecksum = (job: JobDefinition): number => crc32c(new TextEncoder().encode(sortedText(job)));
 
 const unset = {
-  ...Object.fromEntries(definitionFields.map(({ property }) => [property, null])),
+  ...Object.fromEntries(storedFields.map(({ property }) => [property, null])),
   id: '',
   successCount: 0,
   errorCount: 0,
@@ -98,7 +98,7 @@ const isMapOrList = (value: unknown): boolean => typeof value === 'object' && va
 /** Returns the settings of a job, so that they can be submitted again. The job's results aren't affected by that. */
 export function withoutResults(job: JobDefinition): SubmittedJob {
   const settings: Record<string, unknown> = { ...unset };
-  for (const { property } of definitionFields) settings[property] = job[property];
+  for (const { property } of storedFields) settings[property] = job[property];
   return settings as unknown as SubmittedJob;
 }
 

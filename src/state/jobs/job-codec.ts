@@ -16,7 +16,7 @@ import { encodeFieldsAfter, field, fields, type RecordCodec } from '../machine/t
 import { kubernetesTag } from '../nodes/targets.ts';
 import { failureWays, failureWaysOf, reportingProcessors } from '../notifications/job-recipients.ts';
 import { runsOutsideNodes } from './executors.ts';
-import { definitionFields, type FieldType, jobRecordOf, namedFields, type Part, settingNames } from './job-fields.ts';
+import { type FieldType, jobRecordOf, namedFields, type Part, settingNames, storedFields } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
 import {
   derivedProgress,
@@ -130,7 +130,7 @@ const ALWAYS_WRITTEN = 24;
 
 const neverNull: ReadonlySet<string> = new Set(['text', 'flag', 'integer']);
 
-const codecs = definitionFields.map(({ property, type, unset }) => {
+const codecs = storedFields.map(({ property, type, unset }) => {
   const { plain, read } = codecOf(type);
   const isOwn = unset !== undefined;
   // For a flag that only Carillon has, `false` isn't the same as no value.
@@ -245,7 +245,7 @@ export const { encode: encodeJob, decode: decodeJob } = field(jobWithProgress);
 
 /** Number of definition fields up to and including `expiresAt`. */
 const FIELDS_TO_EXPIRY = 18;
-const positions = new Map(definitionFields.map(({ property }, at) => [property, at]));
+const positions = new Map(storedFields.map(({ property }, at) => [property, at]));
 const KEPT_BYTES = 256;
 const KEPT_PAIRS = 1_024;
 

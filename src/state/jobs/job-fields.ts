@@ -1,6 +1,7 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { Instant } from '../../common/units.ts';
 import { clockChangeRules } from '../../schedule/zone-table.ts';
+import { release014Level } from '../machine/command-levels.ts';
 import { notifiedEvents } from '../notifications/notify-policy.ts';
 import { runLimits } from '../runs/limits.ts';
 import { defaultWindow, scheduleLimits } from '../schedules/limits.ts';
@@ -157,6 +158,8 @@ interface Field<Type extends FieldType = FieldType> {
   readonly default?: string;
   /** Whether the server computes the field. If clients send a value, it is merged with the stored one, as in Dkron. */
   readonly isComputed?: true;
+  /** Whether the server writes the field into the definition, whatever clients send. */
+  readonly isRecorded?: true;
   /** The command level of the release that has added the field. Older servers would drop it, and their state would differ. */
   readonly level?: number;
   /** Describes the field in the documentation, as a phrase. */
@@ -656,6 +659,13 @@ export const jobFields: Fields = {
     about:
       'when attempts may start, in the time zone of the job, such as `22:00-05:00`, `MON-FRI 08:00-18:00; SAT 09:00-12:00` or `except SUN 02:00-04:00`',
   },
+  savedByOperator: {
+    type: flag,
+    unset: '',
+    isRecorded: true,
+    level: release014Level,
+    about: 'set if somebody other than an admin has saved the job, so that it only runs on nodes that allow it',
+  },
 };
 
 /** A job field with its property name and JSON key. */
@@ -674,10 +684,13 @@ interface DefinitionField extends NamedField {
   readonly property: keyof JobDefinition;
 }
 
-/** The fields that users define, in contrast to those that the server computes. */
-export const definitionFields: readonly DefinitionField[] = namedFields.filter(
+/** The fields of a stored definition. */
+export const storedFields: readonly DefinitionField[] = namedFields.filter(
   (field): field is DefinitionField => field.isComputed !== true,
 );
+
+/** The fields that users define, in contrast to those that the server computes or records. */
+export const definitionFields = storedFields.filter(({ isRecorded }) => isRecorded !== true);
 
 /**
  * Creates a job record. All job records must be created with this function, so that V8 gives them the same hidden class.
@@ -726,6 +739,7 @@ export function jobRecordOf(definition: JobDefinition, settings: ServerSettings,
     latestOnly: definition.latestOnly,
     perNode: definition.perNode,
     hours: definition.hours,
+    savedByOperator: definition.savedByOperator,
     successCount: progress.successCount,
     errorCount: progress.errorCount,
     lastSuccess: progress.lastSuccess,
@@ -780,7 +794,7 @@ export const withProgress = (settings: JobSettings, progress: Progress): JobReco
   jobRecordOf(settings, settings, progress);
 
 export const settingNames = [
-  ...definitionFields.map(({ property }) => property),
+  ...storedFields.map(({ property }) => property),
   ...(Object.keys(serverSettings) as (keyof ServerSettings)[]),
 ];
 

@@ -30,13 +30,14 @@ const asOneLine = (value: unknown): string =>
 const newerFeatures: readonly NewerFeature[] = [...newerKeys];
 
 export const hasNewerFeatures = (job: JobDefinition): boolean =>
-  newerFeatures.some((feature) => feature.settingOf(job) !== null);
+  job.savedByOperator !== null || newerFeatures.some((feature) => feature.settingOf(job) !== null);
 
 /** The key of `metadata` that keeps the removed settings, where people can also read them in the previous release. */
 export const removedSettingsKey = 'removed_for_downgrade';
 
 /** Without its newer features, a job would run at other times or in other places. So it is disabled. */
-export function jobForPreviousRelease<Job extends JobDefinition>(job: Job): Job {
+export function jobForPreviousRelease<Job extends JobDefinition>(stored: Job): Job {
+  const job = { ...stored, savedByOperator: null };
   const used = newerFeatures.filter((feature) => feature.settingOf(job) !== null);
   if (used.length === 0) return job;
   const removed = used.map((feature) => feature.settingOf(job)).join('\n');

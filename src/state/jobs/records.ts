@@ -192,6 +192,8 @@ export interface JobDefinition {
   /** Whether each matching node has its own job. See `src/state/jobs/instances`. */
   readonly perNode: boolean | null;
   readonly hours: string | null;
+  /** Null if an admin has saved the job. See `allow-lists.ts`. */
+  readonly savedByOperator: boolean | null;
 }
 
 /** Whether the schedule is paused because of failed runs. It continues after a success. */

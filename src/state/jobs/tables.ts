@@ -13,6 +13,7 @@ import {
   unhashed,
   withChecksum,
 } from '../machine/table-row.ts';
+import { appliedJobCodec } from './applied-jobs.ts';
 import { bulkChange } from './bulk-changes.ts';
 import { deletedJobRecord, deletedJobsSize, formerName, jobChangeRecord, jobDeletion } from './history-records.ts';
 import { jobSettings } from './job-codec.ts';
@@ -35,8 +36,7 @@ export const jobTables = {
   /** Jobs that were disabled automatically. See `JobRecord.quarantine`. */
   quarantinedJobs: unhashed(62, keyOnly, derivedData),
   jobChanges: table(25, fields(jobChangeRecord), pastActivity),
-  /** Keys: the jobs whose definition `apply` has last saved. */
-  appliedJobs: table(219, keyOnly, inBackups),
+  appliedJobs: table(219, appliedJobCodec, inBackups),
   deletedJobs: table(26, fields(deletedJobRecord), pastActivity),
   jobDeletions: table(220, fields(jobDeletion), unfinishedWork),
   bulkChanges: table(48, fields(bulkChange), unfinishedWork),

@@ -1,4 +1,5 @@
 import { type LogIndex, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
+import type { Requester } from '../access/records.ts';
 import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { identityOf } from '../inbound/job-records.ts';
 import { continueDeliveries } from '../inbound/release-deliveries.ts';
@@ -37,12 +38,6 @@ export function applyCommand(
   return result;
 }
 
-/** Records whether a definition comes from `apply`. */
-function recordSource(ledger: Ledger, command: Command, result: CommandResult): void {
-  if (command.type === 'setJob' && result.type !== 'refused')
-    ledger.setApplied(command.job.name, command.isApplied === true);
-}
-
 /** Applies a command. Also reports jobs that were quarantined in the process, and pools that now have free capacity. */
 function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: Change[]): CommandResult {
   const { apply, jobs, audit, isRoutine } = rowOf(command);
@@ -52,9 +47,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     ...identityOf(ledger, name),
     isPruned: command.type === 'deleteJob' && command.isPruned === true,
   }));
-  // Without a token, the name of the user is `local`.
-  ledger.requester = command.by === undefined || command.by.who === 'local' ? '' : command.by.who;
-  ledger.runnable = command.by?.runnable;
+  setRequester(ledger, command.by);
   const action = command.by === undefined ? null : audit(command, ledger);
   const isSampled = action !== null && isRoutine(command, ledger);
   const first = out.length;
@@ -74,7 +67,6 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   continuePlans(ledger, out, first);
   continueDeliveries(ledger, out, first, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs));
   if (ledger.hasUnknownRules) abandonRuns(ledger, out, first);
-  recordSource(ledger, command, result);
   if (command.by !== undefined && result.type !== 'refused') {
     for (const before of former)
       ledger.changes.changed(index, command.by, before, ledger.job(ledger.currentName(before.name)));
@@ -98,6 +90,13 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   updateProblems(ledger, out, first, commandMs ?? command.by?.atMs, reviewedJobs);
   for (const freed of ledger.pools.takeFreed()) out.push({ type: 'poolFreed', ...freed });
   return result;
+}
+
+function setRequester(ledger: Ledger, by: Requester | undefined): void {
+  ledger.by = by ?? null;
+  // Without a token, the name of the user is `local`.
+  ledger.requester = by === undefined || by.who === 'local' ? '' : by.who;
+  ledger.runnable = by?.runnable;
 }
 
 /** Undefined if the command contains no time. */

@@ -29,6 +29,7 @@ export interface EncodedChanges {
 
 const internalChanges = [
   'agentChanged',
+  'allowListSet',
   'bulkChangeBegan',
   'problemChanged',
   'jobEvent',

@@ -192,6 +192,10 @@ export interface ExecutionStart extends Static<typeof startFields> {
   readonly isData?: true;
   /** Whether other jobs wait for the result. It isn't sent either. */
   readonly hasChildren?: true;
+  /** Set if the node must accept the job from an operator: see `demandTag`. It isn't sent either. */
+  readonly demand?: string;
+  /** Whether an operator has also chosen the processors. It isn't sent either. */
+  readonly savedByOperator?: true;
 }
 
 /** The end of an execution whose job was deleted while it was running. */
@@ -242,6 +246,7 @@ export type Change =
   | { readonly type: 'timezoneSet'; readonly timezone: string }
   /** The node may not start new executions any more, or may do so again (`value` is null). */
   | { readonly type: 'cordonSet'; readonly node: NodeName; readonly value: Cordon | null }
+  | { readonly type: 'allowListSet'; readonly node: NodeName }
   /** The registration or the session of an outbound agent has changed. */
   | { readonly type: 'agentChanged'; readonly node: NodeName }
   | { readonly type: 'rolledBack'; readonly untilMs: WallMs }

@@ -15,6 +15,7 @@ import { ClusterZones } from '../../schedule/cluster-zones.ts';
 import { ownZoneOf } from '../../schedule/own-zone.ts';
 import { isDefaultZone, type ZoneSource } from '../../schedule/zone-table.ts';
 import { AccessLedger } from '../access/access.ts';
+import type { Requester } from '../access/records.ts';
 import { CalendarLedger } from '../calendars/calendars.ts';
 import { currentName } from '../jobs/former-names.ts';
 import { isInstanceName, jobOfInstance } from '../jobs/instances/names.ts';
@@ -165,6 +166,8 @@ export class Ledger {
   nowMs = wallMs(0);
   /** The jobs that this user may run: see `runnableJobs`. */
   runnable: readonly string[] | undefined;
+  /** Null if the server itself has sent the current command. */
+  by: Requester | null = null;
   untagged: UntaggedRule | null;
   timezone: DefaultTimezone | null;
   rollback: Rollback | null;
@@ -371,13 +374,6 @@ export class Ledger {
     return this.overlay.table('jobIds').get(name) ?? '';
   }
 
-  /** Records whether `apply` has saved the definition of a job. */
-  setApplied(name: JobName, isApplied: boolean): void {
-    const table = this.overlay.table('appliedJobs');
-    if (isApplied) table.put(name, true);
-    else if (table.get(name) !== undefined) table.delete(name);
-  }
-
   /** Whether the instances of a job are being deleted in steps. */
   isBeingDeleted(name: string): boolean {
     return this.job(name)?.perNode === true && this.overlay.table('jobDeletions').get(name) !== undefined;
@@ -387,7 +383,8 @@ export class Ledger {
     if (this.isBeingDeleted(name)) this.overlay.table('jobDeletions').delete(name);
     this.overlay.table('jobIds').delete(name);
     this.overlay.table('firstNames').delete(name);
-    this.setApplied(name, false);
+    const applied = this.overlay.table('appliedJobs');
+    if (applied.get(name) !== undefined) applied.delete(name);
     const before = this.job(name);
     this.pools.jobChanged(before, undefined);
     this.#indexJob(name, before, undefined);

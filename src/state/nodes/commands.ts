@@ -7,6 +7,8 @@ import { release014Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { releaseGoneNode, releaseNode } from '../runs/absences/removed-nodes.ts';
+import { allowTagOf } from './allow-lists.ts';
+import { putAllowList } from './apply-allow-list.ts';
 import { applySetCordon } from './apply-cordon.ts';
 import {
   applyAddToken,
@@ -32,6 +34,20 @@ export const nodeCommands = {
     purpose: 'deletion',
     audit: ({ node, value }) => ({ action: value === null ? 'node_uncordoned' : 'node_cordoned', about: node }),
     apply: applySetCordon,
+  }),
+  setAllowList: command({
+    code: 128,
+    fields: record({ node: text<NodeName>(), prefixes: nullable(listOf(text())) }),
+    level: release014Level,
+    purpose: 'change',
+    audit: ({ node, prefixes }) => ({
+      action: 'node_list_set',
+      about: `${node}: ${prefixes === null ? 'default' : allowTagOf(prefixes)}`,
+    }),
+    apply(ledger, { node, prefixes }, out) {
+      putAllowList(ledger, node, prefixes, out);
+      return DONE;
+    },
   }),
   /** Adds an identity, or replaces it after its key was encrypted again. */
   setClusterIdentity: command({

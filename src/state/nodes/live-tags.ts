@@ -1,11 +1,12 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { NodeName } from '../../common/units.ts';
 import { secondOf } from '../../encoding/json-time.ts';
+import { allowCommand, describeRefusal } from './allow-lists.ts';
 import { selectorOf } from './node-selector.ts';
 import type { Cordon } from './records.ts';
 import { TagIndex } from './tag-index.ts';
 import { spellingHints } from './tag-spellings.ts';
-import { bindingTag, neededTags, tagsWithName } from './targets.ts';
+import { bindingTag, neededTags, nodeTag, type PlacedJob, tagsWithName } from './targets.ts';
 import { describeCaseMismatch, describeUnmetTag, kubernetesProblem } from './unmatched-nodes.ts';
 
 /** The tags of each node that can start executions. */
@@ -56,9 +57,6 @@ export const cordonEffect = (node: string): string => `the node ${node} starts n
 export const cordonText = ({ node, by, sinceMs }: Cordon): string =>
   `${cordonEffect(node)}, because ${by} cordoned it on ${secondOf(sinceMs)}. To undo this: carillon nodes uncordon ${node}`;
 
-/** The part of a job that determines on which nodes it can run. */
-export type PlacedJob = Parameters<typeof neededTags>[0];
-
 /** Returns why no node can run the job at the moment, or null if one can. */
 export const noNodeReason = (job: PlacedJob, live: LiveTags): string | null =>
   explainMissingNode(job, live)?.text ?? null;
@@ -74,6 +72,13 @@ export function explainMissingNode(job: PlacedJob, live: LiveTags): { text: stri
   if (cordoned !== undefined) return { text: cordonText(cordoned), title: cordonEffect(cordoned.node) };
   const problem = kubernetesProblem(wanted, live.all);
   if (problem !== null) return plain(problem);
+  const refusing = live.all.find((own) => wanted.selects(own));
+  if (refusing !== undefined) {
+    const node = refusing[nodeTag] ?? '';
+    const title = describeRefusal(node, refusing);
+    const command = allowCommand(new Map([[node, refusing]]), job.name ?? '');
+    return { text: `${title}. An admin can allow the job: ${command}`, title };
+  }
   const bound = needed?.[bindingTag];
   if (bound !== undefined) {
     const [own] = live.index.with(bindingTag, bound);

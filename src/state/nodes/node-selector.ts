@@ -1,5 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { UntaggedRule } from '../settings/records.ts';
+import { accepts, demandTag } from './allow-lists.ts';
 import { hasWords, holds, readCondition, readLiterally, type TagCondition, UNLIMITED } from './tag-conditions.ts';
 import { bindingTag, isOwnTag, nodeTag, onlyTag, outboundTag } from './targets.ts';
 
@@ -14,7 +15,11 @@ export class NodeSelector {
   /** The smallest number of nodes in the tags, or `UNLIMITED`. */
   readonly count: number;
 
-  constructor(conditions: readonly TagCondition[]) {
+  /** Set for the job of an operator: see `demandTag`. */
+  readonly demand: string | undefined;
+
+  constructor(conditions: readonly TagCondition[], demand?: string) {
+    this.demand = demand;
     this.conditions = conditions;
     this.selecting = conditions.filter(({ isExclusion }) => !isExclusion);
     this.count = conditions.reduce((least, { count }) => Math.min(least, count), UNLIMITED);
@@ -33,7 +38,7 @@ export class NodeSelector {
   }
 
   get withoutExclusions(): NodeSelector {
-    return new NodeSelector(this.selecting);
+    return new NodeSelector(this.selecting, this.demand);
   }
 
   /** Whether the job gets its nodes like a job without tags. */
@@ -48,6 +53,11 @@ export class NodeSelector {
 
   /** Whether a node may run the job. `own` is the result of `tagsWithName`. */
   matches(own: StringMap): boolean {
+    return this.selects(own) && (this.demand === undefined || accepts(own, this.demand));
+  }
+
+  /** Whether the node would run the job, if an admin had saved it. */
+  selects(own: StringMap): boolean {
     const only = own[onlyTag];
     return (
       this.findUnmet(own) === undefined &&
@@ -113,8 +123,10 @@ export class NodeSelector {
 const conditionOf = ([key, written]: readonly [string, string]): TagCondition =>
   key === bindingTag ? readLiterally(key, written) : readCondition(key, written);
 
-export const selectorOf = (tags: StringMap | null): NodeSelector =>
-  new NodeSelector(Object.entries(tags ?? {}).map(conditionOf));
+export function selectorOf(tags: StringMap | null): NodeSelector {
+  const conditions = Object.entries(tags ?? {}).filter(([key]) => key !== demandTag);
+  return new NodeSelector(conditions.map(conditionOf), tags?.[demandTag]);
+}
 
 export const maxNodesOf = (tags: StringMap | null, untagged: UntaggedRule): number =>
   selectorOf(tags).maxNodes(untagged);

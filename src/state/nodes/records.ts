@@ -5,6 +5,7 @@ import {
   count,
   flag,
   later,
+  listOf,
   nullable,
   oneOf,
   record,
@@ -25,6 +26,10 @@ export const cordon = record({
   sinceMs: amount<WallMs>(),
 });
 export type Cordon = Static<typeof cordon>;
+
+/** The jobs of others than admins that a node accepts: those whose names begin with one of the prefixes. */
+export const allowList = record({ node: text<NodeName>(), prefixes: listOf(text()) });
+export type AllowList = Static<typeof allowList>;
 
 /** The key pair with which the servers authenticate themselves to outbound agents. */
 export const clusterIdentity = record({

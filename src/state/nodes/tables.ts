@@ -1,6 +1,7 @@
 import { clusterInternals, fields, inBackups, notInBackups, table } from '../machine/table-row.ts';
 import {
   agentSession,
+  allowList,
   clusterIdentity,
   cordon,
   endlessLease,
@@ -13,6 +14,8 @@ import {
 export const nodeTables = {
   /** Keys: the name of the node. */
   cordons: table(72, fields(cordon), inBackups),
+  /** A list outlasts its node, which would otherwise be open if it returns. Keys: the name of the node. */
+  allowLists: table(136, fields(allowList), inBackups),
   /** Keys: the fingerprint. There is only one, unless a backup of another cluster was restored or its key is lost. */
   clusterIdentities: table(130, fields(clusterIdentity), inBackups),
   /** Keys: the hash. */

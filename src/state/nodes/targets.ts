@@ -2,6 +2,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import type { Epoch, NodeName } from '../../common/units.ts';
 import { runsOutsideNodes } from '../jobs/executors.ts';
 import type { JobDefinition } from '../jobs/records.ts';
+import { allowTag, demandOf, demandTag, kindOfJob } from './allow-lists.ts';
 import { withCount } from './tag-conditions.ts';
 
 /** The node tag in which servers announce the ids of the secret keys that they have. */
@@ -76,6 +77,7 @@ export const bindingTag = 'carillon_node';
  * them, because other nodes would treat an agent with the tag `server` as a server.
  */
 const reservedTags = [
+  allowTag,
   bindingTag,
   copyTag,
   crontabsTag,
@@ -152,9 +154,26 @@ export interface Chooser {
   below(boundExclusive: number): number;
 }
 
+/** The part of a job that determines on which nodes it can run. */
+export type PlacedJob = Pick<JobDefinition, 'tags' | 'executor' | 'executorConfig'> &
+  Partial<Pick<JobDefinition, 'name' | 'savedByOperator'>>;
+
+/** Undefined if each node accepts the job, because an admin has saved it. */
+export const demandOfJob = (job: Omit<PlacedJob, 'tags'>): string | undefined =>
+  job.savedByOperator === true ? demandOf(kindOfJob(job), job.name ?? '') : undefined;
+
+/** An operator who overrides what a job runs, or where, is treated as if they had saved it. */
+export const withOverrides = <Job extends Omit<PlacedJob, 'tags'>>(
+  job: Job,
+  input: { readonly isByOperator?: true } | undefined,
+): Job => (input?.isByOperator === true ? { ...job, savedByOperator: true } : job);
+
 /**
- * Returns the tags that a node needs to run the job: its own ones, and a further one for a job that runs as a Kubernetes
- * Job. A single node starts such a job, even if its own tags select several.
+ * Returns the tags that a node needs to run the job: its own ones, one for the job of an operator, and one for a job that
+ * runs as a Kubernetes Job. A single node starts such a job, even if its own tags select several.
  */
-export const neededTags = (job: Pick<JobDefinition, 'tags' | 'executor' | 'executorConfig'>): StringMap | null =>
-  runsOutsideNodes(job) ? { ...job.tags, [kubernetesTag]: withCount('on', 1) } : job.tags;
+export function neededTags(job: PlacedJob): StringMap | null {
+  const tags = runsOutsideNodes(job) ? { ...job.tags, [kubernetesTag]: withCount('on', 1) } : job.tags;
+  const demand = demandOfJob(job);
+  return demand === undefined ? tags : { ...tags, [demandTag]: demand };
+}

@@ -1,5 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import { describeNames } from '../../encoding/name-ranges.ts';
+import { describeRefusal } from './allow-lists.ts';
 import type { NodeSelector } from './node-selector.ts';
 import { holds, type TagCondition, UNLIMITED } from './tag-conditions.ts';
 import { kubernetesTag, nodeTag, outboundTag } from './targets.ts';
@@ -60,6 +61,7 @@ function findSimilarTag(
 export function describeUnmetTag(selector: NodeSelector, own: StringMap): string | null {
   if (selector.matches(own)) return null;
   const node = own[nodeTag];
+  if (selector.selects(own)) return describeRefusal(node ?? '', own);
   const unmet = selector.findUnmet(own);
   if (unmet?.key === kubernetesTag) return `${node} runs no kubernetes jobs`;
   if (unmet !== undefined) return `the tag ${unmet.key}=${unmet.text} leaves out ${node}`;

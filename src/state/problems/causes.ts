@@ -1,7 +1,7 @@
 import type { JobName } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
-import type { PlacedJob } from '../nodes/live-tags.ts';
 import { selectorOf } from '../nodes/node-selector.ts';
+import type { PlacedJob } from '../nodes/targets.ts';
 import { bindingTag, neededTags, nodeTag } from '../nodes/targets.ts';
 import { endingRows } from '../runs/attempts/ending-rows.ts';
 import type { Ending } from '../runs/attempts/endings.ts';

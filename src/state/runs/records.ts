@@ -185,6 +185,8 @@ export const runInput = record({
   delivery: later(text()),
   /** Set if the parameters may contain other people's text, so that only those with their default value are expanded. */
   isData: later(constant(true)),
+  /** Set if an operator has chosen the command, the environment, or a node that the job doesn't select. */
+  isByOperator: later(constant(true)),
 });
 export type RunInput = Static<typeof runInput>;
 

@@ -613,6 +613,7 @@ function changeText(change: Change): string | null {
     case 'timezoneSet':
       return `schedules without a time zone follow ${change.timezone}`;
     case 'agentChanged':
+    case 'allowListSet':
       return `${change.node}: its registration or session has changed`;
     case 'cordonSet':
       return `${change.node}: ${change.value === null ? 'may start executions again' : 'starts no new executions'}`;

@@ -34,7 +34,7 @@ export const shownKeys: ReadonlySet<string> = new Set([
 ]);
 
 const computedKeys: ReadonlySet<string> = new Set([
-  ...namedFields.filter((field) => field.isComputed).map(({ key }) => key),
+  ...namedFields.filter((field) => field.isComputed ?? field.isRecorded).map(({ key }) => key),
   ...shownKeys,
 ]);
 

@@ -2,6 +2,7 @@ import { executionId, wallMsOf } from '../../../common/units.ts';
 import { interpreterFor } from '../../jobs/definition/script-config.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { ExecutionStart } from '../../machine/changes.ts';
+import { demandOfJob, type PlacedJob, withOverrides } from '../../nodes/targets.ts';
 import { isExclusive, isLimited, retryPauses } from '../launch/launch-rules.ts';
 import type { ExecutionRecord, RunInput } from '../records.ts';
 import { deadlineOf, withTimeLeft } from './run-timeout.ts';
@@ -21,7 +22,8 @@ type StartedJob = Parameters<typeof isExclusive>[0] &
     | 'runTimeout'
     | 'priority'
     | 'dependentJobs'
-  >;
+  > &
+  Pick<PlacedJob, 'name' | 'savedByOperator'>;
 
 /**
  * Settings for an execution whose job was deleted. If it has already begun, it continues. Otherwise it fails, because
@@ -73,6 +75,8 @@ export function executionStart(
     ...(job.priority === null ? {} : { priority: job.priority }),
     ...((job.dependentJobs?.length ?? 0) > 0 ? { hasChildren: true } : {}),
   };
+  const demand = demandOfJob(withOverrides(job, record.input));
+  if (demand !== undefined) Object.assign(start, { demand }, job.savedByOperator === true && { savedByOperator: true });
   return record.input === undefined ? start : addInput(start, record.input);
 }
 

@@ -2,6 +2,7 @@ import type { Epoch, ExecutionId, JobName, MonoMs, NodeName, Stamp, Term, WallNs
 import {
   amount,
   bytes,
+  constant,
   count,
   flag,
   later,
@@ -272,7 +273,13 @@ export const manualRun = {
   /** Whether the run is recorded as skipped if no node is found. */
   notesRefusal: optional(flag),
   input: optional(
-    record({ params: stringMap, command: optional(text()), env: optional(text()), node: optional(text<NodeName>()) }),
+    record({
+      params: stringMap,
+      command: optional(text()),
+      env: optional(text()),
+      node: optional(text<NodeName>()),
+      isByOperator: optional(constant(true)),
+    }),
   ),
   /** The client's `Idempotency-Key`. */
   key: optional(text()),

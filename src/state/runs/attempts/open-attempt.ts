@@ -6,7 +6,7 @@ import { changedJob } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { neededTags } from '../../nodes/targets.ts';
+import { neededTags, withOverrides } from '../../nodes/targets.ts';
 import { hasNotificationFor } from '../../notifications/notify-policy.ts';
 import { withSeries } from '../../reruns/run-series.ts';
 import { lateLaunchesOfRun } from '../../schedules/catchup.ts';
@@ -119,7 +119,7 @@ export const dispatchedWork = (
   defaults: DefaultTimezone | null,
 ) => ({
   work,
-  tags: job === undefined ? null : neededTags(job),
+  tags: job === undefined ? null : neededTags(withOverrides(job, run?.input)),
   retry: retryPauses(job?.retry ?? null),
   ...placementOf(job),
   ...poolOf(job),

@@ -1,5 +1,5 @@
 import { type JobName, jobName, type NodeName } from '../../../common/units.ts';
-import type { JobRecord } from '../../jobs/records.ts';
+import type { JobDefinition, JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import { UNLIMITED } from '../../nodes/tag-conditions.ts';
@@ -15,10 +15,19 @@ export interface PlacementReads {
 }
 
 /** Returns the job whose tags decide where this one runs. */
-function placingJobOf(reads: PlacementReads, job: JobRecord): JobRecord | undefined {
-  if (job.placement !== 'parent') return job;
-  const parent = reads.job(jobName(parentsOf(job)[0] ?? ''));
-  return parent && placingJobOf(reads, parent);
+export function placingJobOf(
+  reads: { job(name: JobName): JobDefinition | undefined },
+  job: JobDefinition,
+): JobDefinition | undefined {
+  // A job that is about to be saved may close a circle.
+  const steps = new Set([job.name]);
+  let placing: JobDefinition | undefined = job;
+  while (placing?.placement === 'parent') {
+    const parent = jobName(parentsOf(placing)[0] ?? '');
+    placing = steps.has(parent) ? undefined : reads.job(parent);
+    steps.add(parent);
+  }
+  return placing;
 }
 
 /** Whether the work of a job is owed for each node. Otherwise, one matching node can take the place of another. */

@@ -6,6 +6,7 @@ import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import { isInstanceName } from '../../jobs/instances/names.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
+import { withAllowList } from '../../nodes/allow-lists.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import type { ExpectedNode } from '../../nodes/records.ts';
 import { isShortLivedNode, neededTags, outboundTag, tagsWithName } from '../../nodes/targets.ts';
@@ -131,7 +132,9 @@ function hasOnlySucceeded(parent: JobRecord): boolean {
 export function isNodeExpected(state: StateReads, job: JobRecord, node: NodeName, forMs: WallMs): boolean {
   const known = followsParentNodes(job) ? undefined : (state.get('expectedNodes', node) ?? outboundNodeOf(state, node));
   if (known === undefined || isShortLivedNode(known.tags) || known.taggedMs >= forMs - TAG_DELAY_MS) return false;
-  return selectorOf(neededTags(job)).matches(tagsWithName(node, known.tags));
+  return selectorOf(neededTags(job)).matches(
+    tagsWithName(node, withAllowList(known.tags, state.get('allowLists', node))),
+  );
 }
 
 /** Undefined unless the node is an outbound agent that is expected while it is away. */

@@ -3,6 +3,7 @@ import { KnownCluster } from '../../../../../actors/api/nodes/cluster-view.ts';
 import type { Member } from '../../../../../actors/membership/protocol.ts';
 import { epoch, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { commandLevel } from '../../../../../src/state/machine/command-levels.ts';
+import type { StateReads } from '../../../../../src/state/machine/state-reader.ts';
 import type { Cordon } from '../../../../../src/state/nodes/records.ts';
 import { ApiHarness, testMember, textOf } from '../../../../support/api/api-harness.ts';
 import { matchNodes } from '../../../../support/state/fleet-jobs.ts';
@@ -30,7 +31,7 @@ it('what is kept for a list of members equals a fresh result after each change o
   const cluster = new KnownCluster(
     context,
     'global',
-    () => cordons,
+    { list: ((table: string) => (table === 'cordons' ? cordons : [])) as StateReads['list'] },
     () => undefined,
   );
   const read = (isFresh: boolean): string => {
