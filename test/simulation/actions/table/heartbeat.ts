@@ -29,7 +29,7 @@ function runElsewhere(stage: Stage, dueMs: number, [fromMs, toMs]: readonly [num
 }
 
 export const heartbeat: Kind = {
-  keys: { heartbeat: { grace: '15s' } },
+  keys: { heartbeat: { grace: '15s', timeout: '20s' } },
   agents: 0,
   runsElsewhere: true,
   prepare: async (stage) => {
