@@ -321,9 +321,7 @@ export class Api implements HttpHandler {
         this.#describe(failure, parameters[0] ?? '', caller),
       );
       const serve = (): void => route.serve(call, parameters, this.#servicesFor(exchange, route, caller));
-      const { dropped } = call.query;
-      if (route.isQueryStrict && dropped !== null) call.refuse({ code: 'query_invalid', message: unreadable(dropped) });
-      else this.#withDeadline(route, call, serve);
+      this.#withDeadline(route, call, serve);
     }
   }
 
@@ -437,11 +435,6 @@ function splitTarget(target: string): { readonly path: string; readonly query: s
   const at = target.indexOf('?');
   return at < 0 ? { path: target, query: '' } : { path: target.slice(0, at), query: target.slice(at + 1) };
 }
-
-const shownPairCharacters = 60;
-
-const unreadable = (pair: string): string =>
-  `can't decode ${pair.slice(0, shownPairCharacters)}: write % as %25 and ; as %3B`;
 
 /** Like Go, rejects control characters and spaces in the path and the query. */
 const isClean = (target: string): boolean => !/[\p{Cc} ]/u.test(target);

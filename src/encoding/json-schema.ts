@@ -28,8 +28,6 @@ export interface Schema<out Value = unknown> {
   readonly component?: { readonly name: string; readonly schema: Schema };
   /** A valid value, for error messages. */
   readonly example?: string;
-  /** Set by `lenient`. */
-  readonly ignoresUnknown?: boolean;
   /** Set by `unchecked`. */
   readonly isUnchecked?: boolean;
   /**
@@ -99,9 +97,6 @@ export const nullable = <Value>({ read, ...schema }: Schema<Value>): Schema<Valu
   ...(read === undefined ? {} : { read: (given, field) => (given === null ? null : read(given, field)) }),
 });
 
-/** An object in a request whose unknown keys are ignored, because clients send them to released versions. */
-export const lenient = <Value>(schema: Schema<Value>): Schema<Value> => ({ ...schema, ignoresUnknown: true });
-
 /**
  * Parameters of a route that Dkron has, too. Dkron's clients may send values that the schemas don't allow, so the handler
  * gets each value as the text that was sent.
@@ -158,11 +153,19 @@ export const readJson = <Value>(schema: Schema<Value>, given: unknown, field = '
   // The checks in `read` ensure that the value has the type that the schema describes.
   (schema.read ?? ((value) => read(schema, value, field) as Value))(given, field);
 
+/** If a flag is not set, generated clients send `wait=false`. `?wait` without a value sets it. */
+const queryFlags: ReadonlyMap<string, boolean> = new Map([
+  ['', true],
+  ['true', true],
+  ['1', true],
+  ['false', false],
+  ['0', false],
+]);
+
 /** Reads a value from a query, where all values are text. */
 export function readQueryValue<Value>(schema: Schema<Value>, given: string, field: string): Value {
   if (schema.type === 'integer') return readJson(schema, /^[0-9]+$/.test(given) ? Number(given) : given, field);
-  // If a flag is not set, generated clients send `wait=false`. `?wait` without a value sets it.
-  if (schema.type === 'boolean') return readJson(schema, given !== 'false' && given !== '0', field);
+  if (schema.type === 'boolean') return readJson(schema, queryFlags.get(given.toLowerCase()) ?? given, field);
   return readJson(schema, given, field);
 }
 
@@ -205,7 +208,7 @@ const isKnown = (schema: Schema, given: string): boolean =>
 
 function readObject(schema: Schema, properties: Properties, given: Readonly<Record<string, unknown>>, field: string) {
   const unknown = Object.keys(given).find((key) => !Object.hasOwn(properties, key));
-  if (unknown !== undefined && schema.ignoresUnknown !== true) {
+  if (unknown !== undefined) {
     const known = Object.keys(properties).join(', ');
     throw new InvalidValue(pathOf(field, unknown), `unknown key ${JSON.stringify(unknown)}: expected ${known}`);
   }

@@ -1,6 +1,5 @@
 import {
   flag,
-  lenient,
   listOf,
   nullable,
   objectOf,
@@ -90,7 +89,7 @@ const chooseJobs = route('PUT /v1/whoami', {
   summary: 'Choose which jobs are listed in this browser, if you have permissions for several prefixes of job names.',
   access: 'viewer of their jobs',
   needsCurrentState: false,
-  body: lenient(selection),
+  body: selection,
   invalid: jobsInvalid,
   answers: { 200: ['The selected prefix, which is also stored in a cookie.', selection] },
   handle({ body, caller }) {

@@ -74,7 +74,6 @@ const listActivity = route('GET /v1/activity', {
   tag: 'access',
   summary: 'List changes of jobs, bulk changes and reruns. For admins, this includes the rest of the audit log.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: {
     job: { ...text, description: 'Only this job: its versions, what users have done with it, and its active reruns.' },
     search: {

@@ -1,14 +1,5 @@
 import { createHash } from 'node:crypto';
-import {
-  flag,
-  lenient,
-  listOf,
-  nullable,
-  number,
-  objectOf,
-  optional,
-  text,
-} from '../../../src/encoding/json-schema.ts';
+import { flag, listOf, nullable, number, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import type { LoginGroup } from '../../../src/state/access/records.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { escapeHtml, htmlAnswer, redirect } from '../server/answers.ts';
@@ -240,7 +231,7 @@ const finishDeviceLogin = route('POST /v1/login/device/token', {
   summary: 'Get the token, once the person has confirmed a login that began on the command line.',
   access: 'anybody',
   bodyBytes: limits.deviceCodeBytes,
-  body: { ...lenient(objectOf({ device_code: { ...text, default: '' } })), example: '{"device_code":"…"}' },
+  body: { ...objectOf({ device_code: { ...text, default: '' } }), example: '{"device_code":"…"}' },
   invalid: 'login_refused',
   answers: {
     200: ['The login is complete.', deviceToken],
@@ -295,7 +286,7 @@ const setLoginGroups = route('PUT /v1/login/groups', {
   tag: 'access',
   summary: 'Replace the list of groups and their roles.',
   access: 'admin',
-  body: { ...listOf(lenient(loginGroup)), example: '[{"group":"staff","role":"viewer","jobs":""}]' },
+  body: { ...listOf(loginGroup), example: '[{"group":"staff","role":"viewer","jobs":""}]' },
   invalid: 'login_groups_invalid',
   answers: groupsAnswer,
   errors: ['servers_too_old', ...writeCodes],

@@ -1,6 +1,5 @@
 import { type WallMs, wallMs } from '../../../src/common/units.ts';
 import {
-  lenient,
   listOf,
   nullable,
   objectOf,
@@ -84,14 +83,12 @@ const createToken = route('POST /v1/tokens', {
   summary: 'Create a token.',
   access: 'admin of their jobs',
   body: {
-    ...lenient(
-      objectOf({
-        name: text,
-        role: roleSchema,
-        jobs: optional(jobsSchema),
-        expires_at: optional(givenExpiry),
-      }),
-    ),
+    ...objectOf({
+      name: text,
+      role: roleSchema,
+      jobs: optional(jobsSchema),
+      expires_at: optional(givenExpiry),
+    }),
     example: '{"name":"ci","role":"operator"}',
   },
   invalid: 'token_invalid',

@@ -2,7 +2,6 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import {
   count,
   flag,
-  lenient,
   listOf,
   named,
   objectOf,
@@ -90,7 +89,7 @@ const givenDays: Schema<StringMap> = {
   },
 };
 
-const daysBody = { ...lenient(objectOf({ days: givenDays })), example: '{"days":{"2026-12-25":"Christmas Day"}}' };
+const daysBody = { ...objectOf({ days: givenDays }), example: '{"days":{"2026-12-25":"Christmas Day"}}' };
 
 function checkName(name: string): void {
   if (!isJobName(name)) reject('name', 'the name of a calendar must consist of lower-case letters, digits, - and _');

@@ -1,4 +1,4 @@
-import { flag, lenient, listOf, objectOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
+import { flag, listOf, objectOf, oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { serviceOf } from '../../../src/notifications/webhook-recipes.ts';
 import { channelsOfList, mailServerChannel, ownChannelOf } from '../../../src/state/notifications/channels.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
@@ -50,11 +50,9 @@ const sendTest = route('POST /v1/notifications/test', {
   access: 'admin',
   needsCurrentState: false,
   body: {
-    ...lenient(
-      objectOf({
-        to: { ...text, description: 'A recipient as in `notify.to`, or a channel from GET /v1/notifications.' },
-      }),
-    ),
+    ...objectOf({
+      to: { ...text, description: 'A recipient as in `notify.to`, or a channel from GET /v1/notifications.' },
+    }),
     example: '{"to":"mail:ann@example.com"}',
   },
   invalid: 'test_invalid',

@@ -1,4 +1,4 @@
-import { lenient, listOf, objectOf, text } from '../../../src/encoding/json-schema.ts';
+import { listOf, objectOf, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
 import { isWebhookName, readRecipient, withRecipientKind } from '../../../src/state/notifications/recipients.ts';
 import type { RunSummary } from '../../../src/state/notifications/records.ts';
@@ -72,15 +72,13 @@ const setSummary = route('PUT /v1/summaries/:summary', {
   summary: 'Create or replace a daily summary of runs, which is sent by email or to a chat.',
   access: 'admin',
   body: {
-    ...lenient(
-      objectOf({
-        at: settings.at,
-        since: { ...settings.since, default: '' },
-        timezone: { ...settings.timezone, default: '' },
-        owner: { ...settings.owner, default: '' },
-        to: settings.to,
-      }),
-    ),
+    ...objectOf({
+      at: settings.at,
+      since: { ...settings.since, default: '' },
+      timezone: { ...settings.timezone, default: '' },
+      owner: { ...settings.owner, default: '' },
+      to: settings.to,
+    }),
     example: '{"at":"07:30","since":"18:00","to":["mail:ops@example.com"]}',
   },
   invalid: summaryInvalid,

@@ -1,4 +1,4 @@
-import { lenient, listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hideWebhookSecrets, secretsIn } from '../../../src/notifications/named-webhooks.ts';
 import { findWebhookProblem } from '../../../src/notifications/outgoing-messages.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
@@ -80,15 +80,13 @@ const setWebhook = route('PUT /v1/webhooks/:webhook', {
   summary: 'Create or replace a webhook.',
   access: 'admin',
   bodyBytes: 2 * limits.webhookBytes,
-  body: lenient(
-    objectOf({
-      url: templates.url,
-      headers: optional(templates.headers),
-      body: { ...templates.body, default: '' },
-      accepted: { ...templates.accepted, default: '' },
-      sign,
-    }),
-  ),
+  body: objectOf({
+    url: templates.url,
+    headers: optional(templates.headers),
+    body: { ...templates.body, default: '' },
+    accepted: { ...templates.accepted, default: '' },
+    sign,
+  }),
   invalid: webhookInvalid,
   answers: { 200: ['The webhook.', schema] },
   errors: ['servers_too_old', ...writeCodes],

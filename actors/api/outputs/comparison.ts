@@ -53,7 +53,6 @@ const compareExecutions = route('GET /v1/jobs/:job/executions/:execution/compari
   tag: 'executions',
   summary: 'Compare an attempt with the last successful one before it.',
   access: 'viewer of the job',
-  isQueryStrict: true,
   query: {
     with: {
       ...text,

@@ -37,7 +37,6 @@ const getLines = route('GET /v1/jobs/:job/executions/:execution/lines', {
   summary:
     'Get numbered lines of an output, by default the last ones. Also works while the attempt is running. For HTTP jobs, the headers of the request and of the response come first.',
   access: 'viewer of the job',
-  isQueryStrict: true,
   query: {
     from: { ...count, description: 'Number of the first line to return.' },
     before: { ...count, description: 'Return the lines directly before the line with this number.' },
@@ -99,7 +98,6 @@ const findInOutput = route('GET /v1/jobs/:job/executions/:execution/matches', {
   tag: 'executions',
   summary: 'Search the whole output of an attempt. Also works while the attempt is running.',
   access: 'viewer of the job',
-  isQueryStrict: true,
   query: {
     ...searchedText,
     errors: { ...flag, description: 'Search for lines that report an error, instead of for `text`.' },

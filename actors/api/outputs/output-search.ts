@@ -70,7 +70,6 @@ const findInOutputs = route('GET /v1/executions/matches', {
   tag: 'executions',
   summary: `Search the stored outputs of all attempts, newest first. The search ends after ${limits.outputSearchMs / 1_000} seconds.`,
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: parameters,
   answers: { 200: ['The attempts whose output contains the text.', foundOutputs] },
   errors: ['query_invalid', 'overloaded'],

@@ -18,7 +18,6 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
   tag: 'executions',
   summary: 'Get the output of an attempt. With `follow`, new output is streamed while it runs.',
   access: 'viewer of the job',
-  isQueryStrict: true,
   // A follower applies scheduled runs with a delay, but the client may already know the execution from the leader.
   needsLatestState: (_, query, { state, parameters: [job = '', execution = ''] }) =>
     query.isOn('follow') && storedExecution(state, { job, execution }) === undefined,

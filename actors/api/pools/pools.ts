@@ -1,7 +1,6 @@
 import {
   count,
   integer,
-  lenient,
   listOf,
   named,
   nullable,
@@ -69,7 +68,7 @@ const setPool = route('PUT /v1/pools/:pool', {
   summary: 'Set the maximum number of concurrent attempts in a pool, and their rate.',
   access: 'admin',
   body: {
-    ...lenient(objectOf({ size: integer(1, limits.maxPoolSize), rate: optional(givenRate) })),
+    ...objectOf({ size: integer(1, limits.maxPoolSize), rate: optional(givenRate) }),
     example: '{"size":5}',
   },
   invalid: 'pool_invalid',

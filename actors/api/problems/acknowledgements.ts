@@ -1,5 +1,5 @@
 import { type WallMs, wallMs } from '../../../src/common/units.ts';
-import { lenient, nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { nullable, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor, prefixesFor } from '../../../src/state/access/sessions.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { jobOfCause } from '../../../src/state/problems/causes.ts';
@@ -29,30 +29,28 @@ const acknowledging = {
   access: 'operator of their jobs',
   isBodyOptional: true,
   body: {
-    ...lenient(
-      objectOf({
-        note: {
+    ...objectOf({
+      note: {
+        ...text,
+        default: '',
+        maxLength: limits.acknowledgementCharacters,
+        description: 'Note for others, such as what is being done.',
+      },
+      until: optional(
+        nullable({
           ...text,
-          default: '',
-          maxLength: limits.acknowledgementCharacters,
-          description: 'Note for others, such as what is being done.',
-        },
-        until: optional(
-          nullable({
-            ...text,
-            description:
-              'When the acknowledgement ends: a time such as `2030-01-31T09:00:00Z`, a time of day such as `06:00` in the time zone of the cluster, a duration such as `2h`, or `morning`, which is the next 08:00.',
-            example: 'morning',
-          }),
-        ),
-        name: {
-          ...text,
-          default: '',
-          maxLength: 64,
-          description: "Name of the person. With a token, the token's name is used.",
-        },
-      }),
-    ),
+          description:
+            'When the acknowledgement ends: a time such as `2030-01-31T09:00:00Z`, a time of day such as `06:00` in the time zone of the cluster, a duration such as `2h`, or `morning`, which is the next 08:00.',
+          example: 'morning',
+        }),
+      ),
+      name: {
+        ...text,
+        default: '',
+        maxLength: 64,
+        description: "Name of the person. With a token, the token's name is used.",
+      },
+    }),
     example: '{"note":"db-4 restarts","until":null}',
   },
   invalid: 'acknowledgement_invalid',

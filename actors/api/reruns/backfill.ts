@@ -64,7 +64,6 @@ const getBackfill = route('GET /v1/jobs/:job/backfill', {
   id: 'getBackfill',
   summary: 'Get past due times of a job with their results, and the progress of its current backfill.',
   access: 'viewer of the job',
-  isQueryStrict: true,
   query: {
     from: { ...localTime, description: "First due time: a time, or a day in the job's time zone." },
     to: { ...localTime, description: 'Last due time, or last day (inclusive). Default: now.' },

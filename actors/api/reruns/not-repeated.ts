@@ -313,7 +313,6 @@ const listUnrepeated = route('GET /v1/not-repeated-runs', {
   id: 'getNotRepeatedRuns',
   summary: 'List the runs whose work is not done, because they failed, were missed or were blocked.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: {
     job: { ...text, description: 'Only runs of this job.' },
     owner: { ...text, description: 'Only runs of jobs of this owner.' },

@@ -29,17 +29,15 @@ import type { Caller } from '../access/authentication.ts';
 import { anywayFlag, readAnyway } from '../runs/permission.ts';
 import {
   checkOverrides,
-  jsonBody,
+  chosenNodes,
   type Running,
   type RunningInput,
-  readNodes,
   refuseOverrides,
   refuseWaitForInstances,
   running,
   showJob,
 } from '../runs/runs.ts';
 import { openingTimeOf } from '../schedules/opening-time.ts';
-import { jsonOf } from '../server/documentation.ts';
 import { headerText } from '../server/errors.ts';
 import type { Header } from '../server/http.ts';
 import { refuse } from '../server/refusals.ts';
@@ -69,30 +67,27 @@ const runOnFailedNodes = route('POST /v1/jobs/:job/run-failed', {
   ...running,
   id: 'runOnFailedNodes',
   summary: 'Repeat the latest work of each node on which it has not succeeded.',
-  rawBody: jsonOf(
-    objectOf({
-      nodes: optional({
-        ...listOf(text),
-        description: 'Only with `per_node`: only these nodes; requires the role operator.',
-      }),
-      anyway: anywayFlag,
+  body: objectOf({
+    nodes: optional({
+      ...listOf(text),
+      description: 'Only with `per_node`: only these nodes; requires the role operator.',
     }),
-  ),
+    anyway: anywayFlag,
+  }),
   isBodyOptional: true,
   invalid: 'run_invalid',
   emptyErrors: [...running.emptyErrors, 'rerun_overlaps'],
   handle(input, services: Repeating) {
     const job = findJobToStart(services, input.caller, input.path.job);
     if (job.perNode === true) refuseWaitForInstances(input, job);
-    const nodes = job.perNode === true ? readNodes(input.call, job) : undefined;
+    const nodes = chosenNodes(input.caller, job, input.body.nodes);
     const repair = chooseRepair(services, input.caller, job, nodes);
-    const permission = readAnyway(jsonBody(input.call.request.body));
+    const permission = readAnyway(input.body);
     if (repair.type === 'continuation') return showJob(input, services, job, { ...repair.run, ...permission });
     return withPlan(services, job, repair.planning, (plan) => startPlan(input, services, job, plan, permission));
   },
 });
 
-/** This is a separate route, because older servers would ignore a parameter of the other one, and start the runs. */
 const planOnFailedNodes = route('POST /v1/jobs/:job/run-failed/plan', {
   id: 'planRunOnFailedNodes',
   summary: 'List the work that would be repeated on the failed nodes, without starting it.',

@@ -78,7 +78,6 @@ const getChain = route('GET /v1/runs/:run/chain', {
   summary:
     'Get the chain to which a run belongs: all runs that triggered each other, what was late and why, and where the chain stopped.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: {
     timezone: {
       ...text,
@@ -109,7 +108,6 @@ const listChains = route('GET /v1/jobs/:job/chains', {
   tag: 'executions',
   summary: "Get a run of a job's chain, and its neighbours.",
   access: 'viewer of the job',
-  isQueryStrict: true,
   query: {
     run: { ...text, description: 'Id of a run in the chain. Default: the latest one.' },
     timezone: { ...text, description: 'Time zone for `answer`. Default: the time zone of the first job.' },

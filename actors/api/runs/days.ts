@@ -70,7 +70,6 @@ const listDays = route('GET /v1/jobs/:job/days', {
   tag: 'executions',
   summary: 'Count the runs of a job for each day on which they were due.',
   access: 'viewer of the job',
-  isQueryStrict: true,
   query: {
     from: {
       ...localTime,

@@ -268,7 +268,6 @@ const stopExecution = route('POST /v1/jobs/:job/executions/:execution/stop', {
   tag: 'executions',
   summary: 'Stop an attempt, or cancel its pending retry. With the id of a run, also stop a run that still waits.',
   access: 'runner of the job',
-  isQueryStrict: true,
   query: { wait: { ...flag, description: 'Respond only when the attempt has ended.' } },
   answers: {
     200: ['With `wait`: the finished attempt, or the run that waited.', stoppedSchema],
@@ -363,7 +362,6 @@ const listAllExecutions = route('GET /v1/executions', {
   tag: 'executions',
   summary: 'List attempts of all jobs, newest first. With state=missed or state=skipped, list runs that did not start.',
   access: 'viewer of the asked job, or of theirs',
-  isQueryStrict: true,
   query: listedParameters,
   answers: {
     200: [

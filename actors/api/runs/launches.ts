@@ -37,7 +37,6 @@ const listLaunches = route('GET /v1/launches', {
   id: 'getLaunches',
   summary: 'List runs that did not start, started late, or were lost.',
   access: 'viewer of the asked job',
-  isQueryStrict: true,
   query: {
     state: {
       ...oneOf(['missed', 'skipped', 'held', 'lost', 'late', 'queued']),

@@ -130,7 +130,6 @@ const getRun = route('GET /v1/runs/:run', {
   tag: 'executions',
   summary: 'Get a run: when it was due, what started it, its attempts, its result, and the run that has repeated it.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: { wait: waitParameter },
   answers: { 200: ['The run.', runSchema] },
   errors: [runNotFound, 'query_invalid'],

@@ -37,6 +37,7 @@ import type { Failure } from '../server/outcomes.ts';
 import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
 import { findJobToStart, type Services, shownJob } from '../server/services.ts';
+import { keysIn, mayLimitRun } from '../server/unknown-input.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 import { warnOfCordons, warnOfOtherParams, warnOfPausedNodes } from './node-warnings.ts';
 import { readPermission, refuseOutsideHours } from './permission.ts';
@@ -93,8 +94,6 @@ const givenInput = {
       schema: text,
     },
   ],
-  // Clients written for Dkron may send anything as the body.
-  rawBody: jsonOf(runInput),
   isBodyOptional: true,
   invalid: 'run_invalid',
 } as const;
@@ -103,20 +102,22 @@ function readWish(call: Call, services: Running, job: JobRecord) {
   const { input, unknownKeys } = readInput(call, services, job);
   const key = readRunKey(call);
   const permission = readPermission(services.state, jsonBody(call.request.body));
-  const wish: Wish = { ...(input === undefined ? {} : { input }), ...(key === '' ? {} : { key }), ...permission };
+  const nodes = chosenNodes(call.caller, job, jsonBody(call.request.body)?.nodes);
+  const wish: Wish = { ...(input && { input }), ...(key !== '' && { key }), ...(nodes && { nodes }), ...permission };
   return { wish, unknownKeys };
 }
 
 const runJob = {
   ...running,
   ...givenInput,
+  // Clients written for Dkron may send anything as the body.
+  rawBody: jsonOf(runInput),
   summary: 'Run a job now.',
   emptyErrors: [...running.emptyErrors, 'outside_hours'],
   handle(input: RunningInput, services: Running) {
     const job = findJobToStart(services, input.caller, input.path.job);
     const { wish, unknownKeys } = readWish(input.call, services, job);
-    const nodes = readNodes(input.call, job);
-    if (job.perNode === true) return runEachNode(input, services, job, { ...wish, ...(nodes && { nodes }) });
+    if (job.perNode === true) return runEachNode(input, services, job, wish);
     const ofNodes =
       wish.input?.node === undefined
         ? warnOfCordons(services, job)
@@ -126,13 +127,13 @@ const runJob = {
 } as const;
 
 /** Returns the nodes that a request has chosen for a job with `per_node`. Undefined for all. */
-export function readNodes({ caller, request: { body } }: Call, job: JobRecord): readonly NodeName[] | undefined {
-  const given = jsonBody(body)?.nodes ?? null;
-  if (given === null) return undefined;
+export function chosenNodes(caller: Caller | null, job: JobRecord, given: unknown): readonly NodeName[] | undefined {
+  if (given === undefined || given === null) return undefined;
   if (job.perNode !== true) reject('nodes', 'nodes requires per_node: use node to run the job on one node');
   if (!hasRoleFor(caller, 'operator', job.name))
     refuse('not_allowed', 'choosing the nodes of a run requires the role operator');
-  return readJson(listOf(text), given, 'nodes').map(nodeName);
+  const nodes = readJson(listOf(text), given, 'nodes').map(nodeName);
+  return nodes.length > 0 ? nodes : reject('nodes', 'nodes must contain at least one node');
 }
 
 export function refuseWaitForInstances({ query }: RunningInput, job: JobRecord): void {
@@ -174,6 +175,7 @@ function runOnNodes(
 ) {
   const { nodes, input, key, permission } = wish;
   const { node, ...shared } = input ?? { params: {} };
+  if (node !== undefined && nodes !== undefined) reject('nodes', 'send either node or nodes');
   const chosen = node === undefined ? nodes : [node];
   const unknown = chosen?.find((name) => services.state.get('nodeRows', rowKey(job.name, name)) === undefined);
   if (unknown !== undefined)
@@ -283,6 +285,7 @@ export function showJob(
 const runToEnd = route('POST /v1/jobs/:job/runs', {
   ...givenInput,
   id: 'runToEnd',
+  body: runInput,
   access: 'runner of the job',
   summary: 'Run a job, wait until the run has ended, including retries, and return its result and output.',
   query: { wait: waitParameter },
@@ -339,7 +342,7 @@ interface GivenInput {
 
 /**
  * Reads the input for a run. Clients written for Dkron may send anything here, which is ignored if the job has no
- * `params`.
+ * `params`, and nothing in it looks like input.
  */
 function readInput(
   { caller, query, request: { body } }: Call,
@@ -350,13 +353,13 @@ function readInput(
   const keys = Object.keys(json ?? {});
   if (keys.includes('at') || query.has('at')) reject('at', startsNow);
   const isKnown = (key: string): boolean => {
-    // Released clients may use these two names for other values.
-    if (permissionKeys.some((name) => name === key)) return typeof json?.[key] === 'boolean';
-    return inputKeys.includes(key) || (key === 'nodes' && job.perNode === true);
+    // The payload of a webhook may use these two names for other values.
+    if (permissionKeys.some((name) => name === key)) return /^(?:true|false)$/i.test(String(json?.[key]));
+    return inputKeys.includes(key) || key === 'nodes';
   };
   const unknownKeys = keys.filter((key) => !isKnown(key));
-  if (job.params === null && unknownKeys.length === keys.length)
-    return { input: undefined, unknownKeys: unknownKeys.slice(0, MAX_WARNINGS) };
+  const hasInput = unknownKeys.length < keys.length || keysIn(body).some(mayLimitRun);
+  if (job.params === null && !hasInput) return { input: undefined, unknownKeys: unknownKeys.slice(0, MAX_WARNINGS) };
   if (body.length > 0 && json === null) reject('', describeWrongBody(new TextDecoder().decode(body)));
   const { params = {}, command, env, node } = readJson(runInput, json ?? {});
   const unsupported = overrideKeys.find(

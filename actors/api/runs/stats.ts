@@ -112,7 +112,6 @@ const getStats = route('GET /v1/stats', {
   id: 'getStats',
   summary: 'Get statistics in steps of whole minutes. Steps without activity are omitted.',
   access: 'viewer of the asked job, or of theirs',
-  isQueryStrict: true,
   query: statsParameters,
   answers: { 200: ['The steps, oldest first.', statsSchema] },
   errors: ['query_invalid', 'job_not_found'],

@@ -218,7 +218,6 @@ const stopJob = route('POST /v1/jobs/:job/stop', {
   summary:
     'Stop the runs of a job that are running or, if there are none, those that wait. Their remaining nodes and retries do not start.',
   access: 'runner of the job',
-  isQueryStrict: true,
   query: { wait: { ...flag, description: 'Respond only when the attempts have ended.' } },
   body: wish,
   invalid: 'run_invalid',

@@ -220,7 +220,6 @@ const getAgenda = route('GET /v1/agenda', {
   id: 'getAgenda',
   summary: 'Get what ran and what is due in a period, grouped by minute and state.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: parameters,
   answers: { 200: ['The entries in chronological order.', agendaSchema] },
   errors: ['query_invalid'],

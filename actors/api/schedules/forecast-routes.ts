@@ -29,7 +29,6 @@ const listDueJobs = route('GET /v1/due', {
   id: 'getDueJobs',
   summary: 'List the jobs that are due in a given minute of the next days.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: { at: { ...moment, description: 'A time in that minute. Default: now.' } },
   answers: { 200: ['Names of up to 100 jobs.', listOf(text)] },
   errors: ['query_invalid'],

@@ -82,7 +82,6 @@ const getLoad = route('GET /v1/forecast/load', {
   summary:
     'Get the expected number of busy nodes and pools in 24 hours, from the schedules and usual durations of all jobs.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: { from },
   answers: { 200: ['The load in steps of five minutes.', forecastSchema] },
   errors: ['query_invalid'],
@@ -115,7 +114,6 @@ const listLoadedJobs = route('GET /v1/forecast/jobs', {
   id: 'getExpectedJobs',
   summary: 'List the jobs that are due in a period, those with the longest runs first.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: {
     from,
     to: { ...moment, description: 'End of the period, at most 24 hours after `from`. Default: 24 hours after it.' },

@@ -82,7 +82,6 @@ const previewSchedule = route('GET /v1/schedule/preview', {
   id: 'previewSchedule',
   summary: 'Preview the next due times of a schedule or job, including skipped times.',
   access: 'viewer',
-  isQueryStrict: true,
   query: {
     spec: {
       ...text,

@@ -1,7 +1,6 @@
 import {
   count,
   flag,
-  lenient,
   listOf,
   named,
   objectOf,
@@ -123,7 +122,7 @@ const setSecret = route('PUT /v1/secrets/:secret', {
   access: 'operator of their jobs',
   // In JSON, a single character of the secret can take up to six bytes, because it may be escaped.
   bodyBytes: 6 * secretLimits.secretBytes + 100,
-  body: { ...lenient(objectOf({ value: text })), example: '{"value":"…"}' },
+  body: { ...objectOf({ value: text }), example: '{"value":"…"}' },
   invalid: 'secret_invalid',
   answers: { 200: ['The secret.', secretSchema] },
   errors: ['secrets_key_missing', 'limit_reached', 'servers_too_old', ...writeCodes],

@@ -48,7 +48,7 @@ export const apiErrors = {
     504,
     'The request timed out, and the change may still be applied: check the current state before trying again.',
   ],
-  query_invalid: [400, 'A query parameter is invalid: see the message.'],
+  query_invalid: [400, 'A parameter of the request is unknown or invalid: see the message.'],
   upgrade_required: [426, "Events are sent over a WebSocket: send Upgrade: websocket, or use 'carillon events'."],
   not_ready: [503, 'This server has not caught up with the cluster yet: try again in a moment, or use another server.'],
   internal_error: [500, "Internal error: see this node's log."],

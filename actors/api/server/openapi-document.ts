@@ -13,7 +13,7 @@ interface DocumentedRoute {
 
 const description = [
   "The API of Dkron v4, and Carillon's own routes. Every error has the header `Carillon-Error: <code>; <sentence>`; docs/api/errors.md",
-  'lists the codes. Any route can return 400 `bad_target` or `bad_framing`, 413 `body_too_large`, 503 `overloaded`',
+  'lists the codes. Any route can return 400 `bad_target`, `bad_framing` or `query_invalid`, 413 `body_too_large`, 503 `overloaded`',
   'if there are too many requests, and 500 `internal_error`. Routes that change something return 403 `foreign_page` to pages of other sites. A server that has just started can return 503 `not_ready` until it knows whether tokens are required. `Retry-After` is the number of seconds after which to try again. `?pretty` indents JSON. `X-Whom` is the name of the node that responded.',
   'In names, `launch` means a run, and `execution` an attempt.',
 ].join(' ');
@@ -64,7 +64,7 @@ function portable(value: unknown, components: Map<string, unknown>): unknown {
 }
 
 /** Members of schemas that only Carillon uses, and that are not part of JSON Schema. */
-const internalKeys: readonly string[] = ['isOptional', 'ignoresUnknown', 'isUnchecked', 'example'];
+const internalKeys: readonly string[] = ['isOptional', 'isUnchecked', 'example'];
 
 const isComponent = (value: object): value is Schema & Required<Pick<Schema, 'component'>> =>
   'component' in value &&

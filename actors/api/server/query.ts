@@ -11,6 +11,8 @@ export class Query {
   readonly #values: ReadonlyMap<string, string>;
   /** The first pair that was ignored, in its original form. Null if there was none. */
   readonly dropped: string | null;
+  /** The first key that has several values. Null if there is none. */
+  readonly repeated: string | null = null;
   readonly #droppedPairs: string[] = [];
 
   /** `text` is the part after the `?`. */
@@ -24,9 +26,14 @@ export class Query {
       if (pair.includes(';') || key === null || value === null) this.#droppedPairs.push(pair);
       // If a key is repeated, Dkron uses its first value.
       else if (!values.has(key)) values.set(key, value);
+      else this.repeated ??= key;
     }
     this.#values = values;
     this.dropped = this.#droppedPairs[0] ?? null;
+  }
+
+  names(): readonly string[] {
+    return [...this.#values.keys()];
   }
 
   has(key: string): boolean {

@@ -32,6 +32,7 @@ import { type Priority, priorityOf } from './priorities.ts';
 import { type Query, withPlus } from './query.ts';
 import { Refusal } from './refusals.ts';
 import type { Services } from './services.ts';
+import { checkQuery, checkUnreadBody, unknownInputOf } from './unknown-input.ts';
 import type { Writes } from './writes.ts';
 
 /** How the server treats requests for a route. */
@@ -60,8 +61,6 @@ interface RouteOptions {
   readonly worksWithoutLeader: boolean;
   /** True if the route only exists while the web interface is enabled. */
   readonly isInterface: boolean;
-  /** True if the route rejects a query that can't be decoded. Dkron's own routes ignore the invalid part instead. */
-  readonly isQueryStrict: boolean;
   /** Set if the first parameter of the path is the secret in the URL of a job. */
   readonly jobUrl: JobUrlRules | null;
 }
@@ -212,7 +211,7 @@ function parseJson(body: Uint8Array, isOptional = false): unknown {
   if (body.length === 0) return isOptional ? {} : undefined;
   const text = new TextDecoder().decode(body);
   try {
-    return JSON.parse(text);
+    return JSON.parse(text) ?? (isOptional ? {} : null);
   } catch {
     throw new InvalidValue('', describeInvalidBody(text));
   }
@@ -233,6 +232,7 @@ export function route<
   const names = [...pattern.matchAll(/:([a-z]+)|[*]$/g)].map(([, name = 'path']) => name);
   const [[usualStatus = ''] = []] = Object.entries(answers);
   const content = body === undefined ? rawBody : jsonOf(body);
+  const unknownInput = unknownInputOf(target, access === 'inbound');
   const successes = Object.entries<Answer>(answers).map(([status, [description, schema, headers]]) => {
     const all = { ...(schema.type === 'array' ? total : {}), ...headers };
     return answered(Number(status), description, jsonOf(schema), Object.keys(all).length === 0 ? undefined : all);
@@ -284,6 +284,8 @@ export function route<
     };
     responder.reply(() => {
       const path = Object.fromEntries(names.map((name, at) => [name, parameters[at] ?? '']));
+      checkQuery(unknownInput, call.query, Object.keys(query ?? {}));
+      if (content === undefined) checkUnreadBody(unknownInput, call.request.body);
       const values = readQuery(query ?? {}, call.query);
       code = invalid ?? code;
       const given = body === undefined ? undefined : readJson(body, parseJson(call.request.body, isBodyOptional));
@@ -302,7 +304,7 @@ export function route<
     target,
     answers,
     handle,
-    bodyBytes: content === undefined ? 0 : requestLimits.requestBodyBytes,
+    bodyBytes: ['GET', 'HEAD'].includes(method) ? 0 : requestLimits.requestBodyBytes,
     isBodyCut: false,
     hasNodeHeader: true,
     isVital: false,
@@ -310,7 +312,6 @@ export function route<
     needsLatestState: () => method !== 'GET' && options.needsCurrentState !== false,
     worksWithoutLeader: false,
     isInterface: false,
-    isQueryStrict: false,
     jobUrl: null,
     ...options,
   };

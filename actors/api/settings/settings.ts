@@ -1,7 +1,6 @@
 import {
   allOptional,
   flag,
-  lenient,
   listOf,
   objectOf,
   oneOf,
@@ -101,7 +100,7 @@ const setSettings = route('PUT /v1/settings', {
   tag: 'settings',
   summary: 'Change the settings of the cluster.',
   access: 'admin',
-  body: { ...lenient(objectOf(allOptional(properties(tokenRules)))), example: '{"timezone":"Europe/Berlin"}' },
+  body: { ...objectOf(allOptional(properties(tokenRules))), example: '{"timezone":"Europe/Berlin"}' },
   invalid: 'settings_invalid',
   answers: { 200: ['The settings.', settings] },
   errors: ['servers_too_old', ...writeCodes],

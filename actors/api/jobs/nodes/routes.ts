@@ -83,7 +83,6 @@ const listNodes = route('GET /v1/jobs/:job/nodes', {
   tag: 'executions',
   summary: 'Show how a job that runs on all matching nodes does on each of them, grouped by error.',
   access: 'viewer of the job',
-  isQueryStrict: true,
   query: {
     failing: { ...flag, description: 'Only nodes on which the job fails.' },
     no_success_since: {

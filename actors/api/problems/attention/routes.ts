@@ -62,7 +62,6 @@ const listAttention = route('GET /v1/attention', {
   id: 'getAttention',
   summary: 'List the jobs that have a problem or runs that are not done, with each run counted once.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: {
     owner: { ...text, default: '', description: 'Only jobs of this owner.' },
     limit: { ...integer(0, limits.attentionRows), default: 100, description: 'Maximum number of rows of each group.' },

@@ -89,7 +89,6 @@ const listNights = route('GET /v1/jobs/:job/nights', {
   tag: 'executions',
   summary: "Get the result of each step of a job's chain in its latest cycles.",
   access: 'viewer of the job',
-  isQueryStrict: true,
   query: {
     skip: { ...count, description: 'Number of latest cycles to leave out.' },
     limit: { ...integer(1, mostNights), description: `Number of cycles. Default: ${defaultNights}.` },

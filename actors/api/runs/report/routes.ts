@@ -59,7 +59,6 @@ const summarizeRuns = route('GET /v1/runs/summary', {
   tag: 'executions',
   summary: 'Summarize how the runs of a period ended, and which jobs still fail.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: period,
   answers: { 200: ['The summary.', reportSummary] },
   errors: ['query_invalid', 'job_not_found'],
@@ -173,7 +172,6 @@ const listRuns = route('GET /v1/runs', {
   tag: 'executions',
   summary: 'List the runs of a period that have ended, and those that were missed or skipped.',
   access: 'viewer of their jobs',
-  isQueryStrict: true,
   query: {
     ...period,
     status: { ...statuses, description: 'Only runs with one of these statuses, separated by commas.' },

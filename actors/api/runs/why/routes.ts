@@ -129,7 +129,6 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   id: 'explainRun',
   summary: "Explain why a job ran or didn't run at a certain time. Also works for deleted jobs.",
   access: 'viewer of the job',
-  isQueryStrict: true,
   query: {
     at: {
       ...localTime,

@@ -13,7 +13,6 @@ const listenToEvents = route('GET /v1/events', {
   tag: 'default',
   summary: 'Stream events over a WebSocket (docs/api/events.md).',
   access: 'viewer of the asked job, or of theirs',
-  isQueryStrict: true,
   query: {
     topics: {
       ...text,

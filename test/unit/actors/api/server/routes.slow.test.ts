@@ -130,13 +130,13 @@ describe('request targets', () => {
     ]);
   });
 
-  it('only routes that read a request body accept one', () => {
+  it('the body of a request is read unless its method is GET, or it has no route', () => {
     const limit = (method: string, target: string): number => api.api.bodyLimit(method, target);
     expect(limit('POST', '/v1/jobs?x')).toBe(requestLimits.requestBodyBytes);
     expect(limit('PUT', '/v1/jobs/a')).toBe(requestLimits.requestBodyBytes);
     expect(limit('POST', '/v1/restore')).toBe(backupLimits.restoreBodyBytes);
     expect(limit('POST', '/v1/jobs/a')).toBe(requestLimits.requestBodyBytes);
-    expect([limit('POST', '/v1/jobs/a/toggle'), limit('GET', '/v1/jobs'), limit('POST', '/%zz')]).toEqual([0, 0, 0]);
+    expect([limit('GET', '/v1/jobs'), limit('POST', '/%zz')]).toEqual([0, 0]);
   });
 });
 
