@@ -47,6 +47,32 @@ describe('the page that explains a run', needsBrowser, () => {
     }
   });
 
+  it('asks before it runs a skipped time, and no longer offers that after the run has succeeded', async () => {
+    await create({ name: 'skipped-often', schedule: '* * * * * *' });
+    await ask('POST', '/v1/schedule-pauses', { until: '2099-01-01T00:00:00Z', selector: { names: ['skipped-often'] } });
+    const times = async (): Promise<readonly { readonly time: string; readonly state: string }[]> => {
+      const from = new Date(Date.now() - 600_000).toISOString();
+      const { text } = await node().request({ method: 'GET', path: `/v1/jobs/skipped-often/backfill?from=${from}` });
+      return JSON.parse(text).due_times;
+    };
+    const skipped = async () => (await times()).filter(({ state }) => state === 'skipped');
+    await waitUntil(async () => (await skipped()).length >= 2, { what: 'two skipped runs' });
+    const at = (await skipped())[0]?.time ?? '';
+    const stateOfTime = async () => (await times()).find(({ time }) => time === at)?.state;
+    const path = `/ui/jobs/skipped-often/why?at=${encodeURIComponent(at)}`;
+    await visit(path, async (page) => {
+      await page.getByRole('button', { name: /^Run for / }).click();
+      const confirm = page.getByRole('dialog').getByRole('button', { name: 'Backfill 1 run' });
+      await confirm.waitFor();
+      expect(await stateOfTime()).toBe('skipped');
+      await confirm.click();
+      await waitUntil(async () => (await stateOfTime()) === 'succeeded', { what: 'the backfill has succeeded' });
+      await page.goto(path);
+      await page.getByRole('heading', { name: /^Skipped: .* succeeded at / }).waitFor();
+      expect(await page.getByRole('button', { name: /^Run for / }).count()).toBe(0);
+    });
+  });
+
   it('explains why a manual run started, and links to the runs before and after it', async () => {
     await create({ name: 'report', schedule: '0 0 3 * * *', timezone: 'Europe/Berlin' });
     for (const _ of [1, 2]) await ask('POST', '/v1/jobs/report/run?wait');

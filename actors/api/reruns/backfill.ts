@@ -28,6 +28,7 @@ import { formatInstant, readTime, type ZonedInstant } from '../../../src/encodin
 import { readMatchedInstances } from '../../../src/state/jobs/instances/instance-reads.ts';
 import { everyJob } from '../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
+import { findRunAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { readBackfill } from '../../../src/state/reruns/backfill.ts';
 import { findPastRuns, gapAfter, gapBefore, openWorkIn } from '../../../src/state/reruns/past-runs.ts';
 import { resultsByDay } from '../../../src/state/runs/days/results-by-day.ts';
@@ -280,6 +281,17 @@ function statesOf(
 function backfillState(result: DueOutcome): State {
   if (result === 'partially_failed') return 'failed';
   return result === 'replaced' ? 'stopped' : result;
+}
+
+/** Whether a backfill of this time would start now, and would repeat no work that is done, under way or still to come. */
+export function lacksRunFor(services: Reads, job: JobRecord, dueMs: WallMs): boolean {
+  const { state } = services;
+  if (job.disabled || job.heartbeat !== null || job.perNode === true || readBackfill(state, job.name) !== null)
+    return false;
+  if (findWrongTime(services, job, [dueMs]) !== undefined) return false;
+  if (findRunAfterPause(state, state.list('schedulePauses'), job.name)?.dueMs === dueMs) return false;
+  const result = statesOf(services, job, [{ instant: instantOfMs(dueMs), offsetSeconds: 0 }]).get(dueMs);
+  return result !== 'succeeded' && result !== 'running' && result !== 'uncertain';
 }
 
 /** A due time, which can have separate parameters. */

@@ -22,6 +22,8 @@ type DueTime = Operations['GET /v1/jobs/{job}/backfill']['answer']['due_times'][
 
 interface Props {
   readonly job: Job;
+  /** Set if the user has already chosen a time. */
+  readonly dueTime?: string;
   readonly onClose: () => void;
   readonly onStarted: () => void;
 }
@@ -37,11 +39,11 @@ const isOpen = ({ state, may_have_succeeded }: DueTime): boolean =>
   state !== 'succeeded' && state !== 'running' && !may_have_succeeded;
 
 /** A dialog for a backfill, which runs a job again for past due times. Those that didn't succeed are preselected. */
-export function Backfill({ job, onClose, onStarted }: Props) {
+export function Backfill({ job, dueTime, onClose, onStarted }: Props) {
   const { name, params = [] } = job;
   const id = useId();
-  const [from, setFrom] = useState(() => dayOf(Date.now() - shownDays * dayMs));
-  const [to, setTo] = useState(() => dayOf(Date.now()));
+  const [from, setFrom] = useState(() => dueTime ?? dayOf(Date.now() - shownDays * dayMs));
+  const [to, setTo] = useState(() => dueTime ?? dayOf(Date.now()));
   const [atOnce, setAtOnce] = useState('1');
   const [isAll, setAll] = useState(false);
   const [left, setLeft] = useState<ReadonlySet<string>>(new Set());
@@ -76,35 +78,37 @@ export function Backfill({ job, onClose, onStarted }: Props) {
     <Dialog className="dialog wide run-with" open onClose={onClose} backdrop={<div className="backdrop" />}>
       <DialogTitle>Backfill {name}</DialogTitle>
       <form onSubmit={submit}>
-        <div className="fields">
-          <div className="field">
-            <label htmlFor={`${id}-from`}>From</label>
-            <input
-              className="input"
-              id={`${id}-from`}
-              type="date"
-              value={from}
-              onChange={({ target }) => setFrom(target.value)}
-            />
+        {dueTime === undefined && (
+          <div className="fields">
+            <div className="field">
+              <label htmlFor={`${id}-from`}>From</label>
+              <input
+                className="input"
+                id={`${id}-from`}
+                type="date"
+                value={from}
+                onChange={({ target }) => setFrom(target.value)}
+              />
+            </div>
+            <div className="field">
+              <label htmlFor={`${id}-to`}>To</label>
+              <input
+                className="input"
+                id={`${id}-to`}
+                type="date"
+                value={to}
+                onChange={({ target }) => setTo(target.value)}
+              />
+            </div>
+            <div className="field">
+              <label htmlFor={`${id}-at-once`}>Parallel runs</label>
+              <Select id={`${id}-at-once`} value={atOnce} onChange={setAtOnce}>
+                <option value="1">1, oldest first</option>
+                {!isExclusive && ['2', '4', '8'].map((count) => <option key={count}>{count}</option>)}
+              </Select>
+            </div>
           </div>
-          <div className="field">
-            <label htmlFor={`${id}-to`}>To</label>
-            <input
-              className="input"
-              id={`${id}-to`}
-              type="date"
-              value={to}
-              onChange={({ target }) => setTo(target.value)}
-            />
-          </div>
-          <div className="field">
-            <label htmlFor={`${id}-at-once`}>Parallel runs</label>
-            <Select id={`${id}-at-once`} value={atOnce} onChange={setAtOnce}>
-              <option value="1">1, oldest first</option>
-              {!isExclusive && ['2', '4', '8'].map((count) => <option key={count}>{count}</option>)}
-            </Select>
-          </div>
-        </div>
+        )}
         {params.length > 0 && <ParamRulesFields params={params} rules={rules} set={setRules} />}
         <Segments
           label="Scheduled times"
@@ -195,6 +199,7 @@ function Plan({ job, count, atOnce }: { readonly job: Job; readonly count: numbe
       return body.usual_ms ?? null;
     },
   });
+  const followers = job.dependent_jobs ?? [];
   const tookMs = (usualMs ?? 0) * Math.ceil(count / atOnce);
   const doneMs = Math.round((Date.now() + tookMs) / minuteMs) * minuteMs;
   return (
@@ -205,6 +210,7 @@ function Plan({ job, count, atOnce }: { readonly job: Job; readonly count: numbe
       </b>
       {tookMs >= minuteMs && `. Takes about ${roughly(tookMs)}, until around ${timeOfDay(doneMs)}`}. Each run receives
       its original scheduled time. {scheduledDuringBackfill(job.concurrency)}
+      {followers.length > 0 && ` The jobs that follow it run too: ${followers.join(', ')}.`}
     </p>
   );
 }

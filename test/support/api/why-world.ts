@@ -23,6 +23,7 @@ export interface Explained {
   readonly outcome: string;
   readonly decided_by: string;
   readonly detail: string;
+  readonly actions: readonly string[];
   readonly facts: readonly {
     readonly kind: string;
     readonly text: string;

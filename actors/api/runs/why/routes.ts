@@ -30,6 +30,7 @@ import { judgeJob } from '../../../../src/state/runs/verdict/judge.ts';
 import { type Verdict, verdictStates } from '../../../../src/state/runs/verdict/verdict-states.ts';
 import { describeVerdict } from '../../../../src/state/runs/verdict/verdict-words.ts';
 import { LocalTimes, readLocalTime, zoneOfJob } from '../../../../src/state/schedules/local-time.ts';
+import type { Caller } from '../../access/authentication.ts';
 import { gatherRequests, type RequestSources } from '../../inbound/arrivals.ts';
 import { changesOf } from '../../jobs/job-changes.ts';
 import { troubleOf } from '../../jobs/nodes/node-groups.ts';
@@ -43,6 +44,7 @@ import type { Services } from '../../server/services.ts';
 import { durationMs } from '../execution-texts.ts';
 import { type TriggerSources, triggerOf } from '../run-members.ts';
 import { trigger } from '../run-schemas.ts';
+import { actionsAt, whyActions } from './actions.ts';
 import { withRequests } from './elsewhere.ts';
 import { explain } from './explain.ts';
 import { instanceAt, mostUrgentInstance } from './instance.ts';
@@ -77,6 +79,7 @@ const explanation = objectOf({
   },
   decided_by: { ...oneOf(factKinds), description: 'The kind of the facts that led to the answer.' },
   not_repeated: optional({ ...unrepeatedSchema, description: 'Set if the work of this time is still missing.' }),
+  actions: { ...listOf(oneOf(whyActions)), description: 'What the caller can do about this time.' },
   problem: optional({ ...objectOf({ id: text, title: text }), description: 'The problem to which the run belongs.' }),
   verdict: optional({ ...oneOf(verdictStates), description: 'Without `at`: the verdict of the job.' }),
   after_pause_at: optional({
@@ -152,13 +155,15 @@ const explainRun = route('GET /v1/jobs/:job/why', {
   },
   answers: { 200: ['The answer, and the facts that led to it.', explanation] },
   errors: ['query_invalid', 'job_not_found'],
-  handle: ({ path, query }, services: Sources) => replyInSlices(services, explainJob(services, path.job, query)),
+  handle: ({ path, query, caller }, services: Sources) =>
+    replyInSlices(services, explainJob(services, caller, path.job, query)),
 });
 
 export const whyRoutes = [explainRun];
 
 function* explainJob(
   services: Sources,
+  caller: Caller | null,
   asked: string,
   query: Question,
 ): TimeSliced<Reply<ValueOf<typeof explanation>>> {
@@ -195,6 +200,7 @@ function* explainJob(
     outcome,
     decided_by: decidedBy,
     not_repeated: situation.unrepeated === null ? undefined : unrepeatedJson(services, situation.unrepeated),
+    actions: actionsAt(services, caller, name, { situation, outcome, decidedBy }),
     problem: problem && { id: problem.id, title: problem.title },
     after_pause_at: afterPauseMs === undefined ? undefined : timeOf(afterPauseMs),
     facts: [],

@@ -1,15 +1,13 @@
+import { useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
-import { request } from '../../../api/client.ts';
-import { useAllows } from '../../../api/job-actions.ts';
 import { useLiveQuery } from '../../../api/live.ts';
-import { useRefusal } from '../../../api/session.ts';
 import { Crumbs } from '../../../components/crumbs.tsx';
 import { Problem } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
+import { Backfill } from '../../../components/past-times.tsx';
 import { State } from '../../../components/state.tsx';
 import { StopWaiting } from '../../../components/stop-run.tsx';
-import { useAttempt } from '../../../components/use-attempt.ts';
 import { usePathNames } from '../../../components/use-path-names.ts';
 import { useTitle } from '../../../components/use-title.ts';
 import { healthOf, jobPath, plannedRunPath, runPath } from '../../../format/job-state.ts';
@@ -109,13 +107,16 @@ const healthWords: Readonly<Partial<Record<StateName, string>>> = {
   blocked: 'The job is blocked by its parents.',
 };
 
-/** Says whether the job works now, and whether the work of this time is still missing. */
-function Today({ explanation: { job, not_repeated: unrepeated } }: { readonly explanation: Explanation }) {
-  const { answer, error, isPrevious } = useLiveQuery(
+const useJob = (job: string) =>
+  useLiveQuery(
     'GET /v1/jobs/{job}',
     { health: true },
     { path: { job }, concerns: (event) => event.job === job && event.topic !== 'execution' },
   );
+
+/** Says whether the job works now, and whether the work of this time is still missing. */
+function Today({ explanation: { job, not_repeated: unrepeated } }: { readonly explanation: Explanation }) {
+  const { answer, error, isPrevious } = useJob(job);
   const health = answer === undefined || error !== null || isPrevious ? undefined : healthWords[healthOf(answer.body)];
   return (
     <p>
@@ -126,26 +127,17 @@ function Today({ explanation: { job, not_repeated: unrepeated } }: { readonly ex
 
 /** Buttons to open the run, to start a run that was skipped or missed, or to change the setting that prevented it. */
 function Actions({ explanation }: { readonly explanation: Explanation }) {
-  const { job, at, outcome, decided_by: decidedBy, around, not_repeated: unrepeated, problem } = explanation;
-  const [, navigate] = useLocation();
-  const { attempt, error, isBusy } = useAttempt();
-  const isStartable = useAllows(job, 'run');
-  const mayRun = useRefusal('runner', job) === null && isStartable;
-  const mayEdit = useRefusal('operator', job) === null;
+  const { job, at, outcome, actions, around, not_repeated: unrepeated, problem } = explanation;
+  const [isAsking, setAsking] = useState(false);
   const run = around.find((one) => one.at === at)?.run;
-  const isUnrun = outcome === 'skipped' || outcome === 'missed';
-  const backfill = async (): Promise<void> => {
-    await request('POST /v1/jobs/{job}/backfill', { path: { job }, body: { due_times: [at], at_once: 1 } });
-    navigate(jobPath(job));
-  };
   return (
     <div className="remedies">
-      {unrepeated?.actions.includes('rerun') === true && (
+      {unrepeated !== undefined && actions.includes('rerun') && (
         <RerunButton asked={{ runs: [unrepeated] }} job={job} className="button main">
           Rerun
         </RerunButton>
       )}
-      {unrepeated !== undefined && (
+      {unrepeated !== undefined && actions.includes('dismiss') && (
         <DismissButton asked={{ runs: [unrepeated] }} count={1} job={job} className="button" />
       )}
       {run !== undefined && (
@@ -159,20 +151,35 @@ function Actions({ explanation }: { readonly explanation: Explanation }) {
         </Link>
       )}
       {outcome === 'waiting' && <StopWaitingAt explanation={explanation} />}
-      {isUnrun && mayRun && unrepeated === undefined && (
-        <button className="button" type="button" disabled={isBusy} onClick={() => attempt(backfill)}>
+      {actions.includes('backfill') && (
+        <button className="button" type="button" onClick={() => setAsking(true)}>
           <Icon name="run" />
           Run for {clockOf(at)}
         </button>
       )}
-      {isUnrun && mayEdit && decidedBy === 'overlap' && (
+      {actions.includes('change_overlap') && (
         <Link className="button" href={`${jobPath(job)}/edit`}>
           Change overlap rule
         </Link>
       )}
-      <Problem error={error} />
+      {isAsking && <BackfillAt name={job} at={at} onClose={() => setAsking(false)} />}
     </div>
   );
+}
+
+function BackfillAt({
+  name,
+  at,
+  onClose,
+}: {
+  readonly name: string;
+  readonly at: string;
+  readonly onClose: () => void;
+}) {
+  const [, navigate] = useLocation();
+  const { answer, error } = useJob(name);
+  if (answer === undefined) return <Problem error={error?.message ?? null} />;
+  return <Backfill job={answer.body} dueTime={at} onClose={onClose} onStarted={() => navigate(jobPath(name))} />;
 }
 
 /** A button to stop the run that was due at this time, and still waits. */

@@ -38,6 +38,7 @@ describe('why a job ran', () => {
       outcome: 'succeeded',
       decided_by: 'run',
       detail: '',
+      actions: [],
       facts: [
         {
           kind: 'definition',
@@ -683,6 +684,51 @@ it('names the run after a pause, and its result', () => {
   expect(world.ask('report', '02:00').answer).toBe(
     'Skipped: schedules were paused (upgrade). Run after the pause succeeded at 02:31',
   );
+});
+
+describe('the offer to run a time that a pause has skipped', () => {
+  const actionsAt = (time: string) => world.ask('report', time).actions;
+  let pause: string;
+  const resume = (): void => {
+    const nowNs = wallNsOf(world.clock('2027-03-22T03:30:00+01:00'));
+    world.apply({ type: 'resumeSchedules', id: pause, nowNs, jobs: 10 });
+  };
+  const start = (): void => world.assign('2027-03-22T03:30:00+01:00');
+
+  beforeEach(() => {
+    world.api.state.adoptRules();
+    world.clock('2027-03-22T01:30:00+01:00');
+    const body = JSON.stringify({ until: '2027-03-22T03:30:00+01:00' });
+    pause = JSON.parse(textOf(world.api.send('POST', '/v1/schedule-pauses', { body }))).id;
+    for (const hour of ['02', '03']) world.launch('report', `2027-03-22T${hour}:00:00+01:00`);
+  });
+
+  it('is never made for the time whose run follows the pause', () => {
+    for (const step of [() => undefined, resume, start, () => world.finish('report')]) {
+      step();
+      expect(actionsAt('03:00')).toEqual([]);
+    }
+  });
+
+  it('ends when the backfill for that time is requested', () => {
+    for (const step of [resume, start, () => world.finish('report')]) step();
+    expect(actionsAt('02:00')).toEqual(['backfill']);
+    const body = '{"due_times":["2027-03-22T02:00:00+01:00"]}';
+    expect(world.api.send('POST', '/v1/jobs/report/backfill', { body }).status).toBe(202);
+    for (const step of [
+      () => undefined,
+      () => world.assign('2027-03-22T03:40:00+01:00'),
+      () => world.finish('report'),
+    ]) {
+      step();
+      expect(actionsAt('02:00')).toEqual([]);
+    }
+  });
+
+  it('is not made while the job is disabled', () => {
+    world.api.send('POST', '/v1/jobs/report/toggle');
+    expect(actionsAt('02:00')).toEqual([]);
+  });
 });
 
 it('marks runs with a different command', () => {
