@@ -19,6 +19,7 @@ import { jobActionRoutes } from './jobs/job-actions.ts';
 import { jobChangeRoutes } from './jobs/job-changes.ts';
 import { jobFileSchemaRoutes } from './jobs/job-file-schema.ts';
 import { jobNameRoutes } from './jobs/job-names.ts';
+import { jobVersionRoutes } from './jobs/job-versions.ts';
 import { jobRoutes } from './jobs/jobs.ts';
 import { latestJobChangeRoutes } from './jobs/latest-job-changes.ts';
 import { jobNodeRoutes } from './jobs/nodes/routes.ts';
@@ -137,6 +138,7 @@ export const routes: readonly Route[] = [
   ...obstacleRoutes,
   ...failedNodeRoutes,
   ...jobChangeRoutes,
+  ...jobVersionRoutes,
   ...deletedJobRoutes,
   ...orphanedPlanRoutes,
   ...jobNameRoutes,

@@ -536,6 +536,28 @@ describe('the job form', needsBrowser, () => {
     expect(await get('/v1/jobs/edited')).toMatchObject({ retries: 4, owner: '', displayname: 'Theirs' });
   });
 
+  it('asks before it replaces a hidden token that somebody else has changed', async () => {
+    const withToken = (token: string) => ({
+      name: 'two-tabs',
+      executor: 'http',
+      executor_config: { method: 'GET', url: 'http://127.0.0.1:9/', headers: `["Authorization: Bearer ${token}"]` },
+    });
+    const storedHeaders = async () => (await get('/v1/jobs/two-tabs?secrets=shown')).executor_config.headers;
+    await create(withToken('first'));
+    await visit('/ui/jobs/two-tabs/edit', async (page) => {
+      await select(page, 'YAML');
+      await yamlIn(page).fill((await textIn(yamlIn(page))).replace('***', 'mine'));
+      await create(withToken('theirs'));
+      await save(page);
+      const conflict = page.getByRole('dialog', { name: 'Someone else has changed this job' });
+      await conflict.getByRole('row', { name: /^executor_config.headers another secret, .*mine/ }).waitFor();
+      expect(await storedHeaders()).toContain('theirs');
+      await conflict.getByRole('button', { name: 'Save my changes' }).click();
+      await page.waitForURL('**/ui/jobs/two-tabs');
+    });
+    expect(await storedHeaders()).toContain('mine');
+  });
+
   it('keeps all input when the trigger or action changes, and asks before it discards any', async () => {
     await create({ name: 'typed' });
     await visit('/ui/jobs/typed', async (page) => {

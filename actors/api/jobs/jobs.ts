@@ -65,6 +65,7 @@ import { changeHeader } from './job-changes.ts';
 import { refuseDraft } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
 import { jobSchema, listedJobSchema, submittedJobSchema } from './job-schemas.ts';
+import { findJobOfVersion } from './job-versions.ts';
 import { listWarnings, warningContext } from './job-warnings.ts';
 import { jobListLimits } from './limits.ts';
 import { viewOfInstances } from './nodes/instance-views.ts';
@@ -384,6 +385,10 @@ const savingParameters = {
     ...flag,
     description: 'The definition comes from a file. The job form then warns that edits are overwritten.',
   },
+  version: {
+    ...text,
+    description: 'Only save the job if it still has this version, from `GET /v1/jobs/{job}/version`.',
+  },
   secrets_from: { ...text, description: 'For a copy: the job whose hidden secrets replace `***`.' },
 };
 
@@ -426,6 +431,7 @@ const saving = {
     }
     const { value: sent, unknownKeys } = decoded;
     checkOutcome(refuseDraft(services, caller, sent, path.job));
+    const edited = query.version === undefined ? undefined : findJobOfVersion(services, sent.name, query.version);
     const draft = lacksPlaceholderMode(sent)
       ? withPlaceholderMode(sent, inheritedPlaceholderMode(services.state.job(jobName(sent.name))))
       : sent;
@@ -452,13 +458,11 @@ const saving = {
           if (query.runoncreate !== undefined) runInBackground(services, draft);
           return () => call.json(201, draftJson(draft), [['Location', `${request.target}/${draft.name}`], ...warnings]);
         });
-        writeDraft(
-          services,
-          draft,
-          (outcome) => saved(outcome.ok ? outcome : { ok: false, failure: namingParent(outcome.failure) }),
-          whole,
-          { isApplied: query.applied },
-        );
+        const done: Done<null> = (outcome) =>
+          saved(outcome.ok ? outcome : { ok: false, failure: namingParent(outcome.failure) });
+        const source = { isApplied: query.applied };
+        if (edited === undefined) writeDraft(services, draft, done, whole, source);
+        else services.writes.setJob(job, computeNextRun(services, job), done, edited, source);
       };
     };
     if (findMailRecipients(job).length === 0) return save();
@@ -466,7 +470,7 @@ const saving = {
   },
 } as const;
 
-const savingErrors = ['payload_unreadable', ...jobWriteCodes] as const;
+const savingErrors = ['payload_unreadable', 'job_changed', ...jobWriteCodes] as const;
 
 const creating = {
   ...saving,
@@ -505,7 +509,7 @@ export function dependsOnStoredState({ body }: Pick<HttpRequest, 'body'>, query:
   // `storedParts` in the raw bytes could then miss something.
   const text = Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString('latin1');
   const isPlain = text.startsWith('{') && !text.includes('\0') && !text.includes('\\u');
-  return query.isOn('check') || !isPlain || storedParts.some((part) => text.includes(part));
+  return query.isOn('check') || query.has('version') || !isPlain || storedParts.some((part) => text.includes(part));
 }
 
 const storedParts = [HIDDEN, '@every', '"calendars"', '${'];

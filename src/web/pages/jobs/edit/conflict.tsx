@@ -1,12 +1,13 @@
 import { Dialog, DialogDescription, DialogDismiss } from '@ariakit/react';
 import { DialogTitle } from '../../../components/dialog-parts.tsx';
 import { changes, type Draft } from './draft.ts';
+import type { TheirVersion } from './use-save.ts';
 
 interface Props {
   /** The job as it was when the form was opened. */
   readonly base: Draft;
   readonly mine: Draft;
-  readonly theirs: Draft;
+  readonly theirs: TheirVersion;
   readonly onSave: () => void;
   readonly onClose: () => void;
 }
@@ -14,7 +15,8 @@ interface Props {
 /** Shows the changes that another user has saved since the form was opened, next to those in the form. */
 export function Conflict({ base, mine, theirs, onSave, onClose }: Props) {
   const own = new Map(changes(base, mine).map((change) => [change.path, change]));
-  const others = changes(base, theirs);
+  const hidden = theirs.hiddenChanges.map((path) => ({ path, after: 'another secret, which is hidden' }));
+  const others = [...changes(base, theirs.job), ...hidden];
   const isShared = others.some(({ path }) => own.has(path));
   return (
     <Dialog className="dialog wide" open onClose={onClose} backdrop={<div className="backdrop" />}>

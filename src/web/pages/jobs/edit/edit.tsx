@@ -51,8 +51,10 @@ function Loaded({ name, purpose }: { readonly name: string; readonly purpose: 'e
   const refusal = useRefusal('operator', purpose === 'edit' ? name : undefined);
   const { data, error } = useQuery({
     queryKey: ['edited job', name],
-    queryFn: async ({ signal }) =>
-      definedPart((await request('GET /v1/jobs/{job}', { path: { job: name }, signal })).body),
+    queryFn: async ({ signal }) => {
+      const { body } = await request('GET /v1/jobs/{job}/version', { path: { job: name }, signal });
+      return { job: definedPart(body.job), version: body.version };
+    },
     gcTime: 0,
   });
   const { data: isApplied, isLoading } = useQuery({
@@ -72,9 +74,10 @@ function Loaded({ name, purpose }: { readonly name: string; readonly purpose: 'e
     );
   }
   if (data === undefined || isLoading) return null;
-  if (refusal !== null) return <ReadOnly name={name} job={data} refusal={refusal} />;
+  const { job, version } = data;
+  if (refusal !== null) return <ReadOnly name={name} job={job} refusal={refusal} />;
   if (purpose === 'child')
-    return placement && <Editor before={null} original={name} start={newChild(data, placement)} />;
-  if (purpose === 'copy') return <Editor before={null} original={name} start={copyOf(data)} />;
-  return <Editor before={data} start={data} isApplied={isApplied === true} />;
+    return placement && <Editor before={null} original={name} start={newChild(job, placement)} />;
+  if (purpose === 'copy') return <Editor before={null} original={name} start={copyOf(job)} />;
+  return <Editor before={job} version={version} start={job} isApplied={isApplied === true} />;
 }

@@ -28,6 +28,8 @@ const YamlView = lazy(() => import('./yaml-view.tsx'));
 interface Props {
   /** The stored job, or null if it is new. */
   readonly before: Draft | null;
+  /** The version of the stored job. */
+  readonly version?: string;
   readonly start: Draft;
   /** The job from which a new one has copied settings, and whose hidden secrets it gets. */
   readonly original?: string;
@@ -36,7 +38,7 @@ interface Props {
 }
 
 /** The form to edit a job. Next to it, the user can see what will happen after saving. */
-export function Editor({ before, start, original, isApplied = false }: Props) {
+export function Editor({ before, version, start, original, isApplied = false }: Props) {
   const isNew = before === null;
   const query = original === undefined ? {} : { secrets_from: original };
   const name = textAt(start, 'name');
@@ -54,7 +56,7 @@ export function Editor({ before, start, original, isApplied = false }: Props) {
   const list = changes(base ?? {}, draft);
   const typed = changes(base ?? start, draft).length + (isBroken ? 1 : 0);
   const stored = useStoredDraft({ base, draft, aside, json, isChanged: typed > 0 });
-  const { save, setRunning, isSaving, problem, theirs, forget } = useSave(base, query, stored.remove);
+  const { save, setRunning, isSaving, problem, theirs, adoptTheirs } = useSave(version, query, stored.remove);
   const back = isNew ? '/jobs' : jobPath(name);
 
   const { submit: checkAndSave, questioned, close } = useSubmit({ draft, isNew, isBroken, check, showAll, save });
@@ -117,11 +119,11 @@ export function Editor({ before, start, original, isApplied = false }: Props) {
           base={base}
           mine={draft}
           theirs={theirs}
-          onSave={() => save(merged(base, draft, theirs))}
+          onSave={() => save(merged(base, draft, theirs.job))}
           onClose={() => {
-            replace(merged(base, draft, theirs));
-            setBase(theirs);
-            forget();
+            replace(merged(base, draft, theirs.job));
+            setBase(theirs.job);
+            adoptTheirs();
           }}
         />
       )}

@@ -4,7 +4,7 @@ import { useLocation } from 'wouter';
 import type { Job } from '../../../../../dist/api-types.d.ts';
 import { idOfStamp, stamp } from '../../../../common/units.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
-import { messageOf, request } from '../../../api/client.ts';
+import { codeOf, messageOf, request } from '../../../api/client.ts';
 import { runAfterAsking } from '../../../components/run-obstacles.tsx';
 import { needsValues } from '../../../components/run-with.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
@@ -16,6 +16,14 @@ import { inWordsOfForm } from './form-words.ts';
 import { plainSentence } from './server-errors.ts';
 import { removeDraftsOfNewJob } from './stored-drafts.ts';
 
+/** The job as somebody else has saved it. */
+export interface TheirVersion {
+  readonly job: Draft;
+  readonly version: string;
+  /** The settings in which they have only changed a hidden secret. */
+  readonly hiddenChanges: readonly string[];
+}
+
 interface Save {
   readonly save: (draft: Draft) => void;
   /** Sets whether the job is run after it is saved. The choice also holds if a dialog comes in between. */
@@ -24,35 +32,35 @@ interface Save {
   /** The reason why saving has failed, or null. */
   readonly problem: string | null;
   /** The current version, if someone else has saved the job since the form was opened. Otherwise null. */
-  readonly theirs: Draft | null;
-  /** Sets `theirs` to null, after the user has seen that version. */
-  readonly forget: () => void;
+  readonly theirs: TheirVersion | null;
+  /** Continues with their version, after the user has seen it. Sets `theirs` to null. */
+  readonly adoptTheirs: () => void;
 }
 
-/** Saves the job and opens its page. If someone else has changed the job since `base`, it isn't saved. */
-export function useSave(base: Draft | null, query: SavingQuery, onSaved: () => void): Save {
+/** Saves the job and opens its page. The server refuses that if the job no longer has the version that was opened. */
+export function useSave(openedVersion: string | undefined, query: SavingQuery, onSaved: () => void): Save {
   const client = useQueryClient();
   const [, navigate] = useLocation();
   const { attempt, error, isBusy } = useAttempt();
-  const [theirs, setTheirs] = useState<Draft | null>(null);
+  const [theirs, setTheirs] = useState<TheirVersion | null>(null);
+  const [baseVersion, setBaseVersion] = useState(openedVersion);
+  const seenVersion = theirs?.version ?? baseVersion;
   const isRunning = useRef(false);
 
   const write = async (draft: Draft): Promise<void> => {
     const job = textAt(draft, 'name');
-    if (base !== null) {
-      const current = definedPart(
-        (await request('GET /v1/jobs/{job}', { path: { job }, query: { consistent: true } })).body,
-      );
-      const known = theirs ?? base;
-      if (JSON.stringify(current) !== JSON.stringify(known)) {
-        setTheirs(current);
-        return;
-      }
+    const saved = await saveUnlessChanged(draft, query, seenVersion);
+    if (saved === null) {
+      const { body } = await request('GET /v1/jobs/{job}/version', {
+        path: { job },
+        query: { since: baseVersion ?? '' },
+      });
+      setTheirs({ job: definedPart(body.job), version: body.version, hiddenChanges: body.hidden_changes });
+      return;
     }
-    const { body: saved } = await request('POST /v1/jobs', { query, body: bodyOf(draft) });
     allowLeaving();
     onSaved();
-    if (base === null) removeDraftsOfNewJob(job);
+    if (baseVersion === undefined) removeDraftsOfNewJob(job);
     const { path, notRun } = isRunning.current ? await startRun(saved) : { path: jobPath(job) };
     await client.invalidateQueries();
     navigate(path, { state: { notRun } });
@@ -66,8 +74,22 @@ export function useSave(base: Draft | null, query: SavingQuery, onSaved: () => v
     isSaving: isBusy,
     problem: error && inWordsOfForm(plainSentence(error)),
     theirs,
-    forget: () => setTheirs(null),
+    adoptTheirs: () => {
+      setBaseVersion(seenVersion);
+      setTheirs(null);
+    },
   };
+}
+
+/** Returns null if the stored job has another version. A new job has none. */
+async function saveUnlessChanged(draft: Draft, query: SavingQuery, version: string | undefined): Promise<Job | null> {
+  try {
+    return (await request('POST /v1/jobs', { query: { ...query, ...(version && { version }) }, body: bodyOf(draft) }))
+      .body;
+  } catch (error) {
+    if (codeOf(error) === 'job_changed') return null;
+    throw error;
+  }
 }
 
 /** The new run is among this many latest ones, even if the job is also due meanwhile. */

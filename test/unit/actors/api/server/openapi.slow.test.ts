@@ -754,6 +754,13 @@ const changeCases: Case[] = [
   })),
   { ask: 'GET /v1/jobs/ended/changes', given: toggled },
   { ask: 'GET /v1/jobs/none/changes', code: 'job_not_found' },
+  { ask: 'GET /v1/jobs/ended/version?since=earlier' },
+  { ask: 'GET /v1/jobs/none/version', code: 'job_not_found' },
+  ...settingRoutes.map((ask) => ({
+    ask: `${ask}?version=earlier`,
+    body: '{"name":"new","schedule":"@daily"}',
+    code: 'job_changed',
+  })),
   { ask: 'POST /v1/jobs/ended/changes/0/restore', given: toggled },
   { ask: 'POST /v1/jobs/ended/changes/latest/undo', given: toggled },
   {
