@@ -37,7 +37,7 @@ import type { Failure } from '../server/outcomes.ts';
 import { Refusal, refuse, reject } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, type Responder, route } from '../server/route.ts';
 import { findJobToStart, type Services, shownJob } from '../server/services.ts';
-import { keysIn, mayLimitRun } from '../server/unknown-input.ts';
+import { keysIn, LATER_RUN_ADVICE, mayLimitRun } from '../server/unknown-input.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
 import { warnOfCordons, warnOfOtherParams, warnOfPausedNodes } from './node-warnings.ts';
 import { readPermission, refuseOutsideHours } from './permission.ts';
@@ -324,8 +324,7 @@ const overrideKeys = ['command', 'env', 'node'] as const;
 const inputKeys: readonly string[] = ['params', ...overrideKeys, ...permissionKeys];
 const MAX_WARNINGS = 10;
 
-const startsNow =
-  '"at" is not supported, because this request starts the job immediately. To run it later, send "at" to /v1/jobs/NAME/planned-runs';
+const startsNow = `"at" is not supported, because this request starts the job immediately: ${LATER_RUN_ADVICE}`;
 
 function describeUnknownKey(key: string): string {
   if (inputKeys.includes(key)) return `the key ${key} is ignored, because it is neither true nor false`;
@@ -344,14 +343,10 @@ interface GivenInput {
  * Reads the input for a run. Clients written for Dkron may send anything here, which is ignored if the job has no
  * `params`, and nothing in it looks like input.
  */
-function readInput(
-  { caller, query, request: { body } }: Call,
-  { cluster, state }: Running,
-  job: JobRecord,
-): GivenInput {
+function readInput({ caller, request: { body } }: Call, { cluster, state }: Running, job: JobRecord): GivenInput {
   const json = jsonBody(body);
   const keys = Object.keys(json ?? {});
-  if (keys.includes('at') || query.has('at')) reject('at', startsNow);
+  if (keys.includes('at')) reject('at', startsNow);
   const isKnown = (key: string): boolean => {
     // The payload of a webhook may use these two names for other values.
     if (permissionKeys.some((name) => name === key)) return /^(?:true|false)$/i.test(String(json?.[key]));

@@ -70,7 +70,7 @@ const runNames: ReadonlySet<string> = new Set(
 const selectingNames: ReadonlySet<string> = new Set(
   [
     ...['job', 'owner', 'prefix', 'only', 'except', 'id', 'run', 'execution', 'status', 'limit', 'keep'],
-    ...['before', 'after', 'from', 'to', 'since', 'until', 'older_than'],
+    ...['at', 'before', 'after', 'from', 'to', 'since', 'until', 'older_than'],
     ...['check', 'plan', 'preview', 'queue', 'disabled', 'enabled'],
   ].map(stemOf),
 );
@@ -99,7 +99,11 @@ export function checkQuery(rule: UnknownInput, query: Query, declared: readonly 
   throw new InvalidValue('', `unknown parameter ${quoted(refused)}: ${adviceFor(refused, declared)}`);
 }
 
+export const LATER_RUN_ADVICE = 'to run a job later, send "at" to /v1/jobs/NAME/planned-runs';
+
 function adviceFor(name: string, declared: readonly string[]): string {
+  // People try this with the routes that run a job, which all have `wait`.
+  if (name === 'at' && declared.includes('wait')) return LATER_RUN_ADVICE;
   if (declared.length === 0) return 'this route has no parameters';
   const nearest = findNearest(name, declared);
   return nearest === undefined ? `expected ${declared.join(', ')}` : `did you mean ${nearest}?`;
