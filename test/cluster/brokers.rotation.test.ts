@@ -2,25 +2,29 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { createServer as createTlsServer } from 'node:tls';
 import { connect as connectToNats } from '@nats-io/transport-node';
 import { Admin, Consumer, stringDeserializers } from '@platformatic/kafka';
 import { connect as connectToRabbit } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClientExecutors } from '../../src/executors/brokers/executor.ts';
+import { brokerDefaults } from '../../src/state/jobs/definition/broker-config.ts';
 import type { ClientKind, ExecutionResult } from '../../src/state/jobs/executors.ts';
 import { record } from '../support/api/client-calls.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
-import { needs } from '../support/processes/programs.ts';
+import { needs, needsFeature } from '../support/processes/programs.ts';
 import {
   type Broker,
   kafkaFolder,
   makeCertificate,
+  type Rabbit,
   rabbitProgram,
   startKafka,
   startNats,
   startNatsWithToken,
   startRabbit,
+  startSecondKafka,
 } from '../support/services/brokers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
@@ -39,12 +43,16 @@ async function runBundled(kind: ClientKind, config: Record<string, string>, vari
   return result;
 }
 
+/** Runs an execution with the settings that a server would send. */
+const recordWithDefaults = (executor: ClientKind, executorConfig: Record<string, string>): Promise<string> =>
+  record(executor, { ...executorConfig, ...brokerDefaults({ executor, executorConfig }) });
+
 const success = { success: true, error: '' };
 
 /** Lets a server listen until the end of the test, and returns its port. */
-async function listen(server: Server): Promise<number> {
+async function listen(server: Server, host = '127.0.0.1'): Promise<number> {
   const [port = 0] = await freePorts(1);
-  await once(server.listen(port, '127.0.0.1'), 'listening');
+  await once(server.listen(port, host), 'listening');
   onTestFinished(() => void server.close());
   return port;
 }
@@ -139,7 +147,7 @@ describe('the nats executor, against nats-server', needs('nats-server'), () => {
 });
 
 describe('the rabbitmq executor, against rabbitmq-server', needs('epmd', rabbitProgram), () => {
-  let broker: Broker;
+  let broker: Rabbit;
   let url = '';
   beforeAll(async () => {
     broker = await startRabbit();
@@ -217,6 +225,39 @@ describe('the rabbitmq executor, against rabbitmq-server', needs('epmd', rabbitP
     expect(wrong).toMatch(/^failed: .*ACCESS_REFUSED/);
     expect(wrong).not.toContain('sec-ret');
   });
+
+  async function countMessages(queue: string): Promise<number> {
+    const connection = await connectToRabbit(url);
+    const { messageCount } = await (await connection.createChannel()).checkQueue(queue);
+    await connection.close();
+    return messageCount;
+  }
+
+  it('by default, a job uses an existing queue that is not durable', async () => {
+    const config = { url, 'queue.name': 'transient', 'queue.create': 'true' };
+    expect(await recordWithDefaults('rabbitmq', { ...config, 'queue.durable': 'false' })).toBe('');
+    expect(await recordWithDefaults('rabbitmq', config)).toBe('');
+    expect(await countMessages('transient')).toBe(2);
+  });
+
+  it('during a memory alarm, runs name it, and only the first one publishes', { timeout: 120_000 }, async () => {
+    const config = { url, 'queue.name': 'alarmed', 'queue.create': 'true' };
+    expect(await recordWithDefaults('rabbitmq', config)).toBe('');
+    await broker.control('set_vm_memory_high_watermark', '0');
+    const send = () => recordWithDefaults('rabbitmq', { ...config, timeout: '2' });
+    expect(await send()).toMatch(/^failed: .*alarm \(low on memory\), and may store the message/);
+    for (const _ of [2, 3]) expect(await send()).toMatch(/^failed: .*low on memory\), so the message was not sent/);
+    const patient = recordWithDefaults('rabbitmq', { ...config, timeout: '100' });
+    await broker.control('set_vm_memory_high_watermark', '0.4');
+    expect(await patient).toBe('');
+    expect(await countMessages('alarmed')).toBe(3);
+  });
+
+  it('by default, a new queue and its message survive a restart of the broker', { timeout: 120_000 }, async () => {
+    expect(await recordWithDefaults('rabbitmq', { url, 'queue.name': 'lasting', 'queue.create': 'true' })).toBe('');
+    for (const command of ['stop_app', 'start_app']) await broker.control(command);
+    expect(await countMessages('lasting')).toBe(1);
+  });
 });
 
 describe('the kafka executor, against Kafka', needs('java', kafkaFolder), () => {
@@ -232,18 +273,11 @@ describe('the kafka executor, against Kafka', needs('java', kafkaFolder), () => 
 
   it('a kafka job sends messages with keys, with and without a login', { timeout: 60_000 }, async () => {
     const done = 'Result: successfully produced the message on Kafka broker\n';
-    // With a single broker, the test can't see whether a message was confirmed by all replicas. So it checks that the
-    // executor requests this (`acks` is -1).
-    const asked: unknown[] = [];
-    subscribe('tracing:plt:kafka:producer:sends:start', (send) => {
-      asked.push((send as { readonly options: { readonly acks: number } }).options.acks);
-    });
     const config = { brokerAddress: `127.0.0.1:1,${address}`, topic: 'bells' };
     expect(await record('kafka', { ...config, key: 'tenor', message: 'dong' })).toBe(done);
     const login = { brokerAddress: secure, topic: 'bells', saslUsername: user, saslPassword: password };
     expect(await record('kafka', { ...login, saslMechanism: 'sha256', message: 'ding' })).toBe(done);
     expect(await record('kafka', { ...login, saslMechanism: 'sha512' })).toBe(done);
-    expect(asked).toEqual([-1, -1, -1]);
     const consumer = new Consumer({
       groupId: 'listeners',
       clientId: 'test',
@@ -290,8 +324,10 @@ describe('the kafka executor, against Kafka', needs('java', kafkaFolder), () => 
     await record('kafka', config);
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldAdvanceTime: true });
     onTestFinished(() => void vi.useRealTimers());
-    const channel = 'tracing:plt:kafka:producer:sends:start';
-    const stall = (): void => {
+    const channel = 'tracing:plt:kafka:connections:api:start';
+    const stall = (request: unknown): void => {
+      const isProduce = (request as { readonly apiKey: number }).apiKey === 0;
+      if (!isProduce) return;
       unsubscribe(channel, stall);
       broker.signal('SIGSTOP');
       setImmediate(async () => {
@@ -315,4 +351,62 @@ describe('the kafka executor, against Kafka', needs('java', kafkaFolder), () => 
     expect([...serverNames]).toEqual(['localhost']);
     expect(result).not.toContain('certificate');
   });
+
+  it('a kafka job uses the second address if the first one never responds', async () => {
+    const silent = await listen(createServer((client) => client.on('error', () => undefined).resume()));
+    const config = { brokerAddress: `127.0.0.1:${silent},${address}`, topic: 'second' };
+    expect(await record('kafka', config)).toMatch(/successfully/);
+    expect(await countMessages('second')).toEqual([1]);
+  });
+
+  const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
+
+  it('a kafka job connects to an IPv6 address', needsFeature('IPv6 on loopback', hasIpv6), async () => {
+    const port = await listen(
+      createServer((client) => forward(client, broker.ports[0])),
+      '::1',
+    );
+    expect(await record('kafka', { brokerAddress: `[::1]:${port}`, topic: 'bells' })).toMatch(/successfully/);
+  });
+
+  it('a kafka job that reaches no broker says why, when its time is over', async () => {
+    const [port] = await freePorts(1);
+    const config = { brokerAddress: `127.0.0.1:${port}`, topic: 'bells', timeout: '1' };
+    expect(await record('kafka', config)).toMatch(/^failed: no success within 1 s: .*ECONNREFUSED/);
+  });
+
+  it.each(['SIGSTOP', 'SIGKILL'] as const)(
+    'kafka jobs go on after a broker gets %s',
+    { timeout: 240_000 },
+    async (signal) => {
+      const second = await startSecondKafka(broker);
+      onTestFinished(() => second.stop());
+      const admin = new Admin({ clientId: 'test', bootstrapBrokers: [address] });
+      const create = (topic: string, replicas: readonly number[][], inSync = '1') =>
+        admin.createTopics({
+          topics: [topic],
+          partitions: -1,
+          replicas: -1,
+          assignments: replicas.map((brokers, partition) => ({ partition, brokers })),
+          configs: [{ name: 'min.insync.replicas', value: inSync }],
+        });
+      const [moved, halved, strict] = [`moved-${signal}`, `halved-${signal}`, `strict-${signal}`];
+      await create(moved, [[2, 1]]);
+      await create(halved, [[1], [2]]);
+      await create(strict, [[1, 2]], '2');
+      await admin.close();
+      const send = (topic: string, key: string, timeout: string) =>
+        recordWithDefaults('kafka', { brokerAddress: `127.0.0.1:${second.ports[0]},${address}`, topic, key, timeout });
+      expect(await send(moved, 'a', '60')).toMatch(/successfully/);
+
+      second.signal(signal);
+      expect(await send(moved, 'a', '60')).toMatch(/successfully/);
+      expect(await countMessages(moved)).toEqual([2]);
+      // With Dkron's partitioner, the key `a` is in the first of two partitions, and `b` in the second.
+      expect(await send(halved, 'a', '60')).toMatch(/successfully/);
+      expect(await send(halved, 'b', '3')).toMatch(/^failed: .*partition 1 of the topic .* has no leader/);
+      // The broker only refuses this if the client asks for the confirmation of all replicas.
+      expect(await send(strict, 'a', '3')).toMatch(/^failed: .*fewer in-sync replicas/);
+    },
+  );
 });

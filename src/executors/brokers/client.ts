@@ -6,6 +6,8 @@ export interface ClientCall {
   readonly timeoutMs: number;
   /** Adds text to the output. */
   print(text: string): void;
+  /** Says what currently holds up the execution. If it then times out, its error has this reason. */
+  waitsFor(reason: string): void;
 }
 
 /**

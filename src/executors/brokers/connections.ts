@@ -1,9 +1,8 @@
 export const limits = {
-  /**
-   * Maximum number of connections for each type of client (`kafka`, `nats`, …), and how long idle ones are kept open.
-   */
+  /** Maximum number of connections for each type of client (`kafka`, `nats`, …). */
   maxConnectionsPerClientKind: 100,
-  clientConnectionIdleTimeoutMs: 300_000,
+  /** Load balancers silently drop idle connections after some minutes. The next message would then be lost. */
+  clientConnectionIdleTimeoutMs: 60_000,
 } as const;
 
 export interface ConnectionKind<Settings, Connection> {
@@ -126,7 +125,7 @@ export class Connections<Settings, Connection> {
   }
 }
 
-const rejectionBy = (signal: AbortSignal): Promise<never> =>
+export const rejectionBy = (signal: AbortSignal): Promise<never> =>
   new Promise((_resolve, reject) => {
     if (signal.aborted) reject(signal.reason);
     else signal.addEventListener('abort', () => reject(signal.reason), { once: true });

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { GoogleAuth } from 'google-auth-library';
+import { GoogleAuth, gcpMetadata } from 'google-auth-library';
 import { decodeBase64 } from '../../encoding/bytes.ts';
 import { type Fetch, fetchThroughProxy } from '../../http/proxied-fetch.ts';
 import { type Client, type ClientCall, type Config, messageOf } from './client.ts';
@@ -12,13 +12,26 @@ export interface Authorizer {
 const defaultAddress = 'https://pubsub.googleapis.com';
 const scopes = ['https://www.googleapis.com/auth/pubsub'];
 
+/** Google's library remembers that it has found no credentials, although they may only be late after a host's start. */
+function createAuthorizer(): Authorizer {
+  let auth = new GoogleAuth({ scopes });
+  return {
+    getRequestHeaders: (url) =>
+      auth.getRequestHeaders(url).catch((error: unknown) => {
+        gcpMetadata.resetIsAvailableCache();
+        auth = new GoogleAuth({ scopes });
+        throw error;
+      }),
+  };
+}
+
 /**
  * If `PUBSUB_EMULATOR_HOST` is set, the client sends messages to this emulator, without authorization. Google's own
  * clients do the same.
  */
 export function createPubSubClient(
   environment: NodeJS.ProcessEnv = process.env,
-  authorizer: Authorizer = new GoogleAuth({ scopes }),
+  authorizer: Authorizer = createAuthorizer(),
   address = defaultAddress,
 ): Client {
   const emulator = environment.PUBSUB_EMULATOR_HOST ?? '';
@@ -77,7 +90,7 @@ function attributesIn(text: string): Readonly<Record<string, string>> | string {
  * The client retries after connection errors and after these HTTP statuses. The statuses and pauses are those of
  * Google's own clients.
  */
-const temporaryStatuses: ReadonlySet<number> = new Set([409, 429, 499, 500, 503, 504]);
+const temporaryStatuses: ReadonlySet<number> = new Set([409, 429, 499, 500, 502, 503, 504]);
 const firstPauseMs = 100;
 const pauseFactor = 4;
 

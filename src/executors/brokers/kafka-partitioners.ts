@@ -1,5 +1,5 @@
 import { compatibilityPartitioner, defaultPartitioner } from '@platformatic/kafka';
-import { describePartitioners, isPartitioner, type Partitioner } from '../../state/jobs/definition/kafka-config.ts';
+import { describePartitioners, isPartitioner, type Partitioner } from '../../state/jobs/definition/broker-config.ts';
 
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
@@ -21,6 +21,7 @@ const hashes: Readonly<Record<Partitioner, (key: Buffer) => number>> = {
 
 /** Returns the number that, modulo the number of partitions, is the partition of a key. */
 export function hashOfKey(key: string, partitioner = ''): number {
+  // Upgrading from 0.13: only its servers send no partitioner.
   const name = partitioner || 'default';
   if (!isPartitioner(name)) throw new Error(describePartitioners(name));
   return hashes[name](Buffer.from(key));

@@ -1,9 +1,10 @@
-import { type ChannelModel, connect, type Message } from 'amqplib';
+import { type Channel, type ChannelModel, connect, type Message } from 'amqplib';
 import { decodeBase64 } from '../../encoding/bytes.ts';
 import { parseGoBool, quoteAsGo } from '../../encoding/go-text.ts';
 import { systemRoots } from '../../platform/system-roots.ts';
-import type { Client, Config } from './client.ts';
-import { Connections } from './connections.ts';
+import { DURABLE_IF_NEW } from '../../state/jobs/definition/broker-config.ts';
+import type { Client, ClientCall, Config } from './client.ts';
+import { Connections, rejectionBy } from './connections.ts';
 
 /** Only executions with the same settings share a connection. */
 interface Settings {
@@ -18,6 +19,8 @@ interface Connection {
   readonly model: ChannelModel;
   /** Why the connection has ended. Pending calls only report that their channel has ended. */
   failure: Error | null;
+  /** Settles when the broker reads from the connection again. */
+  unblocked: Promise<void>;
 }
 
 interface Publishing {
@@ -37,35 +40,81 @@ interface ReturnedFields {
 
 const connectMs = 10_000;
 
+/** A broker that lacks memory or disk space reads nothing from a connection that has published a message. */
+interface Alarm {
+  readonly reason: string;
+  readonly ended: Promise<void>;
+}
+
 export function createRabbitClient(): Client {
+  /** By the URL of the broker. */
+  const alarms = new Map<string, Alarm>();
   const connections = new Connections<Settings, Connection>({
     open: async ({ url }, lost) => {
       const ca = /^amqps:/i.test(url) ? systemRoots() : undefined;
       const model = await connect(url, { timeout: connectMs, ca, clientProperties: { connection_name: 'carillon' } });
-      const connection: Connection = { model, failure: null };
+      // Each execution that uses the connection adds a listener.
+      model.setMaxListeners(0);
+      const connection: Connection = { model, failure: null, unblocked: Promise.resolve() };
       const end = (error?: Error): void => {
         connection.failure ??= error ?? null;
         lost();
       };
       model.on('error', end);
       model.on('close', end);
+      model.on('blocked', (reason) => {
+        connection.unblocked = endOfBlock(model).then(() => void alarms.delete(url));
+        alarms.set(url, { reason: `RabbitMQ has an alarm (${reason})`, ended: connection.unblocked });
+      });
       return connection;
     },
-    close: ({ model }) => model.close(),
+    // Only a blocked connection learns when the alarm ends.
+    close: ({ model, unblocked }) => unblocked.then(() => model.close()),
     closesAfterUse: ({ exclusiveQueue }) => exclusiveQueue !== '',
   });
   return {
-    run: async (config, { signal }) => {
+    run: async (config, call) => {
       const publishing = readConfig(config);
-      await connections.use(settingsOf(config), signal, (connection) => publish(connection, config, publishing));
+      const settings = settingsOf(config);
+      // A message that is published during an alarm arrives afterwards, even if its run has failed long before.
+      for (let alarm = alarms.get(settings.url); alarm !== undefined; alarm = alarms.get(settings.url)) {
+        call.waitsFor(`${alarm.reason}, so the message was not sent`);
+        await Promise.race([alarm.ended, rejectionBy(call.signal)]);
+        call.waitsFor('RabbitMQ does not respond after its alarm');
+      }
+      await connections.use(settings, call.signal, (connection) =>
+        publishWatched(connection, config, publishing, call),
+      );
     },
   };
+}
+
+function endOfBlock(model: ChannelModel): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      model.off('unblocked', end).off('close', end);
+      resolve();
+    };
+    model.on('unblocked', end).on('close', end);
+  });
+}
+
+/** The broker only reports an alarm after it has got a message, which can't be taken back. */
+async function publishWatched(connection: Connection, config: Config, publishing: Publishing, call: ClientCall) {
+  const report = (reason: string): void =>
+    call.waitsFor(`RabbitMQ has an alarm (${reason}), and may store the message when that ends`);
+  connection.model.on('blocked', report);
+  try {
+    await publish(connection, config, publishing, call.signal);
+  } finally {
+    connection.model.off('blocked', report);
+  }
 }
 
 function settingsOf(config: Config): Settings {
   const { url = '', 'queue.name': queue = '' } = config;
   const isExclusive = isCreated(config) && isTrue(config['queue.exclusive']);
-  const createsTransientQueue = isCreated(config) && !isExclusive && !isTrue(config['queue.durable']);
+  const createsTransientQueue = isCreated(config) && !isExclusive && !isDurable(config);
   return { url, exclusiveQueue: isExclusive ? queue : '', createsTransientQueue };
 }
 
@@ -85,7 +134,12 @@ function readConfig(config: Config): Publishing {
   };
 }
 
-async function publish(connection: Connection, config: Config, publishing: Publishing): Promise<void> {
+async function publish(
+  connection: Connection,
+  config: Config,
+  publishing: Publishing,
+  signal: AbortSignal,
+): Promise<void> {
   const { 'queue.name': queue = '', exchange = '' } = config;
   const { body, contentType, messageId, deliveryMode } = publishing;
   const channel = await connection.model.createConfirmChannel();
@@ -103,13 +157,15 @@ async function publish(connection: Connection, config: Config, publishing: Publi
     returned = `${replyText}: ${from} has no queue for the routing key ${JSON.stringify(routingKey)}`;
   });
   try {
-    if (isCreated(config)) {
+    if (await needsDeclaration(connection, config)) {
       await channel.assertQueue(queue, {
-        durable: isTrue(config['queue.durable']),
+        durable: isDurable(config),
         autoDelete: isTrue(config['queue.auto_delete']),
         exclusive: isTrue(config['queue.exclusive']),
       });
     }
+    // If another execution has met an alarm on this connection, this one may have timed out meanwhile.
+    signal.throwIfAborted();
     channel.publish(exchange, queue, body, {
       mandatory: true,
       contentType,
@@ -126,6 +182,27 @@ async function publish(connection: Connection, config: Config, publishing: Publi
 
 /** True if the queue must be created. As in Dkron, any value of `queue.create` except "false" counts as true. */
 const isCreated = ({ 'queue.create': create }: Config): boolean => create !== undefined && create !== 'false';
+
+const isDurable = ({ 'queue.durable': durable }: Config): boolean => durable === DURABLE_IF_NEW || isTrue(durable);
+
+/** The broker refuses a durable declaration of a queue that exists, and isn't durable. */
+async function needsDeclaration({ model }: Connection, config: Config): Promise<boolean> {
+  if (!isCreated(config)) return false;
+  if (config['queue.durable'] !== DURABLE_IF_NEW) return true;
+  return !(await hasQueue(await model.createChannel(), config['queue.name'] ?? ''));
+}
+
+/** Closes the channel. If the queue doesn't exist, the broker does so. */
+async function hasQueue(channel: Channel, queue: string): Promise<boolean> {
+  channel.on('error', () => undefined);
+  try {
+    await channel.checkQueue(queue);
+  } catch {
+    return false;
+  }
+  await channel.close();
+  return true;
+}
 
 function isTrue(text = ''): boolean {
   const parsed = parseGoBool(text);

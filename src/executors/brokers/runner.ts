@@ -98,10 +98,14 @@ export class ClientsRunner implements PluginRunner {
     const over = new Promise<never>((_resolve, reject) => {
       signal.addEventListener('abort', () => reject(signal.reason));
     });
-    const timer = setTimeout(() => stopping.abort(new Error(`no response within ${timeoutMs / 1_000} s`)), timeoutMs);
+    let lateness = `no response within ${timeoutMs / 1_000} s`;
+    const waitsFor = (reason: string): void => {
+      lateness = `no success within ${timeoutMs / 1_000} s: ${reason}`;
+    };
+    const timer = setTimeout(() => stopping.abort(new Error(lateness)), timeoutMs);
     try {
       const client = await Promise.race([this.#load(kind), over]);
-      await Promise.race([client.run(config, { signal, timeoutMs, print }), over]);
+      await Promise.race([client.run(config, { signal, timeoutMs, print, waitsFor }), over]);
     } finally {
       clearTimeout(timer);
     }

@@ -2,6 +2,7 @@ import type { JobName } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { impliesEachRun } from '../jobs/definition/counted-days.ts';
 import { instanceNames } from '../jobs/instances/instance-reads.ts';
+import { keepPartitioner } from '../jobs/definition/broker-config.ts';
 import type { JobDefinition } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
@@ -23,7 +24,7 @@ const countEachRun: JobUpgrade = (job) => (impliesEachRun(job) ? { latestOnly: f
 const dropUnusedWindow: JobUpgrade = ({ catchup }) =>
   catchup?.policy === 'skip' && catchup.window === '60s' ? { catchup: { ...catchup, window: defaultWindow } } : null;
 
-const upgrades: readonly JobUpgrade[] = [dropRecoveryForPeople, countEachRun, dropUnusedWindow];
+const upgrades: readonly JobUpgrade[] = [dropRecoveryForPeople, countEachRun, dropUnusedWindow, keepPartitioner];
 
 /** Converts a job that was saved under the defaults of a release before 0.14. Returns the job itself if nothing changes. */
 export function upgradeJob<Job extends JobDefinition>(job: Job): Job {

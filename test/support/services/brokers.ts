@@ -1,7 +1,8 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { homedir } from 'node:os';
 import path from 'node:path';
+import { promisify } from 'node:util';
 import { freePorts } from '../processes/free-ports.ts';
 import { TemporaryFolder } from '../temporary-folder.ts';
 
@@ -119,11 +120,16 @@ export async function startNatsWithToken(token: string): Promise<Broker> {
   return broker(ports, folder, await start(folder, { command: 'nats-server', args, ready: /Server is ready/ }));
 }
 
+export interface Rabbit extends Broker {
+  /** Runs `rabbitmqctl`. */
+  control(...args: readonly string[]): Promise<unknown>;
+}
+
 /**
  * Starts RabbitMQ, and separately Erlang's port mapper. RabbitMQ would start the port mapper itself, but leave it
  * running at the end.
  */
-export async function startRabbit(): Promise<Broker> {
+export async function startRabbit(): Promise<Rabbit> {
   const folder = new TemporaryFolder();
   const ports = await freePorts(3);
   const [port = 0, mapperPort = 0, distributionPort = 0] = ports;
@@ -133,12 +139,12 @@ export async function startRabbit(): Promise<Broker> {
   });
   folder.write('rabbitmq.conf', `listeners.tcp.1 = 127.0.0.1:${port}\nlog.console = true\nlog.file = false\n`);
   folder.write('enabled_plugins', '[].');
+  const node = { ERL_EPMD_PORT: String(mapperPort), RABBITMQ_NODENAME: `bells${process.pid}@localhost` };
   const child = await start(folder, {
     command: rabbitProgram,
     args: [],
     environment: {
-      ERL_EPMD_PORT: String(mapperPort),
-      RABBITMQ_NODENAME: `bells${process.pid}@localhost`,
+      ...node,
       RABBITMQ_DIST_PORT: String(distributionPort),
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '-kernel inet_dist_use_interface {127,0,0,1}',
       RABBITMQ_CONFIG_FILE: `${folder.path}/rabbitmq.conf`,
@@ -149,7 +155,12 @@ export async function startRabbit(): Promise<Broker> {
     },
     ready: /Server startup complete|completed with \d+ plugins/,
   });
-  return broker(ports, folder, child, mapper);
+  const env = { PATH: process.env.PATH, HOME: folder.path, LANG: 'C.UTF-8', ...node };
+  const controller = path.join(path.dirname(rabbitProgram), 'rabbitmqctl');
+  return {
+    ...broker(ports, folder, child, mapper),
+    control: (...args) => promisify(execFile)(controller, args, { env }),
+  };
 }
 
 /** Starts Kafka. Clients of its second port have to log in as `user`, with either of Kafka's SCRAM mechanisms. */
@@ -176,19 +187,40 @@ offsets.topic.num.partitions=1
 group.initial.rebalance.delay.ms=0
 `,
   );
-  const java = ['-XX:TieredStopAtLevel=1', '-Xmx256m', '-cp', `${kafkaFolder}/*`];
   const scram = ['256', '512'].flatMap((bits) => [
     '--add-scram',
     `SCRAM-SHA-${bits}=[name=${user},password=${password}]`,
   ]);
+  return broker(ports, folder, await runKafka(folder, scram));
+}
+
+/** Adds the broker with the ID 2 to the cluster of `first`. */
+export async function startSecondKafka(first: Broker): Promise<Broker> {
+  const folder = new TemporaryFolder();
+  const ports = await freePorts(1);
+  folder.write(
+    'server.properties',
+    `process.roles=broker
+node.id=2
+controller.quorum.voters=1@127.0.0.1:${first.ports[2]}
+listeners=PLAINTEXT://127.0.0.1:${ports[0]}
+listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
+controller.listener.names=CONTROLLER
+log.dirs=${folder.path}/data
+`,
+  );
+  return broker(ports, folder, await runKafka(folder, []));
+}
+
+async function runKafka(folder: TemporaryFolder, formatArgs: readonly string[]): Promise<ChildProcess> {
+  const java = ['-XX:TieredStopAtLevel=1', '-Xmx256m', '-cp', `${kafkaFolder}/*`];
   const format = ['kafka.tools.StorageTool', 'format', '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', 'server.properties'];
-  const formatted = spawnSync('java', [...java, ...format, ...scram], { cwd: folder.path, encoding: 'utf8' });
+  const formatted = spawnSync('java', [...java, ...format, ...formatArgs], { cwd: folder.path, encoding: 'utf8' });
   if (formatted.status !== 0)
     throw new Error(`Kafka's storage could not be formatted: ${formatted.stdout}${formatted.stderr}`);
-  const child = await start(folder, {
+  return start(folder, {
     command: 'java',
     args: [...java, 'kafka.Kafka', 'server.properties'],
     ready: /Kafka Server started/,
   });
-  return broker(ports, folder, child);
 }

@@ -1,3 +1,4 @@
+import type { StringMap } from '../../../common/string-map.ts';
 import type { SubmittedJob } from '../records.ts';
 
 const partitioners = ['default', 'dkron', 'java'] as const;
@@ -9,21 +10,34 @@ export const isPartitioner = (name: string): name is Partitioner => partitioners
 export const describePartitioners = (wrong: string): string =>
   `partitioner must be one of ${partitioners.join(', ')}, but is ${JSON.stringify(wrong)}`;
 
-type KafkaJob = Pick<SubmittedJob, 'executor' | 'executorConfig'>;
+type BrokerJob = Pick<SubmittedJob, 'executor' | 'executorConfig'>;
 
-export const hasPartitioner = ({ executor, executorConfig }: KafkaJob): boolean =>
-  executor === 'kafka' && (executorConfig?.partitioner ?? '') !== '';
+/** A value of `queue.durable`: a queue that has to be created is durable, and an existing one is used as it is. */
+export const DURABLE_IF_NEW = 'if_new';
+const PERSISTENT = '2';
 
-/** Other producers of the topic put a key into another partition, so its messages lose their order. */
-export function* partitionerWarnings({ executor, executorConfig }: KafkaJob) {
+const lacks = (config: StringMap | null, key: string): boolean => !config?.[key] && !config?.[`${key}.file`];
+
+/** Returns the defaults that apply to a job, which servers send to its node as settings. */
+export function brokerDefaults({ executor, executorConfig: config }: BrokerJob): StringMap {
+  if (executor === 'kafka') return lacks(config, 'partitioner') ? { partitioner: 'dkron' } : {};
+  if (executor !== 'rabbitmq') return {};
+  return {
+    ...(lacks(config, 'queue.durable') && { 'queue.durable': DURABLE_IF_NEW }),
+    ...(lacks(config, 'message.delivery_mode') && { 'message.delivery_mode': PERSISTENT }),
+  };
+}
+
+/** Before 0.14, the partitioner `default` applied. In another partition, a message could overtake earlier ones. */
+export const keepPartitioner = ({ executor, executorConfig }: BrokerJob): Pick<BrokerJob, 'executorConfig'> | null =>
+  executor === 'kafka' && lacks(executorConfig, 'partitioner')
+    ? { executorConfig: { ...executorConfig, partitioner: 'default' } }
+    : null;
+
+export function* partitionerWarnings({ executor, executorConfig }: BrokerJob) {
   if (executor !== 'kafka') return;
-  const { key = '', partitioner = '' } = executorConfig ?? {};
+  const { partitioner = '' } = executorConfig ?? {};
   const field = 'executor_config';
-  if (partitioner === '' && key !== '') {
-    const text =
-      "Dkron and Kafka's Java client put the same key into other partitions. To agree with them, set executor_config.partitioner to dkron or java; to keep the current partitions, set it to default";
-    yield { text, field, isNote: true };
-  }
   if (partitioner !== '' && !isPartitioner(partitioner) && !partitioner.includes('${'))
     yield { text: `executor_config.${describePartitioners(partitioner)}, so every run will fail`, field };
 }

@@ -1,7 +1,7 @@
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Connections, limits } from '../../../../../src/executors/brokers/connections.ts';
 import { createClientExecutors } from '../../../../../src/executors/brokers/executor.ts';
 import { withFiles } from '../../../../../src/executors/brokers/runner.ts';
@@ -120,6 +120,16 @@ describe('pooled connections of executors', () => {
     await Promise.all([...users, late]);
     expect(opened).toContain('late');
     expect(opened.length - closed.length).toBe(limits.maxConnectionsPerClientKind);
+  });
+
+  it('a connection is closed after an idle minute, before a load balancer forgets it', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    await use('idle');
+    await vi.advanceTimersByTimeAsync(59_000);
+    expect(closed).not.toContain('idle');
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(closed).toContain('idle');
   });
 
   it('an execution can be stopped while it waits for a response', async () => {

@@ -1,7 +1,9 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { gcpMetadata } from 'google-auth-library';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createPubSubClient } from '../../../../../src/executors/brokers/gcppubsub.ts';
+import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
 
 /** A fake Pub/Sub service, which only supports the REST call that publishes messages. */
 let service: Server;
@@ -41,7 +43,7 @@ async function publish(config: Readonly<Record<string, string>>, emulator = ''):
   const print = (text: string): void => {
     output += text;
   };
-  await client.run(config, { signal: new AbortController().signal, timeoutMs: 1_000, print });
+  await client.run(config, { signal: new AbortController().signal, timeoutMs: 1_000, print, waitsFor: print });
   return output;
 }
 
@@ -74,7 +76,7 @@ describe('the gcppubsub executor', () => {
 
   it('retries until its timeout while the service is unavailable', async () => {
     received.length = 0;
-    failures.push(503, 429);
+    failures.push(502, 429);
     expect(await publish({ ...topic, data: 'ZGluZw==' })).toBe('4711');
     expect(received.splice(0)).toHaveLength(3);
     failures.push(503, 503, 503, 503);
@@ -90,12 +92,51 @@ describe('the gcppubsub executor', () => {
     const print = (text: string): void => {
       output += text;
     };
-    const call = { signal: new AbortController().signal, timeoutMs: 30_000, print };
+    const call = { signal: new AbortController().signal, timeoutMs: 30_000, print, waitsFor: print };
     await client.run({ ...topic, data: 'ZGluZw==' }, call);
     expect([output, received.splice(0)]).toEqual([
       '4711',
       [['POST', 'http://pubsub.example/v1/projects/tower/topics/bells:publish', 'Bearer t0ken', expect.anything()]],
     ]);
+  });
+
+  it('looks for credentials again after a run has found none', async () => {
+    let isReady = false;
+    const tokens = createServer(({ url = '' }, response) => {
+      const token = '{"access_token":"late","expires_in":3600}';
+      response.writeHead(isReady ? 200 : 404, { 'Metadata-Flavor': 'Google' }).end(url.includes('/token') ? token : '');
+    });
+    await new Promise<void>((listening) => tokens.listen(0, '127.0.0.1', listening));
+    const mock = `127.0.0.1:${(tokens.address() as AddressInfo).port}`;
+    const home = new TemporaryFolder();
+    // With these variables, Google's library asks nothing but the mock, and reads no credentials of this host.
+    const variables = {
+      GCE_METADATA_IP: mock,
+      GCE_METADATA_HOST: mock,
+      METADATA_SERVER_DETECTION: 'ping-only',
+      GOOGLE_APPLICATION_CREDENTIALS: '',
+      google_application_credentials: '',
+      GCLOUD_PROJECT: 'tower',
+      HOME: home.path,
+      APPDATA: home.path,
+      CLOUDSDK_CONFIG: home.path,
+      NO_PROXY: '127.0.0.1',
+    };
+    for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+    gcpMetadata.setGCPResidency(false);
+    onTestFinished(() => {
+      vi.unstubAllEnvs();
+      tokens.close();
+      home.remove();
+    });
+    const client = createPubSubClient({}, undefined, `http://${address}`);
+    const ignore = (): void => undefined;
+    const call = { signal: new AbortController().signal, timeoutMs: 1_000, print: ignore, waitsFor: ignore };
+    const run = () => client.run({ ...topic, data: 'AA==' }, call);
+    await expect(run()).rejects.toThrow('Could not load the default credentials');
+    isReady = true;
+    await run();
+    expect(received.at(-1)).toContain('Bearer late');
   });
 
   it('fails if the service is unreachable', async () => {
