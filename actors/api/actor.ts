@@ -57,6 +57,7 @@ import { OpenOutputs } from './outputs/open-outputs.ts';
 import type { StoredOutput, StoredOutputQuery } from './outputs/output-finder.ts';
 import { findUnneededOutputs } from './outputs/whole-outputs.ts';
 import { UndoneJobs } from './problems/attention/undone-jobs.ts';
+import { findDiskAnnouncement } from './problems/full-disk.ts';
 import { OpenProblems } from './problems/open-problems.ts';
 import { ProblemWatch } from './problems/problem-watch.ts';
 import type { ApiCommand } from './protocol.ts';
@@ -303,6 +304,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #proposer: Proposer;
   readonly #listing: JobListing;
   readonly #problemWatch: ProblemWatch;
+  readonly #announceDisk: () => void;
   readonly #nodeMatching: NodeMatching;
   readonly #nodeRecords: NodeRecords;
   readonly #unfinishedSteps: UnfinishedSteps;
@@ -423,6 +425,10 @@ class ApiActor implements Actor<ApiCommand> {
     });
     const services = this.#services(ports);
     this.#problemWatch = new ProblemWatch(services);
+    this.#announceDisk = () => {
+      const message = findDiskAnnouncement(services, services.cluster.members());
+      if (message !== null) context.send(localRef<MembershipCommand>('membership'), message);
+    };
     this.#nodeMatching = new NodeMatching(services);
     this.#nodeRecords = new NodeRecords(services);
     this.#unfinishedSteps = new UnfinishedSteps(services);
@@ -588,6 +594,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#certificate?.look();
     this.#keySharing.look();
     this.#secretKeys.look();
+    this.#announceDisk();
     this.#context.gauge('event_clients', this.#events.connectionCount);
     const { output, others } = this.#events.keptBytes;
     this.#context.gauge('event_bytes_kept', others);

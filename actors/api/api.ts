@@ -3,6 +3,7 @@ import { jobName } from '../../src/common/units.ts';
 import { secondOf } from '../../src/encoding/json-time.ts';
 import { isJobName } from '../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../src/state/jobs/former-names.ts';
+import { describeFullDisk, findFullDisk } from '../../src/state/nodes/full-disks.ts';
 import { accessRules, admit, type Caller, isCrossSite, mayAccessJob, secretIn } from './access/authentication.ts';
 import { limitOfRequester } from './reruns/passed-pauses.ts';
 import { routes } from './routes.ts';
@@ -16,7 +17,7 @@ import {
   textError,
 } from './server/answers.ts';
 import { Call, messageOf } from './server/call.ts';
-import { sentenceOf } from './server/errors.ts';
+import { headerText, sentenceOf } from './server/errors.ts';
 import type {
   BodyRefusal,
   Exchange,
@@ -409,6 +410,8 @@ export class Api implements HttpHandler {
     // Without a leader, the response may be outdated, and changes are impossible.
     const sinceMs = this.#services.cluster.leaderlessSince();
     if (sinceMs !== null) headers.push(['Carillon-No-Leader', 'true'], ['Carillon-No-Leader-Since', secondOf(sinceMs)]);
+    const disk = findFullDisk(this.#services.cluster);
+    if (disk !== null) headers.push(['Carillon-Disk-Full', headerText(describeFullDisk(disk, secondOf))]);
     return headers;
   }
 }

@@ -17,6 +17,7 @@ import {
 import { type ClusterKey, Keyring } from '../../src/security/keyring.ts';
 import {
   crontabsTag,
+  diskFullTag,
   endDateTags,
   httpConnectionsTag,
   inboundUrlTag,
@@ -429,6 +430,9 @@ class MembershipActor implements Actor<MembershipCommand> {
         return;
       case 'announceSecretKeys':
         this.#announce({ tags: this.#tags.with(secretKeysTag, message.ids.join(',')) });
+        return;
+      case 'announceFullDisk':
+        this.#announceUnlessEmpty(diskFullTag, String(message.sinceMs ?? ''));
         return;
       case 'announceUploadError':
         this.#announceUnlessEmpty(uploadErrorTag, message.reason);

@@ -64,6 +64,8 @@ export type MembershipCommand =
   | { readonly type: 'announceSecretKeys'; readonly ids: readonly string[] }
   /** Sent by this node's executor: why it can't store outputs in S3. Empty if it can. */
   | { readonly type: 'announceUploadError'; readonly reason: string }
+  /** Sent by the API of a server: since when its log has no disk space, as a Unix time in ms. Null if it has. */
+  | { readonly type: 'announceFullDisk'; readonly sinceMs: number | null }
   /** The keepers of this node that don't respond. */
   | { readonly type: 'announceSilentKeepers'; readonly pids: readonly string[] }
   /**

@@ -68,6 +68,7 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
   awaited_node: () => 'Late starts, because no node was available',
   not_started: ({ explanation = '' }) => capital(explanation),
   no_leader: () => 'No leader',
+  no_space: ({ node }) => `The disk of the leader ${node} is full, so no jobs start`,
   runs_twice: () => 'Also run by cron',
   runs_nowhere: () => 'Run by neither cron nor Carillon',
   unaccounted: () => 'Unaccounted work: it was due, but has no record',

@@ -169,11 +169,15 @@ async function missRun(node: NodeProcess, disk: SmallDisk): Promise<void> {
     Number(/^carillon_log_refused_storage_full_total (\d+)/m.exec(await readMetrics())?.[1]) >= 2;
   await waitUntil(isMissed, { what: 'the run is missed', deadlineMs: 50_000 });
   expect(await readMetrics()).toContain('carillon_log_disk_full 1');
+  expect(await untilProblem(node, 'no_space')).toMatchObject({ jobs: ['once'] });
+  expect((await readJson(node, '/v1/jobs/once/why')).answer).toMatch(/^Not started yet: the disk of the leader n0 /);
   disk.empty();
   const title = expect.stringMatching(/^Disk of n0 was full (?:at|from) \d\d:\d\d/);
   expect(await untilProblem(node, 'disk_full')).toMatchObject({ kind: 'outage', title, jobs: ['once'] });
   expect((await readJson(node, `/v1/jobs/once/why?at=${dueAt}`)).answer).toMatch(/^Missed: disk of n0 was full /);
   expect(await readMetrics()).toContain('carillon_log_disk_full 0');
+  const isNamed = async () => 'carillon-disk-full' in (await node.request({ method: 'GET', path: '/v1/jobs' })).headers;
+  await waitUntil(async () => !(await isNamed()), { what: 'responses no longer name the disk' });
 }
 
 async function delayRun(node: NodeProcess, disk: SmallDisk): Promise<void> {

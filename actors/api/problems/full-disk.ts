@@ -1,9 +1,12 @@
 import type { NodeName, WallMs } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
+import type { TaggedNode } from '../../../src/state/nodes/live-tags.ts';
+import { diskFullTag } from '../../../src/state/nodes/targets.ts';
 import { causeOf } from '../../../src/state/problems/causes.ts';
 import { problemKeys } from '../../../src/state/problems/problem-reads.ts';
 import type { ReportFinding } from '../../../src/state/problems/records.ts';
+import type { MembershipCommand } from '../../membership/protocol.ts';
 
 interface Sources {
   readonly state: Pick<StateReads, 'get' | 'single'>;
@@ -11,6 +14,19 @@ interface Sources {
   readonly node: { readonly name: NodeName };
   readonly nowMs: () => WallMs;
 }
+
+/** Returns the message with which this server corrects what it announces about its disk. Null if that is still true. */
+export function findDiskAnnouncement(
+  { metrics, node, nowMs }: Sources,
+  members: readonly TaggedNode[],
+): MembershipCommand | null {
+  const own = members.find(({ name }) => name === node.name);
+  const isFull = isDiskFull(metrics);
+  if (own === undefined || isFull === (own.tags[diskFullTag] !== undefined)) return null;
+  return { type: 'announceFullDisk', sinceMs: isFull ? Math.trunc(nowMs()) : null };
+}
+
+const isDiskFull = (metrics: Sources['metrics']): boolean => metrics.readGauges().get('log_disk_full') === 1;
 
 /**
  * A leader whose disk is full can store neither starts nor the reason. The runs that it records afterwards look like
@@ -29,7 +45,7 @@ export class FullDisk {
   observe(isLeader: boolean): void {
     const { metrics, nowMs } = this.#sources;
     const earlier = this.#isFull ? this.#period : null;
-    this.#isFull = isLeader && metrics.readGauges().get('log_disk_full') === 1;
+    this.#isFull = isLeader && isDiskFull(metrics);
     if (this.#isFull) this.#period = { fromMs: earlier?.fromMs ?? nowMs(), toMs: nowMs() };
   }
 

@@ -218,7 +218,7 @@ export function causeJson(
     is_node_down: problem.downTags !== null || undefined,
     state: stateOf(lead),
     title: titleOfProblem(seenWith(problem, jobs), times),
-    since: timeOf(problem.cause.code === 'no_leader' ? firstMs : openSince(problem)),
+    since: timeOf(['no_leader', 'no_space'].includes(problem.cause.code) ? firstMs : openSince(problem)),
     until: isOutage ? timeOf(problem.lastMs) : untilMs === 0 ? null : timeOf(wallMs(untilMs)),
     jobs: listed.map(({ job }) => job),
     acknowledged: acknowledgementJson(acknowledged),

@@ -10,7 +10,7 @@ import { pageWithin } from '../server/query.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { settingsDifferences } from '../settings/settings-differences.ts';
-import { readCurrentOutage } from './leaderless.ts';
+import { readCurrentOutage } from './current-outage.ts';
 import { problemListLimits } from './limits.ts';
 import { problemsSchema, timezoneOfTexts } from './problem-schemas.ts';
 import { problemsJson } from './problems-json.ts';

@@ -27,7 +27,7 @@ export const limits = {
 
 export const unaccountedWarning = 'work was due, but has no record: please report this as a bug';
 
-type Sources = VerdictSources &
+type Sources = Omit<VerdictSources, 'cluster'> &
   Pick<Services, 'cluster' | 'warn'> & { readonly writes: Pick<Services['writes'], 'propose'> };
 
 /** A job or an instance, or one of the nodes that share the runs of a job. */

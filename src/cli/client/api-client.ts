@@ -381,6 +381,8 @@ export interface ApiAnswer<Body = unknown> {
   readonly warnings: readonly string[];
   /** Value of the header `Carillon-No-Leader-Since`. Empty if there is a leader. */
   readonly leaderlessSince: string;
+  /** Value of the header `Carillon-Disk-Full`. Empty if the leader has disk space. */
+  readonly fullDisk: string;
   /** Whether the client's token had no effect, because it is invalid, and the server requires none. */
   readonly isTokenIgnored: boolean;
   /**
@@ -465,6 +467,7 @@ export class ApiClient {
   readonly trust: Trust;
   /** When the cluster lost its leader, according to the latest response. Empty if there is a leader. */
   leaderlessSince = '';
+  fullDisk = '';
   isTokenIgnored = false;
 
   constructor(api: URL, host: ClientHost, servers: readonly URL[] = [api]) {
@@ -541,6 +544,7 @@ export class ApiClient {
     try {
       const answer = await readWhole<AnswerTo<Used, Path>>(await this.#request(request));
       this.leaderlessSince = answer.leaderlessSince;
+      this.fullDisk = answer.fullDisk;
       this.isTokenIgnored ||= answer.isTokenIgnored;
       return answer;
     } catch (error) {
@@ -603,6 +607,7 @@ async function readWhole<Body>({ statusCode, headers, body }: Dispatcher.Respons
     rerun: header('carillon-rerun'),
     warnings: [headers['carillon-warning'] ?? []].flat().map(unescapeHeader),
     leaderlessSince: header('carillon-no-leader-since'),
+    fullDisk: header('carillon-disk-full'),
     isTokenIgnored: header('carillon-token-ignored') === 'true',
     total: Number(header('x-total-count')) || 0,
     retryAfterMs: /^\d+$/.test(header('retry-after')) ? Number(header('retry-after')) * 1_000 : null,
@@ -655,7 +660,7 @@ export async function withApi<Result>(
   const client = await clientFor(api, host);
   try {
     const result = await work(client);
-    const { leaderlessSince, isTokenIgnored } = client;
+    const { leaderlessSince, fullDisk, isTokenIgnored } = client;
     // Saved tokens may belong to another node on this machine, and nobody expects them to limit anything.
     if (isTokenIgnored && (host.config.environment[tokenVariable] ?? '') !== '')
       host.output.error(
@@ -665,6 +670,7 @@ export async function withApi<Result>(
       host.output.error(
         `Warning: the cluster has had no leader since ${visible(leaderlessSince)}. This data may be outdated, and no jobs are started\n`,
       );
+    if (fullDisk !== '') host.output.error(`Warning: ${visible(fullDisk)}. No jobs start until it has free space\n`);
     return result;
   } finally {
     await client.close();

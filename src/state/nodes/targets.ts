@@ -45,6 +45,9 @@ export const uploadErrorTag = 'carillon_upload_error';
 /** The tag in which a node announces the PID of a keeper, as long as that doesn't respond. */
 export const silentKeeperTag = 'carillon_silent_keeper';
 
+/** The tag in which a server announces since when its disk is full, as a Unix time in ms. */
+export const diskFullTag = 'carillon_disk_full';
+
 /** The tags in which a node announces the last day of a certificate, while that is near. */
 export const endDateTags = {
   nodes: 'carillon_token_end',
@@ -81,6 +84,7 @@ const reservedTags = [
   bindingTag,
   copyTag,
   crontabsTag,
+  diskFullTag,
   ...Object.values(endDateTags),
   httpConnectionsTag,
   inboundUrlTag,

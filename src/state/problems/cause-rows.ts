@@ -67,6 +67,8 @@ export const causeRows = {
   not_started: { kind: 'late', values: ['explanation'] },
   /** An outage that still lasts. It is never stored. */
   no_leader: { kind: 'late', values: [] },
+  /** The same while the disk of the leader is full. */
+  no_space: { kind: 'late', values: ['node'] },
   earlier_runs: { kind: 'late', values: ['job'] },
   runs_twice: { kind: 'crontab', values: [] },
   runs_nowhere: { kind: 'crontab', values: [] },

@@ -2,7 +2,7 @@ import type { JobName } from '../../../../src/common/units.ts';
 import { kindOf } from '../../../../src/state/problems/causes.ts';
 import { openSince } from '../../../../src/state/problems/problem-reads.ts';
 import type { Services } from '../../server/services.ts';
-import { readCurrentOutage } from '../leaderless.ts';
+import { readCurrentOutage } from '../current-outage.ts';
 import type { OwnedJob } from '../open-problems.ts';
 import { selectProblems } from '../problems-json.ts';
 import { type AttentionGroup, attentionGroups } from './groups.ts';

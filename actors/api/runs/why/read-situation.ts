@@ -16,6 +16,7 @@ import { shownPings } from '../../../../src/state/inbound/shown-pings.ts';
 import { instanceName, isInstanceName, nodeOfInstance } from '../../../../src/state/jobs/instances/names.ts';
 import { selectsJob } from '../../../../src/state/jobs/job-selector.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../../../src/state/jobs/records.ts';
+import { findFullDisk } from '../../../../src/state/nodes/full-disks.ts';
 import { noNodeReason } from '../../../../src/state/nodes/live-tags.ts';
 import { selectorOf } from '../../../../src/state/nodes/node-selector.ts';
 import { bindingTag, isReservedTag, neededTags, tagsWithName } from '../../../../src/state/nodes/targets.ts';
@@ -328,6 +329,7 @@ export class JobTimes {
       poolRate: state.get('pools', definition?.job.pool ?? '')?.rate,
       onNodeSinceMs: isInstanceName(this.#name) ? state.job(this.#name)?.effectiveFromMs : undefined,
       leaderlessSinceMs: cluster.leaderlessSince(),
+      fullDisk: findFullDisk(cluster),
     };
   }
 

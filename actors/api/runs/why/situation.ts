@@ -2,6 +2,7 @@ import type { NodeName, WallMs } from '../../../../src/common/units.ts';
 import type { Requester } from '../../../../src/state/access/records.ts';
 import type { Pings } from '../../../../src/state/inbound/records.ts';
 import type { JobDefinition } from '../../../../src/state/jobs/records.ts';
+import type { FullDiskOfLeader } from '../../../../src/state/nodes/full-disks.ts';
 import type { SchedulePause } from '../../../../src/state/pauses/records.ts';
 import type { HostHold } from '../../../../src/state/runs/calls/refusing-hosts.ts';
 import type { LastRun } from '../../../../src/state/runs/explanations/delay-reason.ts';
@@ -118,6 +119,7 @@ export interface Situation {
   readonly hold?: HostHold | undefined;
   readonly poolRate?: string | undefined;
   readonly leaderlessSinceMs: WallMs | null;
+  readonly fullDisk: FullDiskOfLeader | null;
   /** Only for an instance, which can be younger than its job. */
   readonly onNodeSinceMs?: WallMs | undefined;
   /** Undefined if the job was deleted. */

@@ -3,6 +3,7 @@ import { capital } from '../../../../src/notifications/problem-titles.ts';
 import { hasDueTimes } from '../../../../src/schedule/kinds.ts';
 import { byWhom } from '../../../../src/state/access/access.ts';
 import { noNode, onNodeOf } from '../../../../src/state/inbound/records.ts';
+import { describeFullDisk } from '../../../../src/state/nodes/full-disks.ts';
 import { hadNoResult } from '../../../../src/state/runs/attempts/ending-rows.ts';
 import { shutdownLines } from '../../../../src/state/runs/attempts/endings.ts';
 import { describeEnd, startsAfter } from '../../../../src/state/runs/explanations/delay-reason.ts';
@@ -305,6 +306,9 @@ function verdictOnHeld({ pauses, pausedAfterFailures }: Situation): Verdict {
   return { outcome: 'waiting', answer: `Not started yet: ${reason}`, decidedBy: isPaused ? 'pause' : 'parent' };
 }
 
+const fullDiskText = ({ fullDisk, times }: Situation): string | null =>
+  fullDisk && describeFullDisk(fullDisk, (atMs) => times.at(atMs));
+
 function verdictOnFuture(situation: Situation): Verdict {
   const { atMs, times, pauses, pausedAfterFailures, nodeProblem, leaderlessSinceMs } = situation;
   const [pause] = pauses;
@@ -319,6 +323,8 @@ function verdictOnFuture(situation: Situation): Verdict {
     const since = times.at(leaderlessSinceMs);
     return upcoming(`Will run at ${when} if there is a leader by then: there has been none since ${since}`, 'leader');
   }
+  const disk = fullDiskText(situation);
+  if (disk !== null) return upcoming(`Will run at ${when} if there is disk space by then: ${disk}`, 'leader');
   if (situation.definition?.job.heartbeat) return upcoming(`A ping is expected at ${when}`, 'definition');
   if (situation.startsMs > atMs)
     return upcoming(
@@ -339,6 +345,10 @@ function verdictOnUnknown(situation: Situation): Verdict {
     const answer = `Not started yet: there has been no leader since ${times.at(leaderlessSinceMs)}`;
     return { outcome: 'waiting', answer, decidedBy: 'leader' };
   }
+  const disk = fullDiskText(situation);
+  // The disk is only known to be full after it has refused a start.
+  if (disk !== null && atMs >= (situation.fullDisk?.sinceMs ?? 0) - scheduleLimits.catchupWindowMs)
+    return { outcome: 'waiting', answer: `Not started yet: ${disk}`, decidedBy: 'leader' };
   if (nowMs - atMs < scheduleLimits.catchupWindowMs) {
     const answer = `Not started yet: ${nodeProblem ?? 'the servers are starting it'}`;
     return { outcome: 'waiting', answer, decidedBy: nodeProblem === null ? 'leader' : 'nodes' };

@@ -30,6 +30,8 @@ export interface VerdictReads {
   readonly state: StateReads;
   readonly rules: Pick<JobRules, 'dueTimes'>;
   readonly nowMs: WallMs;
+  /** Set while no leader can record runs. What is due meanwhile gets its record afterwards. */
+  readonly isOutage?: boolean;
   job(name: JobName): JobRecord | undefined;
 }
 
@@ -52,7 +54,8 @@ export function findDueWork(reads: VerdictReads, job: JobRecord): DueWork {
   if (forMs === undefined)
     return { forMs: job.highWaterMs, status: job.highWaterMs > job.excusedUntilMs ? 'owed' : 'excused' };
   if (job.disabled) return { forMs, status: 'disabled' };
-  return { forMs, status: reads.nowMs > forMs + patienceMsOf(reads.state, job) ? 'owed' : 'awaited' };
+  const isOwed = reads.isOutage !== true && reads.nowMs > forMs + patienceMsOf(reads.state, job);
+  return { forMs, status: isOwed ? 'owed' : 'awaited' };
 }
 
 /** Returns how long after its time the work of a job may lack a record. */

@@ -6,6 +6,7 @@ import { instanceName, isInstanceName, jobOfInstance, nodeOfInstance } from '../
 import { withProgress } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
+import { type LedCluster, startsNoRuns } from '../../nodes/full-disks.ts';
 import { lineOf } from '../chains/after.ts';
 import { followsParentNodes } from '../chains/parent-nodes.ts';
 import { type NodeRow, type NodeTotals, rowKey } from '../node-rows/records.ts';
@@ -28,11 +29,20 @@ const limits = {
 
 export interface VerdictSources extends Pick<VerdictReads, 'state' | 'rules'> {
   nowMs(): WallMs;
+  readonly cluster?: LedCluster;
 }
+
+const isOutage = ({ cluster }: VerdictSources): boolean => cluster !== undefined && startsNoRuns(cluster);
 
 export function judgeJob(sources: VerdictSources, job: JobRecord): Verdict {
   const { state, rules } = sources;
-  const reads = { state, rules, nowMs: sources.nowMs(), job: (name: JobName) => state.job(name) };
+  const reads = {
+    state,
+    rules,
+    nowMs: sources.nowMs(),
+    isOutage: isOutage(sources),
+    job: (name: JobName) => state.job(name),
+  };
   const totals = state.get('nodeTotals', job.name);
   if (job.perNode === true) return judgeInstances(sources, reads, job, totals);
   const whole = weighEvidence(evidenceOfJob(reads, job));
@@ -106,7 +116,7 @@ export function judgeNodesOf(sources: VerdictSources, job: JobRecord): (row: Nod
     const definition = definitionOf(jobOfInstance(name)) ?? undefined;
     return definition !== undefined && isInstanceName(name) ? readInstance(state, definition, name) : definition;
   };
-  const reads = { state, rules, nowMs: sources.nowMs(), job: jobOf };
+  const reads = { state, rules, nowMs: sources.nowMs(), isOutage: isOutage(sources), job: jobOf };
   if (job.perNode === true) {
     // An instance has no record of the due times at which no node matched.
     const forMs = job.lastDecision?.kind === 'unmatched' ? job.lastDecision.forMs : wallMs(0);

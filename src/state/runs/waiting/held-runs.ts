@@ -4,6 +4,7 @@ import { secondOf } from '../../../encoding/json-time.ts';
 import type { JobRules } from '../../jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
+import { describeFullDisk, findFullDisk } from '../../nodes/full-disks.ts';
 import { type LiveTags, liveTags, noNodeReason, type TaggedNode } from '../../nodes/live-tags.ts';
 import { awaitsNode } from '../launch/launch-rules.ts';
 import { runLimits } from '../limits.ts';
@@ -110,6 +111,8 @@ function firstDueTime(job: JobRecord, rules: OverdueSources['rules']): WallMs | 
 function reasonOf(job: JobRecord, overdueMs: number, cluster: ClusterSituation, live: LiveTags): string {
   const sinceMs = cluster.leaderlessSince();
   if (sinceMs !== null) return `there has been no leader since ${secondOf(sinceMs)}`;
+  const disk = findFullDisk(cluster);
+  if (disk !== null) return describeFullDisk(disk, secondOf);
   const reason = noNodeReason(job, live);
   if (reason !== null) return reason;
   const busy = 'the nodes are busy with jobs that were due earlier';

@@ -11,7 +11,7 @@ export type Cause = Problems['causes'][number];
 export const problemPath = (id: string): string => `/problems/${id}`;
 
 /** An outage that still lasts can't be stored, so it has no page yet. */
-export const hasPage = ({ code }: Cause): boolean => code !== 'no_leader';
+export const hasPage = ({ code }: Cause): boolean => code !== 'no_leader' && code !== 'no_space';
 
 /** A node that is down has the same icon on all pages, whatever this has done to its jobs. */
 export const stateOfCause = ({ state, is_node_down: isNodeDown, latest }: Cause): StateName =>

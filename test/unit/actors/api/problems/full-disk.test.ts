@@ -1,5 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { diskFullTag } from '../../../../../src/state/nodes/targets.ts';
+import { header } from '../../../../support/api/api-harness.ts';
 import { FateWorld } from '../../../../support/api/fate-world.ts';
 
 let world: FateWorld;
@@ -28,6 +30,18 @@ function recordMiss(): void {
 
 const outages = (): readonly unknown[] =>
   world.ask('GET', '/v1/problems').causes.filter(({ kind }: { readonly kind: string }) => kind === 'outage');
+
+it('while the disk of the leader is full for a night, each view names it, and no work is unaccounted', () => {
+  const tags = (member: { readonly tags: object }) => ({ ...member.tags, [diskFullTag]: String(world.state.nowMs) });
+  world.members = world.members.map((member) => ({ ...member, tags: tags(member) }));
+  world.state.nowMs = wallMs(world.state.nowMs + 8 * 3_600_000);
+  const named = expect.stringContaining('the disk of the leader n0 has been full since ');
+  expect(world.ask('GET', '/v1/problems').causes).toMatchObject([
+    { title: 'The disk of the leader n0 is full, so no jobs start', jobs: ['a'], latest: { error: named } },
+  ]);
+  expect(world.ask('GET', '/v1/jobs/a/why')).toMatchObject({ answer: named, verdict: 'open' });
+  expect(header(world.send('GET', '/v1/jobs'), 'Carillon-Disk-Full')).toEqual(named);
+});
 
 it('an outage during a full disk names the disk, also after further missed runs', () => {
   passMinutes('full');

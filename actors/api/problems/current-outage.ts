@@ -1,18 +1,20 @@
 import { nodeName } from '../../../src/common/units.ts';
+import { findFullDisk } from '../../../src/state/nodes/full-disks.ts';
 import { causeOf, formerId } from '../../../src/state/problems/causes.ts';
 import { newProblem, unaffected } from '../../../src/state/problems/problem-ledger.ts';
 import type { Services } from '../server/services.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
 
 /**
- * Without a leader, nothing can be stored, so the outage only gets a record when it is over. Until then, this stands in
- * for it, and lists the jobs that are due. Passes an empty list to `done` if there is a leader.
+ * Without a leader, or while its disk is full, nothing can be stored, so the outage only gets a record when it is over. Until then, this stands in
+ * for it, and lists the jobs that are due. Passes an empty list to `done` if there is no outage.
  */
 export function readCurrentOutage(
   { state, cluster, activeWork }: Pick<Services, 'state' | 'cluster' | 'activeWork'>,
   done: (outage: readonly ProblemWithJobs[]) => void,
 ): void {
-  const sinceMs = cluster.leaderlessSince();
+  const disk = findFullDisk(cluster);
+  const sinceMs = cluster.leaderlessSince() ?? disk?.sinceMs ?? null;
   if (sinceMs === null) {
     done([]);
     return;
@@ -32,7 +34,7 @@ export function readCurrentOutage(
         } as const;
         return { ...unaffected(job, dueAtMs), condition, owner };
       });
-    const cause = causeOf('no_leader', {}, 'not started');
+    const cause = disk === null ? causeOf('no_leader', {}, 'not started') : causeOf('no_space', { node: disk.server });
     done([{ problem: newProblem(formerId(cause, 'late'), cause, sinceMs), jobs }]);
   });
 }
