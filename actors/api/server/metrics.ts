@@ -20,6 +20,7 @@ import type { NodeCount } from '../jobs/nodes/node-counts.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
 import { isRunning } from '../nodes/members.ts';
 import type { ProblemWithJobs } from '../problems/open-problems.ts';
+import { durationMs } from '../runs/execution-texts.ts';
 import { plainAnswer } from './answers.ts';
 import { answered, jsonOf, textContent } from './documentation.ts';
 import { route } from './route.ts';
@@ -76,9 +77,13 @@ interface JobFacts {
   readonly succeeded: readonly EndedJob[];
   /** Jobs that have failed, with the most recent failure first. */
   readonly failed: readonly EndedJob[];
-  /** The CPU time and memory that the latest execution of each job has used. */
-  readonly usage: readonly (readonly [job: string, measured: Measurements])[];
+  /** The time, CPU time and memory that the latest attempt of each job has used. */
+  readonly usage: readonly (readonly [job: string, used: Usage])[];
+  /** The jobs with any series, if they have an owner. */
+  readonly owners: readonly (readonly [job: string, owner: string])[];
 }
+
+type Usage = Measurements & { readonly durationMs: number };
 
 const noJobFacts: JobFacts = {
   totals: null,
@@ -92,6 +97,7 @@ const noJobFacts: JobFacts = {
   succeeded: [],
   failed: [],
   usage: [],
+  owners: [],
 };
 
 /** The metrics of the node and its jobs. Some are repeated under the names that Dkron uses, for existing dashboards. */
@@ -107,6 +113,7 @@ function metricsPage(
     succeeded,
     failed,
     usage,
+    owners,
     totals,
     isIncomplete,
   }: JobFacts,
@@ -116,7 +123,7 @@ function metricsPage(
   const byJob = (count: (job: EndCounts) => number): Family['samples'] =>
     // Names of jobs contain no characters that must be escaped.
     jobs.map((job) => [`{job_name="${job.name}"}`, count(job)]);
-  const usageOf = (read: (measured: Measurements) => number | undefined): Family['samples'] =>
+  const usageOf = (read: (used: Usage) => number | undefined): Family['samples'] =>
     usage.flatMap(([job, measured]) => {
       const value = read(measured);
       return value === undefined ? [] : [[`{job_name="${job}"}`, value] as const];
@@ -161,6 +168,16 @@ function metricsPage(
         `{kind="${kind}"}`,
         problems?.filter(({ problem }) => kindOf(problem.cause) === kind).length ?? 0,
       ]),
+    ),
+    gauge(
+      'carillon_job_info',
+      'Always 1. Its labels add the owner to the other series of a job.',
+      owners.map(([job, owner]) => [`{job_name="${job}",owner="${labelValue(owner)}"}`, 1]),
+    ),
+    gauge(
+      'carillon_job_last_duration_seconds',
+      'Duration of the latest attempt of a job.',
+      usageOf((used) => used.durationMs / 1_000),
     ),
     gauge(
       'carillon_job_last_cpu_seconds',
@@ -211,6 +228,9 @@ function metricsPage(
   return metricsText(withZeros(source)) + families.map(familyText).join('');
 }
 
+/** Prometheus only knows these three escapes, and refuses the whole page if it finds one of JSON's others. */
+const labelValue = (text: string): string => text.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n');
+
 const totalOf = (value: number | undefined): Family['samples'] => (value === undefined ? [] : [['', value]]);
 
 function upSampleOf(member: ClusterMember): Family['samples'] {
@@ -260,11 +280,11 @@ const READ_JOBS = 50;
 const SEARCHED_JOBS = 10;
 
 function* latestUsage(state: StateReads, jobs: readonly EndCounts[]): TimeSliced<JobFacts['usage']> {
-  const found: (readonly [string, Measurements])[] = [];
+  const found: (readonly [string, Usage])[] = [];
   for (const [index, { name }] of jobs.entries()) {
     if (index % READ_JOBS === READ_JOBS - 1) yield;
     const ended = state.latestExecutions(name, 2).find(({ state }) => state.result !== 'running');
-    if (ended?.measured !== undefined) found.push([name, ended.measured]);
+    if (ended !== undefined) found.push([name, { ...ended.measured, durationMs: durationMs(ended) }]);
   }
   return found;
 }
@@ -350,6 +370,7 @@ const getMetrics = route('GET /metrics', {
         state,
         rules,
         nodeCounts,
+        jobOwner,
         problems: shared,
       }: Pick<
         Services,
@@ -363,6 +384,7 @@ const getMetrics = route('GET /metrics', {
         | 'state'
         | 'rules'
         | 'nodeCounts'
+        | 'jobOwner'
       >,
     ) =>
     () => {
@@ -399,6 +421,10 @@ const getMetrics = route('GET /metrics', {
                 // An alert can't fire for a job without a series.
                 ...jobs.neverSucceeded(limits.lastSuccessesInMetrics).map((name) => ({ name, at: 0 })),
               ];
+              const names = new Set([...counts, ...failed, ...succeeded].map(({ name }) => name));
+              const owners = [...names]
+                .map((name) => [name, jobOwner(name) ?? ''] as const)
+                .filter(([, owner]) => owner !== '');
               runInSlices(readJobFacts({ state, rules }, counts, failed, nowMs()), after, (facts) =>
                 answer({
                   ...noJobFacts,
@@ -409,6 +435,7 @@ const getMetrics = route('GET /metrics', {
                   nodeCounts: nodeCounts.latest,
                   counts,
                   succeeded,
+                  owners,
                   ...facts,
                 }),
               );

@@ -17,8 +17,8 @@ groups:
         expr: increase(carillon_launches_not_run_total{kind="missed"}[10m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: "Due times were missed: no server was there to start them in time"
-          description: "carillon runs --status missed names them."
+          summary: "Runs were due, but didn't start in time"
+          description: "carillon runs --status missed names them, each with its reason."
       - alert: CarillonRunsHeld
         expr: max(carillon_launches_held) > 0
         for: 2m
@@ -38,6 +38,99 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Mails or calls about jobs could not be delivered: the log of {{ $labels.instance }} says why"
+  # Each kind of problem has a rule. Those for the kinds node and disk are below.
+  - name: carillon-problems
+    rules:
+      - alert: CarillonJobsFail
+        expr: carillon_problems_open{kind="failure"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs fail, and have not succeeded since"
+          description: &details "carillon problems shows the details."
+      - alert: CarillonOutage
+        expr: carillon_problems_open{kind="outage"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Runs were missed or late, because no server could start them"
+          description: *details
+      - alert: CarillonJobsCannotRun
+        expr: carillon_problems_open{kind="cannot_run"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Jobs can't run, for example because no node matches their tags"
+          description: *details
+      - alert: CarillonJobsLate
+        expr: carillon_problems_open{kind="late"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs start late, or still wait for their start"
+          description: *details
+      - alert: CarillonJobsSlow
+        expr: carillon_problems_open{kind="slow"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs take longer than they should, and may hang"
+          description: *details
+      - alert: CarillonJobsOverdue
+        expr: carillon_problems_open{kind="overdue"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Jobs have not succeeded within their time, or by their deadline"
+          description: *details
+      - alert: CarillonWorkUnaccounted
+        expr: carillon_problems_open{kind="unaccounted"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Work was due, but there is no record of it"
+          description: *details
+      - alert: CarillonPlannedRunsInTrouble
+        expr: carillon_problems_open{kind="planned"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Planned runs fail, are overdue, or are not done"
+          description: *details
+      - alert: CarillonCrontabConflict
+        expr: carillon_problems_open{kind="crontab"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Crontab lines are run by both cron and Carillon, or by neither"
+          description: *details
+      - alert: CarillonWebhooksRefused
+        expr: carillon_problems_open{kind="delivery"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Webhooks that should start jobs were refused"
+          description: *details
+      - alert: CarillonHostRefusesCalls
+        expr: carillon_problems_open{kind="refusal"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A host refuses the calls of jobs, so their runs wait"
+          description: *details
+      - alert: CarillonOutputsNotStored
+        expr: carillon_problems_open{kind="upload"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Nodes can't store outputs in S3"
+          description: *details
+      - alert: CarillonAlertsNotDelivered
+        expr: carillon_problems_open{kind="channel"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A channel doesn't deliver Carillon's own alerts"
+          description: *details
+      - alert: CarillonKeeperSilent
+        expr: carillon_problems_open{kind="keeper"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A process that watches running jobs doesn't respond, so they can't end"
+          description: *details
+      - alert: CarillonSomethingExpires
+        expr: carillon_problems_open{kind="expiry"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A calendar, certificate, token, channel or set of time zone rules needs to be renewed"
+          description: *details
   - name: carillon-nodes
     rules:
       - alert: CarillonNodeDown

@@ -3,11 +3,11 @@ import path from 'node:path';
 import { repository } from '../repository/source-tree.ts';
 import { TemporaryFolder } from '../temporary-folder.ts';
 
-/** Whether an alert of our rules fires if a server reports these metrics for ten minutes. Needs `promtool`. */
+/** Whether an alert whose name matches this pattern fires if a server reports these metrics for ten minutes. Needs `promtool`. */
 export function firesAlert(name: string, metrics: string): boolean {
   const samples = [...metrics.matchAll(/^(carillon_.+) (\S+)$/gm)];
   const series = samples.map(([, series, value]) => ({ series, values: `${value}+0x10` }));
-  const expr = `count(ALERTS{alertname="${name}",alertstate="firing"}) > bool 0`;
+  const expr = `count(ALERTS{alertname=~"${name}",alertstate="firing"}) > bool 0`;
   const check = { expr, eval_time: '10m', exp_samples: [{ labels: '{}', value: 1 }] };
   const folder = new TemporaryFolder();
   folder.write('test.json', {

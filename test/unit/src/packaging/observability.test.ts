@@ -2,7 +2,9 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { nodeName } from '../../../../src/common/units.ts';
+import { problemKinds } from '../../../../src/state/problems/cause-rows.ts';
 import { ApiHarness, testMember, textOf } from '../../../support/api/api-harness.ts';
+import { WhyWorld } from '../../../support/api/why-world.ts';
 import { needs } from '../../../support/processes/programs.ts';
 import { firesAlert } from '../../../support/services/promtool.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
@@ -26,6 +28,22 @@ describe('alert rules', needs('promtool'), () => {
       return firesAlert('CarillonNodeProblem', textOf(api.send('GET', '/metrics')));
     };
     expect([fires('alive'), fires('failed'), fires('alive')]).toEqual([false, true, false]);
+  });
+
+  it.each(problemKinds)('fire for a problem of the kind %s, and for no other reason', (kind) => {
+    const metricsWith = (open: number) =>
+      problemKinds.map((one) => `carillon_problems_open{kind="${one}"} ${one === kind ? open : 0}\n`).join('');
+    expect([firesAlert('.+', metricsWith(1)), firesAlert('.+', metricsWith(0))]).toEqual([true, false]);
+  });
+
+  it("can use a job's owner and last duration", () => {
+    const world = new WhyWorld('2027-03-22T00:00:00Z');
+    world.set('report', { schedule: '@hourly', owner: 'R&D "north"\t\\\n' });
+    world.run('report', '2027-03-22T01:00:00Z', { tookMs: 2_500 });
+    const input = textOf(world.api.send('GET', '/metrics'));
+    expect(input).toContain('carillon_job_last_duration_seconds{job_name="report"} 2.5\n');
+    expect(input).toContain('carillon_job_info{job_name="report",owner="R&D \\"north\\"\t\\\\\\n"} 1\n');
+    expect(spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' }).stderr).not.toMatch(/parsing/);
   });
 
   it('fire for a job whose first metric is a recent failure, but not for jobs that failed long ago', () => {
