@@ -1,7 +1,12 @@
 import { type MonoMs, type NodeName, nodeName, type WallMs, wallMs } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
 import { zonePrefix } from '../../src/schedule/own-zone.ts';
-import type { HostRules, ZoneOffer, ZoneRequest } from '../../src/schedule/zone-offer.ts';
+import {
+  DISPUTED_ZONE_GAUGE,
+  type HostRules,
+  type ZoneOffer,
+  type ZoneRequest,
+} from '../../src/schedule/zone-offer.ts';
 import { shiftLimits } from '../../src/schedule/zone-shifts.ts';
 import { isDefaultZone, isNameOfUtc, type ZoneSource } from '../../src/schedule/zone-table.ts';
 import type { JobSchedule } from '../../src/state/machine/changes.ts';
@@ -26,7 +31,7 @@ export const limits = {
 } as const;
 
 interface Surroundings {
-  readonly context: Pick<Context<never>, 'ask' | 'log' | 'wallNow' | 'monoNow'>;
+  readonly context: Pick<Context<never>, 'ask' | 'gauge' | 'log' | 'wallNow' | 'monoNow'>;
   readonly reader: Pick<StateReader, 'single' | 'get' | 'timezone' | 'jobCount'>;
   readonly node: NodeName;
   readonly host: HostRules;
@@ -43,6 +48,7 @@ export class ZoneRuleKeeper {
   readonly #with: Surroundings;
   readonly #used = new Set<string>();
   readonly #unlistedSinceMs = new Map<string, number>();
+  readonly #disputed = new Set<string>();
   #refreshAtMs = 0;
   #warning: string | null = null;
   #compareAtMs = 0;
@@ -139,6 +145,7 @@ export class ZoneRuleKeeper {
   /** `listed`: the names of all servers. Null if they aren't known. */
   #choose(offers: readonly ServerOffer[], listed: readonly string[] | null): void {
     const { reader, context } = this.#with;
+    this.#reportDisputes();
     const stored = reader.single('zoneRules');
     const isAbsent = (name: string): boolean =>
       (listed === null || this.#isMember(name, listed)) && !offers.some(({ server }) => server === name);
@@ -162,6 +169,17 @@ export class ZoneRuleKeeper {
       else if (isChanged || offer.zones.length > 0)
         this.#found = { after, source, offerId: best.id, zones: offer.zones };
     });
+  }
+
+  /** The API of the leader turns these gauges into a problem. */
+  #reportDisputes(): void {
+    const { reader, host, context } = this.#with;
+    for (const name of this.#used) {
+      const offsets = reader.get('zones', name)?.offsets;
+      const isDisputed = offsets !== undefined && host.disputes(name, offsets, context.wallNow());
+      if (isDisputed) this.#disputed.add(name);
+      if (this.#disputed.has(name)) context.gauge(`${DISPUTED_ZONE_GAUGE}${name}"}`, Number(isDisputed));
+    }
   }
 
   #isMember(name: string, listed: readonly string[]): boolean {

@@ -110,6 +110,8 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
     `Due runs don't start, because server ${server} is shutting down and still waits for its running jobs`,
   agents_removed: ({ node, nodes }) =>
     `${nodes === '1' ? `Agent ${node} was` : `${nodes} agents, such as ${node}, were`} shut down for longer than --serf-reconnect-timeout, and removed. Jobs no longer run there`,
+  disputed_zones: ({ zones, server }) =>
+    `Jobs in ${zones} may run at the wrong time: the time zone files of ${server} have other rules than the cluster, but no version. If they are newer, write their version, such as 2027a, into the file +VERSION beside them. Otherwise, update them`,
   end_date: ({ thing = '', date, advice }) => `${capital(thing)} only lasts until ${date}. ${advice}`,
 };
 

@@ -63,6 +63,8 @@ export const metricHelp: ReadonlyMap<string, string> = new Map(
     runtime_metric_table_full: 'Values of metrics for which the table of metrics had no capacity.',
     scheduler_clock_jumps: 'Jumps of the system clock that the scheduler has detected.',
     scheduler_due: 'Due runs that the scheduler has passed on to be started.',
+    scheduler_zone_disputed:
+      "1 if this host's file for the time zone has no version, and differs from the rules in force.",
     scheduler_due_held: '1 while more jobs are due than the leader can start at a time.',
     scheduler_jobs: 'Jobs that the scheduler of this server knows.',
     scheduler_jobs_read: 'Jobs that the scheduler has read so far, while it reads all jobs. Otherwise 0.',

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32c } from '../encoding/crc32c.ts';
 import { readPosixZone } from './posix-zone.ts';
@@ -11,9 +10,13 @@ import { isNameOfUtc, type ZoneLookup, type ZoneSource, type ZoneTable } from '.
 const limits = {
   /** Number of zones that one request reads from Node.js. Each blocks the thread for about 20 ms. */
   probedZones: 8,
+  /** Files without a version are compared with the rules in force for this period from now, in seconds. */
+  comparedSeconds: 366 * 86_400,
 } as const;
 
 const hostFolder = (): string => process.env.TZDIR || systemFiles.zones;
+/** Nobody knows whether the rules in such a folder are newer or older. That only matters if they differ. */
+const UNVERSIONED = 'unversioned';
 const nodeVersion = process.versions.tz ?? '';
 
 /** A folder of time zone files whose rules are at least as new as those of Node.js. */
@@ -25,14 +28,19 @@ interface ZoneFolder {
   read(name: string): Buffer | null;
 }
 
-/** Returns the reason if the folder can't be used, and null if it isn't needed or has no time zones. */
+/** Alpine's package has no file with its version, so only the database of its package manager knows that. */
+function findAlpineVersion(path: string): string | undefined {
+  const packages = readIfThere(join(path, '../../../lib/apk/db/installed'))?.toString('latin1') ?? '';
+  return /^P:tzdata\nV:(\d{4}[a-z]+)/m.exec(packages)?.[1];
+}
+
+/** Returns the reason if the folder can't be used, and null if it isn't needed. */
 function openFolder(path: string, nowMs: number): ZoneFolder | string | null {
   const source = readIfThere(join(path, 'tzdata.zi'))?.toString('latin1');
   // macOS and the BSDs have the second file.
   const versionText = source ?? readIfThere(join(path, '+VERSION'))?.toString('latin1') ?? '';
-  const version = /^(?:# version )?(\d{4}[a-z]+)\b/.exec(versionText)?.[1];
-  if (version === undefined)
-    return existsSync(join(path, 'Europe')) ? `${path} has no version in tzdata.zi or +VERSION` : null;
+  const version = /^(?:# version )?(\d{4}[a-z]+)\b/.exec(versionText)?.[1] ?? findAlpineVersion(path);
+  if (version === undefined) return UNVERSIONED;
   if (Number.parseInt(version, 10) > new Date(nowMs).getUTCFullYear())
     return `${path} has the version ${version}, which is from a future year`;
   if (compareZoneVersions(version, nodeVersion) < 0) return null;
@@ -54,6 +62,7 @@ export class ServerRules implements HostRules {
   readonly #path: string;
   /** The files as they were last read, without duplicates. They only stay in memory if they are used. */
   #files: Pick<ZoneOffer, 'version' | 'id' | 'zones'> | null = null;
+  #isUnversioned = false;
 
   constructor(path = hostFolder()) {
     this.#path = path;
@@ -63,6 +72,8 @@ export class ServerRules implements HostRules {
     const known = this.#files;
     this.#files = null;
     const folder = openFolder(this.#path, nowMs);
+    this.#isUnversioned = folder === UNVERSIONED;
+    if (this.#isUnversioned) return null;
     if (folder === null || typeof folder === 'string') return folder;
     const files = [...zoneNames].map((name) => ({ name, bytes: folder.read(name) }));
     const missing = files.find(({ name, bytes }) => bytes === null && folder.required.has(name));
@@ -92,6 +103,17 @@ export class ServerRules implements HostRules {
       else group.names.push(name);
     }
     return groups.length === 0 ? `${this.#path} contains no time zones` : groups;
+  }
+
+  disputes(name: string, inForce: ZoneOffsets, nowMs: number): boolean {
+    const bytes = this.#isUnversioned ? readIfThere(join(this.#path, name)) : null;
+    const read = bytes && readTzif(bytes);
+    if (read === null || 'error' in read) return false;
+    const now = Math.floor(nowMs / 1_000);
+    const changes = [...inForce, ...read.offsets].map(({ from }) => from);
+    const times = [now, ...changes.filter((at) => now < at && at < now + limits.comparedSeconds)];
+    const offsetAt = (offsets: ZoneOffsets, at: number) => offsets.findLast(({ from }) => from <= at)?.offset;
+    return times.some((at) => offsetAt(inForce, at) !== offsetAt(read.offsets, at));
   }
 
   offer({ names, withFiles }: ZoneRequest): ZoneOffer {

@@ -1,5 +1,5 @@
 import { listOf, record, type Static, text } from '../encoding/shapes.ts';
-import { zoneOffsets } from './zone-offsets.ts';
+import { type ZoneOffsets, zoneOffsets } from './zone-offsets.ts';
 
 /** Time zones with the same rules. Most zones share theirs with others. */
 export const zoneGroups = listOf(record({ names: listOf(text()), offsets: zoneOffsets }));
@@ -25,9 +25,14 @@ export interface ZoneRequest {
 export interface HostRules {
   /** Looks for new rules. Returns why the host's files are ignored, or null if they are fine or absent. */
   refresh(nowMs: number): string | null;
+  /** Whether the host has a file without a version for this zone, whose rules differ within the next year. */
+  disputes(name: string, inForce: ZoneOffsets, nowMs: number): boolean;
   /** May leave out requested zones, which can then be requested again. */
   offer(request: ZoneRequest): ZoneOffer;
 }
+
+/** The gauge with which the scheduler of the leader reports such a zone. Its name is followed by `ZONE"}`. */
+export const DISPUTED_ZONE_GAUGE = 'scheduler_zone_disputed{zone="';
 
 /** Sorts versions from old to new. `2026z` is followed by `2026za`. */
 export const compareZoneVersions = (one: string, other: string): number => Number(one > other) - Number(one < other);

@@ -1,6 +1,9 @@
 import path from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { fewThreads, withNode } from '../support/processes/node-process.ts';
+import { TemporaryFolder } from '../support/temporary-folder.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import { writeZoneFiles } from '../support/zone-files.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
 it("jobs without a time zone use the server's time zone, even if TZ is a file path", async () => {
@@ -13,6 +16,20 @@ it("jobs without a time zone use the server's time zone, even if TZ is a file pa
     await dkron.create({ name: 'by-the-clock', schedule, executor_config: { command: 'true' } });
     expect(Date.parse((await dkron.job('by-the-clock')).next)).toBeLessThan(Date.now() + 60_000);
     expect(await dkron.untilEnded('by-the-clock', 1)).toHaveLength(1);
+  });
+});
+
+it('a problem names a zone in use about which files without a version disagree', { timeout: 60_000 }, async () => {
+  const folder = new TemporaryFolder();
+  onTestFinished(() => folder.remove());
+  writeZoneFiles(folder.path, 'Z Asia/Tokyo 10 - JST\nZ Asia/Seoul 9 - KST\nZ Asia/Dubai 5 - GST');
+  folder.delete('tzdata.zi');
+  await withNode({ flags: [fewThreads], env: { TZDIR: folder.path } }, async (node) => {
+    for (const [name, timezone] of Object.entries({ wrong: 'Asia/Tokyo', right: 'Asia/Seoul' }))
+      await new DkronClient(node).create({ name, timezone, executor_config: { command: 'true' } });
+    const isNamed = async () =>
+      (await node.request({ method: 'GET', path: '/v1/problems' })).text.includes('Jobs in Asia/Tokyo may run at');
+    await waitUntil(isNamed, { what: 'the problem', deadlineMs: 50_000 });
   });
 });
 

@@ -23,6 +23,7 @@ class Rules implements HostRules {
   }
 
   refresh = () => null;
+  disputes = () => false;
 
   offer({ names }: ZoneRequest): ZoneOffer {
     const offsets = [{ from: coveredSeconds.from, offset: 9 * 3_600 + this.minutes * 60 }];

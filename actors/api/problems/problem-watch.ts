@@ -9,6 +9,8 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
+import { DISPUTED_ZONE_GAUGE } from '../../../src/schedule/zone-offer.ts';
+import { isUpgradingFrom013 } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { awaySinceMsOf } from '../../../src/state/nodes/absence.ts';
 import { outboundTag, silentKeeperTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
@@ -199,6 +201,7 @@ export class ProblemWatch {
                 ...changedKeepers(stored, members),
                 ...changedReport(reportedCause(stored, 'long_shutdown'), null),
                 ...endedRemovals(open, settledMs),
+                ...changedZones(sources, stored),
                 ...ofNodes,
                 ...refusals,
                 ...ends.slice(0, limits.findingsPerEntry),
@@ -365,6 +368,17 @@ function changedKeepers(
   const found = findTagged(members, silentKeeperTag);
   const cause = found && causeOf('silent_keeper', { pid: found.value, node: found.node, nodes: found.nodes }, '');
   return changedReport(reportedCause(stored, 'silent_keeper'), cause ?? null);
+}
+
+function changedZones({ state, metrics, node }: Sources, stored: readonly ProblemWithJobs[]): readonly ReportFinding[] {
+  if (isUpgradingFrom013(state)) return [];
+  const zones = [...metrics.readGauges()]
+    .filter(([name, value]) => name.startsWith(DISPUTED_ZONE_GAUGE) && value === 1)
+    .map(([name]) => name.slice(DISPUTED_ZONE_GAUGE.length, -'"}'.length))
+    .sort();
+  const cause =
+    zones.length === 0 ? null : causeOf('disputed_zones', { zones: zones.join(', '), server: node.name }, '');
+  return changedReport(reportedCause(stored, 'disputed_zones'), cause);
 }
 
 const reportedCause = (

@@ -86,6 +86,8 @@ export const causeRows = {
   undelivered: { kind: 'channel', values: ['channel', 'error', 'job'] },
   /** A calendar, a certificate or a token runs out. */
   end_date: { kind: 'expiry', values: ['thing', 'date', 'advice'] },
+  /** The time zone files of `server` have no version, and disagree with the rules in force about `zones`. */
+  disputed_zones: { kind: 'expiry', values: ['zones', 'server'] },
   /** Runs have waited for long, because a host answers with `Retry-After`. `job` is one of theirs. */
   refusing_host: { kind: 'refusal', values: ['host', 'job'] },
   /** `pid` is that of a keeper on `node`, the first of the `nodes` that have one which doesn't respond. */

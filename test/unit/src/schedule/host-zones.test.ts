@@ -1,3 +1,4 @@
+import { mkdirSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { HostZones, ServerRules } from '../../../../src/schedule/host-zones.ts';
 import { TemporaryFolder } from '../../../support/temporary-folder.ts';
@@ -54,11 +55,36 @@ describe("the host's time zone files", () => {
     expect(offered()).toEqual({ warning: null, version: newestVersion, hours: 10 });
   });
 
+  it("can have their version in Alpine's list of packages", () => {
+    const path = `${folder.path}/usr/share/zoneinfo`;
+    mkdirSync(path, { recursive: true });
+    mkdirSync(`${folder.path}/lib/apk/db`, { recursive: true });
+    writeZoneFiles(path, source(10));
+    folder.delete('usr/share/zoneinfo/tzdata.zi');
+    folder.write('lib/apk/db/installed', `P:musl\nV:1.2.5-r9\n\nC:Q1abc=\nP:tzdata\nV:${newestVersion}-r0\nA:x86_64\n`);
+    rules = new ServerRules(path);
+    vi.stubEnv('TZDIR', path);
+    expect(offered()).toEqual({ warning: null, version: newestVersion, hours: 10 });
+  });
+
+  it('dispute the rules in force if they have no version, and differ within a year', () => {
+    const nowMs = Date.UTC(2030, 0, 1);
+    const from = (year: number, hours: number) => ({ from: Date.UTC(year, 5, 1) / 1_000, offset: hours * 3_600 });
+    const disputes = (...inForce: ReturnType<typeof from>[]): boolean => {
+      rules.refresh(nowMs);
+      return rules.disputes('Asia/Tokyo', inForce, nowMs);
+    };
+    expect(disputes(from(2020, 9))).toBe(false);
+    folder.delete('tzdata.zi');
+    expect([disputes(from(2020, 9)), disputes(from(2020, 10), from(2030, 9))]).toEqual([true, true]);
+    expect(disputes(from(2020, 9), from(2025, 10), from(2032, 9))).toBe(false);
+  });
+
   const nextYear = `${new Date().getUTCFullYear() + 1}a`;
   it.each([
     ['absent', () => folder.remove(), null],
     ['older', () => folder.write('tzdata.zi', '# version 2020a\n'), null],
-    ['without a version', () => folder.delete('tzdata.zi'), 'DIR has no version in tzdata.zi or +VERSION'],
+    ['without a version', () => folder.delete('tzdata.zi'), null],
     [
       'from a future year',
       () => folder.write('tzdata.zi', `# version ${nextYear}\n`),
