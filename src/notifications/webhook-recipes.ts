@@ -1,3 +1,4 @@
+import { isTarget } from '../state/notifications/fill-recipe.ts';
 import type { NamedWebhook } from '../state/notifications/records.ts';
 
 /** The templates of a webhook for a certain service, and the labels of the values that the user has to enter. */
@@ -21,12 +22,31 @@ const recipe = (given: Pick<WebhookRecipe, 'service' | 'secret' | 'hint' | 'body
 });
 
 /** Returns the service from whose recipe a webhook was made. Empty if its body is different from all recipes. */
-export function serviceOf({ body }: Pick<NamedWebhook, 'body'>): string {
+export function serviceOf({ url, body }: Pick<NamedWebhook, 'url' | 'body'>): string {
+  // Its successor accepts the same body.
+  if (callsOpsgenie(url)) return 'Opsgenie';
   const fixedPartsOf = (template: string): readonly string[] => template.split(/\$\{(?:secret|target)\}/);
   const isMadeFrom = (one: WebhookRecipe): boolean =>
     fixedPartsOf(one.body).every((part) => withCurrentIncidentId(body).includes(part));
   return webhookRecipes.find(isMadeFrom)?.service ?? '';
 }
+
+/** Returns the recipe of a service, whose name may be in lower case, or a string that says what is wrong. */
+export function chooseRecipe(service: string, target: string): WebhookRecipe | string {
+  const plain = (name: string): string => name.toLowerCase().replace(/[-_ ]/g, '');
+  const found = webhookRecipes.find((one) => plain(one.service) === plain(service));
+  if (found === undefined)
+    return `unknown service ${JSON.stringify(service)}: expected one of ${webhookRecipes.map((one) => one.service).join(', ')}`;
+  if (found.target === '') return target === '' ? found : `${found.service} needs no target: remove it`;
+  return isTarget(target) ? found : `${found.service} requires a target: the ${found.target}, such as -1001234567`;
+}
+
+export const opsgenieEnd = {
+  date: '2027-04-05',
+  successorUrl: 'https://api.atlassian.com/jsm/ops/integration',
+} as const;
+
+export const callsOpsgenie = (url: string): boolean => /^https:\/\/api\.(?:eu\.)?opsgenie\.com\//.test(url);
 
 /** Template for the end of the output in a Markdown code block. */
 const markdown = `printf "\`\`\`\\n%s\\n\`\`\`" .OutputEnd | json`;
@@ -50,6 +70,15 @@ export const withCurrentIncidentId = (template: string): string =>
     '{{if eq .Event "failure" "recovery" "success"}}{{printf "carillon-',
     '{{if .EndsWithSuccess}}{{printf "carillon-',
   );
+
+/** Jira Service Management has taken over the API of Opsgenie. */
+const alertApiAt = (baseUrl: string) => ({
+  url: `${baseUrl}/v2/alerts{{if not .IsProblem}}/${incidentId(490, 'urlquery')}/close?identifierType=alias{{end}}`,
+  headers: [`Authorization: GenieKey \${secret}`],
+  body: `{"source":"Carillon",{{if .IsProblem}}"message":{{printf "%.130s" .Headline | json}},
+"alias":${incidentId(490, 'json')},"description":{{json .Message}},"entity":{{json .JobName}},
+"details":{"link":{{json .Link}}}{{else}}"note":{{json .Text}}{{end}}}`,
+});
 
 /** Webhooks for common services. `docs/reference/webhooks.md` lists them, and Settings offers them. */
 export const webhookRecipes: readonly WebhookRecipe[] = [
@@ -136,13 +165,15 @@ export const webhookRecipes: readonly WebhookRecipe[] = [
 "client":"Carillon"{{if .Link}},"client_url":{{json .Link}}{{end}}}`,
   }),
   recipe({
+    service: 'Jira Service Management',
+    secret: 'API key',
+    hint: 'In the operations of your team, add an integration of the type API',
+    ...alertApiAt(opsgenieEnd.successorUrl),
+  }),
+  recipe({
     service: 'Opsgenie',
     secret: 'API key',
-    hint: 'Opsgenie shuts down on April 5, 2027, so choose another service for new webhooks. Add an integration of the type API. If your account is in the EU, change the host in the URL to api.eu.opsgenie.com',
-    url: `https://api.opsgenie.com/v2/alerts{{if not .IsProblem}}/${incidentId(490, 'urlquery')}/close?identifierType=alias{{end}}`,
-    headers: [`Authorization: GenieKey \${secret}`],
-    body: `{"source":"Carillon",{{if .IsProblem}}"message":{{printf "%.130s" .Headline | json}},
-"alias":${incidentId(490, 'json')},"description":{{json .Message}},"entity":{{json .JobName}},
-"details":{"link":{{json .Link}}}{{else}}"note":{{json .Text}}{{end}}}`,
+    hint: 'Add an integration of the type API. If your account is in the EU, change the host in the URL to api.eu.opsgenie.com',
+    ...alertApiAt('https://api.opsgenie.com'),
   }),
 ];

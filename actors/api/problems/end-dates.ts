@@ -1,5 +1,6 @@
 import type { WallMs } from '../../../src/common/units.ts';
 import { jobName } from '../../../src/common/units.ts';
+import { callsOpsgenie, opsgenieEnd } from '../../../src/notifications/webhook-recipes.ts';
 import { endDateOf, isNearEnd, isShortLived } from '../../../src/security/lifetimes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { RegistrationToken } from '../../../src/state/nodes/records.ts';
@@ -14,7 +15,7 @@ const SEARCH_MS = 30_000;
 
 type Reads = Pick<StateReads, 'list' | 'scan' | 'single' | 'job'>;
 
-/** Finds the calendars, certificates and tokens that run out soon. */
+/** Finds the calendars, certificates, tokens and services that run out soon. */
 export class EndDates {
   readonly #state: Reads;
   #searchedMs = 0;
@@ -34,6 +35,7 @@ export class EndDates {
       ...endingTokens(this.#state, known, nowMs),
       ...endingRegistrationTokens(this.#state, known, nowMs),
       ...endingCertificates(members),
+      ...endingChannels(this.#state),
     ];
     const keys = new Set(found.map(({ key }) => key));
     // A restarted node announces its certificates a moment after itself, so a problem only ends after two searches.
@@ -104,6 +106,16 @@ function endOfRegistrations(token: RegistrationToken, nowMs: WallMs): string | n
   if (uses === 0 || maxUses === 1 || (isShortLived(life) && token.isShortLived !== true)) return null;
   if (maxUses - uses <= Math.ceil(maxUses / 10)) return `${maxUses} hosts have registered with it`;
   return isNearEnd(life, nowMs) ? endDateOf(life) : null;
+}
+
+/** Moving an on-call team takes months, so this problem opens at once. */
+function endingChannels(state: Reads): readonly ProblemCause[] {
+  const { date, successorUrl } = opsgenieEnd;
+  const advice = `Move to Jira Service Management, and let the URL of the channel begin with ${successorUrl}`;
+  const channels = state.list('webhooks').filter(({ url }) => callsOpsgenie(url));
+  return channels.map(({ name }) =>
+    causeOf('end_date', { thing: `Opsgenie, the service of webhook:${name},`, date, advice }),
+  );
 }
 
 function endingCertificates(members: readonly ClusterMember[]): readonly ProblemCause[] {

@@ -25,6 +25,7 @@ import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-clie
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost, messageOf } from '../program/types.ts';
 import type { Setting } from './apply/file-settings.ts';
+import { withService } from './apply/file-settings.ts';
 import { contentOfText } from './apply/job-files.ts';
 import { jobYaml } from './apply/job-yaml.ts';
 import { withoutSecrets } from './apply/settings-plan.ts';
@@ -80,7 +81,7 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
     const ofSettings = settingsFileOf(
       directory,
       exported,
-      secrets ? settings : settings.map((one) => withoutSecrets(one)),
+      settings.map(withService).map((one) => (secrets || 'service' in one.values ? one : withoutSecrets(one))),
     );
     const hasSettings = settings.length > 0 || (isWhole && ofSettings.before !== null);
     if (hasSettings && ofSettings.isForeign)

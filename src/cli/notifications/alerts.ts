@@ -11,6 +11,7 @@ import type { CliHost } from '../program/types.ts';
 import { CliError } from '../program/types.ts';
 import { painter, renderTable } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
+import { type AddOptions, addChannel } from './add-channel.ts';
 
 export function addAlertsCommand(program: Command, host: CliHost): void {
   const alerts = program.command('alerts').description('Set who gets alerts by default, and check that they arrive');
@@ -20,6 +21,15 @@ export function addAlertsCommand(program: Command, host: CliHost): void {
       .description('List the channels, each with its last delivery')
       .usage('[options]'),
   ).action((options: ApiOptions) => listChannels(options, host));
+  addApiOptions(
+    alerts
+      .command('add <service> [name]')
+      .description('Add a channel for a service such as Slack or PagerDuty. Its URL or key is read from standard input')
+      .usage('<service> [name] [options]')
+      .option('--target <id>', 'For Telegram: the ID of the chat'),
+  ).action((service: string, name: string | undefined, options: AddOptions) =>
+    addChannel(service, name, options, host),
+  );
   addApiOptions(
     alerts
       .command('default <recipients...>')
@@ -72,7 +82,7 @@ async function listChannels(options: ApiOptions, host: CliHost): Promise<void> {
       channel.is_default ? 'yes' : '',
       deliveryText(channel, time),
     ]);
-    if (rows.length === 0) host.output.error('No channels: add one in the web interface, under Settings\n');
+    if (rows.length === 0) host.output.error('No channels. To add one: carillon alerts add SERVICE\n');
     else host.output.out(renderTable(['CHANNEL', 'TYPE', 'DEFAULT', 'LAST DELIVERY'], rows, painter(host)));
     const settings = await client.send({ method: 'GET', path: 'v1/settings', about: 'the settings' });
     const weekly = settings.status === 200 ? objectIn(settings).weekly_summary : undefined;

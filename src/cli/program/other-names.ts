@@ -100,8 +100,7 @@ function adviseCommand(program: Command, args: readonly string[]): string | null
   const [group, word] = findCommand(program, args);
   if (word === undefined || word.startsWith('-') || group.commands.length === 0) return null;
   if (group.registeredArguments.length > 0 || word === 'help') return null;
-  if (group.name() === 'alerts' && ['add', 'create', 'new'].includes(word))
-    return 'carillon alerts default --add RECIPIENT';
+  if (group.name() === 'alerts' && ['create', 'new'].includes(word)) return 'carillon alerts add SERVICE';
   if (group.name() === 'alerts' && ['set', 'remove', 'rm', 'delete'].includes(word))
     return 'carillon alerts default RECIPIENTS';
   // In a group, the same name means something else, such as `secrets update`.
@@ -129,12 +128,7 @@ const guessedOptions: ReadonlyMap<string, readonly string[]> = new Map([
 /** Says what to write instead of a command or option that doesn't exist. Null if nothing is known about it. */
 export function adviseUsage(program: Command, args: readonly string[]): string | null {
   const meant = adviseCommand(program, args);
-  if (meant !== null) {
-    const aboutChannels = meant.includes('alerts default --add')
-      ? '. To add a chat, open Settings in the web interface'
-      : '';
-    return `there is no such command. Use '${meant}'${aboutChannels}`;
-  }
+  if (meant !== null) return `there is no such command. Use '${meant}'`;
   const [{ options }] = findCommand(program, args);
   const optionOf = (flag = '') => options.find(({ long, short }) => flag === long || flag === short);
   for (const [at, word] of args.entries()) {

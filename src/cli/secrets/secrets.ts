@@ -61,7 +61,7 @@ function rowOf(secret: Listed<'GET /v1/secrets'>): readonly string[] {
 }
 
 async function setSecret(name: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
-  const value = await readValue(name, host);
+  const value = await readSecretValue(`Value of ${name}`, host, name);
   await withApi(api, host, async (client) => {
     const path = `v1/secrets/${encodeURIComponent(name)}`;
     const body = JSON.stringify({ value });
@@ -70,9 +70,9 @@ async function setSecret(name: string, { api, json }: ApiOptions, host: CliHost)
   });
 }
 
-async function readValue(name: string, { terminal, input }: CliHost): Promise<string> {
+export async function readSecretValue(label: string, { terminal, input }: CliHost, name = 'NAME'): Promise<string> {
   if (terminal.ask !== null) {
-    const value = await terminal.ask(`Value of ${name} (hidden): `, 'hidden');
+    const value = await terminal.ask(`${label} (hidden): `, 'hidden');
     if (!value.includes('\n')) return value;
     const command = `carillon secrets set ${visible(name)} < FILE`;
     throw new CliError(`the value has several lines, but the prompt only accepts one. Read it from a file: ${command}`);

@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { InvalidValue, listOf, readJson, type Schema, text } from '../../../encoding/json-schema.ts';
+import { chooseRecipe, type WebhookRecipe, webhookRecipes } from '../../../notifications/webhook-recipes.ts';
 import { dayOfDate } from '../../../schedule/calendars.ts';
 import { IntlZones } from '../../../schedule/time-zones.ts';
 import { isDefaultZone } from '../../../schedule/zone-table.ts';
@@ -7,6 +8,7 @@ import { roles as knownRoles } from '../../../state/access/records.ts';
 import { grantPattern, type SectionKey, sections } from '../../../state/jobs/definition/file-format.ts';
 import { isJobName } from '../../../state/jobs/definition/job-rules.ts';
 import { findDefaultRecipientsProblem } from '../../../state/notifications/default-recipients.ts';
+import { fillRecipe } from '../../../state/notifications/fill-recipe.ts';
 import { isWebhookName, readRecipient, withRecipientKind } from '../../../state/notifications/recipients.ts';
 import { rateError } from '../../../state/pools/rates.ts';
 
@@ -61,11 +63,33 @@ function readEntry(section: SectionKey, name: string, entry: unknown): Setting {
   if (only === undefined && !isLong) throw new InvalidValue('', 'expected a map of keys and values');
   const written = isLong ? entry : { [only ?? '']: entry };
   const typed = Object.entries(written).map(([key, value]) => [key, asType(value, settings.properties?.[key])]);
-  const setting = settingOf(section, name, readJson(settings, Object.fromEntries(typed)));
+  const values = readJson(settings, Object.fromEntries(typed));
+  const setting = settingOf(section, name, section === 'webhooks' ? withTemplates(name, values) : values);
   checkValues(setting.values);
   const invalidRate = typeof setting.values.rate === 'string' ? rateError(setting.values.rate) : null;
   if (invalidRate !== null) throw new InvalidValue('rate', invalidRate);
   return setting;
+}
+
+/** Replaces the name of a service by its templates. */
+function withTemplates(name: string, { service, target = '', ...others }: JsonObject): JsonObject {
+  if (service === undefined) {
+    if (!others.url || target !== '') throw new InvalidValue('url', 'expected a url, or a service such as PagerDuty');
+    return others;
+  }
+  const recipe = chooseRecipe(String(service), String(target));
+  if (typeof recipe === 'string') throw new InvalidValue('service', recipe);
+  return { ...fillRecipe(recipe, name, String(target)), ...others };
+}
+
+/** The reverse of `withTemplates`, so that an exported channel gets the corrections of later releases. */
+export function withService(setting: Setting): Setting {
+  const { section, name, values } = setting;
+  if (section !== 'webhooks') return setting;
+  const isSame = (one: WebhookRecipe): boolean =>
+    JSON.stringify(settingOf(section, name, fillRecipe(one, name, '')).values) === JSON.stringify(values);
+  const recipe = webhookRecipes.find((one) => one.target === '' && isSame(one));
+  return recipe === undefined ? setting : settingOf(section, name, { service: recipe.service });
 }
 
 function readDefaultRecipients(written: readonly string[]): Setting {

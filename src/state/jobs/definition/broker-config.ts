@@ -1,4 +1,5 @@
 import type { StringMap } from '../../../common/string-map.ts';
+import { sortedKeys } from '../../../encoding/bytes.ts';
 import type { SubmittedJob } from '../records.ts';
 
 const partitioners = ['default', 'dkron', 'java'] as const;
@@ -29,10 +30,12 @@ export function brokerDefaults({ executor, executorConfig: config }: BrokerJob):
 }
 
 /** Before 0.14, the partitioner `default` applied. In another partition, a message could overtake earlier ones. */
-export const keepPartitioner = ({ executor, executorConfig }: BrokerJob): Pick<BrokerJob, 'executorConfig'> | null =>
-  executor === 'kafka' && lacks(executorConfig, 'partitioner')
-    ? { executorConfig: { ...executorConfig, partitioner: 'default' } }
-    : null;
+export function keepPartitioner({ executor, executorConfig }: BrokerJob): Pick<BrokerJob, 'executorConfig'> | null {
+  if (executor !== 'kafka' || !lacks(executorConfig, 'partitioner')) return null;
+  const config: StringMap = { ...executorConfig, partitioner: 'default' };
+  // A cached job must equal its decoded record, whose maps are sorted.
+  return { executorConfig: Object.fromEntries(sortedKeys(config).map((key) => [key, config[key] ?? ''])) };
+}
 
 export function* partitionerWarnings({ executor, executorConfig }: BrokerJob) {
   if (executor !== 'kafka') return;

@@ -71,7 +71,9 @@ export const sections: Readonly<Record<SectionKey, Section>> = {
   webhooks: {
     noun: 'webhook',
     settings: objectOf({
-      url: text,
+      service: optional({ ...text, example: 'PagerDuty' }),
+      target: optional(text),
+      url: optional(text),
       headers: optional(listOf(text)),
       body: optional(text),
       accepted: optional(text),

@@ -1,5 +1,6 @@
 import { type Dispatch, type SetStateAction, useState } from 'react';
 import type { Operations } from '../../../../dist/api-types.d.ts';
+import { fillRecipe, isTarget, secretOfChannel } from '../../../state/notifications/fill-recipe.ts';
 import { isWebhookName, webhookNamesIn } from '../../../state/notifications/recipients.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
@@ -22,8 +23,7 @@ const OTHER = 'Other';
 const never = { concerns: () => false };
 
 /** Returns the name of the secret that contains the URL or key of a webhook. */
-const secretOf = (webhook: string): string => `webhook-${webhook}`;
-const placeholderOf = (webhook: string): string => `\${secret.${secretOf(webhook)}}`;
+const placeholderOf = (webhook: string): string => `\${secret.${secretOfChannel(webhook)}}`;
 
 const serverOf = ({ url }: Webhook): string => /^https?:\/\/[^/${]+/.exec(url)?.[0] ?? '';
 
@@ -64,7 +64,7 @@ async function remove({ name, is_default: isDefault }: Channel): Promise<void> {
   if (isDefault) await changeDefaultRecipients((all) => all.filter((to) => !webhookNamesIn([to]).includes(name)));
   await request('DELETE /v1/webhooks/{webhook}', { path: { webhook: name } });
   // Deletes the secret that belongs to the webhook. The request fails if there is no such secret, which can be ignored.
-  await request('DELETE /v1/secrets/{secret}', { path: { secret: secretOf(name) } }).catch(() => undefined);
+  await request('DELETE /v1/secrets/{secret}', { path: { secret: secretOfChannel(name) } }).catch(() => undefined);
 }
 
 interface StepProps {
@@ -135,20 +135,18 @@ const makeDefault = (name: string): Promise<void> => changeDefaultRecipients((al
 async function storeSecret(name: string, typed: string, url: string): Promise<void> {
   const value = typed.trim();
   if (url === placeholderOf(name) && !isWebPage(value)) throw new Error('The URL must begin with https:// or http://');
-  await request('PUT /v1/secrets/{secret}', { path: { secret: secretOf(name) }, body: { value } });
+  await request('PUT /v1/secrets/{secret}', { path: { secret: secretOfChannel(name) }, body: { value } });
 }
 
 function AddWebhook({ recipe, renew, onClose }: FormProps & { readonly recipe: Recipe }) {
-  const { service, secret, hint, target, url, headers, body, accepted } = recipe;
+  const { service, secret, hint, target } = recipe;
   const add = async ({ name = '', value = '', chat = '', isDefault }: Values): Promise<string> => {
     await checkNewName(name);
-    const fill = (text: string): string =>
-      text.replaceAll(`\${secret}`, placeholderOf(name)).replaceAll(`\${target}`, () => chat.trim());
-    await storeSecret(name, value, fill(url));
-    await request('PUT /v1/webhooks/{webhook}', {
-      path: { webhook: name },
-      body: { url: fill(url), headers: headers.map(fill), body: fill(body), accepted },
-    });
+    if (target !== '' && !isTarget(chat.trim()))
+      throw new Error(`${target} must consist of letters, digits, @, - and _`);
+    const body = fillRecipe(recipe, name, chat.trim());
+    await storeSecret(name, value, body.url);
+    await request('PUT /v1/webhooks/{webhook}', { path: { webhook: name }, body });
     if (isDefault !== undefined) await makeDefault(name);
     renew();
     const use =

@@ -121,7 +121,8 @@ const services: Readonly<Record<string, (request: Received) => Response>> = {
     need(body.client_url === undefined || isLink(body.client_url), 'client_url is invalid');
     return { status: 202, text: '{"status":"success"}' };
   },
-  Opsgenie({ path, headers, body }) {
+  Opsgenie({ path: wholePath, headers, body }) {
+    const path = wholePath.replace('/jsm/ops/integration', '');
     need(headers.authorization === 'GenieKey secret', 'Could not authenticate');
     if (path !== '/v2/alerts') {
       need(/^\/v2\/alerts\/carillon-[\w%-]+\/close\?identifierType=alias$/.test(path), 'there is no such route');
@@ -167,7 +168,9 @@ describe('the recipes for webhooks', () => {
         const body = JSON.parse(bytes.toString());
         const one = { path: request.url ?? '', headers: request.headers, bytes: bytes.length, body };
         received.push(one);
-        const { status, text } = services[service]?.(one) ?? { status: 404 };
+        const { status, text } = services[service.replace('Jira Service Management', 'Opsgenie')]?.(one) ?? {
+          status: 404,
+        };
         response.writeHead(status).end(text);
       } catch (error) {
         refusal = String(error);
@@ -214,7 +217,8 @@ describe('the recipes for webhooks', () => {
         .map(({ body }) => JSON.stringify(body));
       const linksIn = (body = ''): number => body.split('https://').length - 1;
       expect(failed).toContain('/runs/1-n0');
-      if (recipe.service !== 'Opsgenie') expect([linksIn(failed), linksIn(recovered)]).toEqual([1, 1]);
+      if (!['Opsgenie', 'Jira Service Management'].includes(recipe.service))
+        expect([linksIn(failed), linksIn(recovered)]).toEqual([1, 1]);
     },
   );
 

@@ -32,6 +32,16 @@ it('a calendar in use is a problem from 30 days before its last day, until it ge
   expect(problemsAfter(0)).toEqual([]);
 });
 
+it('a channel for Opsgenie is a problem that names the URL of the successor, until the channel uses it', () => {
+  const successor = 'https://api.atlassian.com/jsm/ops/integration';
+  world.ask('PUT', '/v1/webhooks/pager', { url: 'https://api.eu.opsgenie.com/v2/alerts' });
+  expect(problemsAfter(0)).toEqual([
+    expect.stringMatching(`webhook:pager, only lasts until 2027-04-05.* ${successor}$`),
+  ]);
+  world.ask('PUT', '/v1/webhooks/pager', { url: `${successor}/v2/alerts` });
+  expect(problemsAfter(0)).toEqual([]);
+});
+
 it.each([
   [365, 334, 0],
   [365, 336, 1],
