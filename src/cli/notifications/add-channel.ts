@@ -14,6 +14,8 @@ export interface AddOptions extends ApiOptions {
 /** As in the web interface, the first channel becomes the default recipient, so that it gets alerts without a second step. */
 export async function addChannel(service: string, given: string | undefined, options: AddOptions, host: CliHost) {
   const { api, json, target = '' } = options;
+  if (/[@:]/.test(service))
+    throw new CliError("this is a recipient, not a service. Use 'carillon alerts default --add RECIPIENT'");
   const recipe = chooseRecipe(service, target);
   if (typeof recipe === 'string') throw new CliError(visible(recipe));
   const name = given ?? recipe.service.toLowerCase().replaceAll(' ', '-');

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { noTerminal } from '../../../../support/cli/cli.ts';
@@ -25,7 +27,7 @@ it('adds a channel by its service, stores its key as a secret, and makes only th
   expect(stored('pagerduty')?.body).toContain('"routing_key":"${secret.webhook-pagerduty}"');
   expect((await add('t0ken', 'Telegram', 'team', '--target=-100123')).out).toContain('default --add webhook:team');
   expect(stored('team')?.body).toContain('"chat_id":"-100123"');
-  expect((await run('alerts')).out).toMatch(/webhook:pagerduty +PagerDuty +yes .*\nwebhook:team +Telegram +none yet/);
+  expect((await run('alerts')).out).toMatch(/webhook:pagerduty +PagerDuty +yes .*\nwebhook:team +Telegram +- /);
   expect((await add('other', 'pagerduty')).error).toContain('carillon secrets set webhook-pagerduty');
 });
 
@@ -43,8 +45,9 @@ it('a file can name the service of a channel, and an export does so', async () =
   await add('s3cret-k3y', 'pagerduty', 'on-call');
   const added = stored('on-call');
   api.harness.send('PUT', '/v1/webhooks/on-call', { body: '{"url":"https://example.com/"}' });
-  folder.write('jobs.yaml', 'webhooks:\n  on-call: { service: PagerDuty }\n');
+  folder.write('jobs.yaml', 'format: carillon/v1\nwebhooks:\n  on-call: { service: PagerDuty }\n');
   expect(await run('apply', 'jobs.yaml', '--yes')).toMatchObject({ exitCode: 0 });
   expect(stored('on-call')).toEqual(added);
-  expect((await run('export')).out).toMatch(/on-call:\s+(?:\{ )?service: PagerDuty/);
+  await run('export', 'out');
+  expect(readFileSync(join(folder.path, 'out/cluster.settings.yaml'), 'utf8')).toMatch(/on-call:\s+(?:\{ )?service: PagerDuty/);
 });
