@@ -1,6 +1,6 @@
 import type { JobChange } from '../../../dist/api-types.d.ts';
+import { changedLines } from '../../encoding/changed-lines.ts';
 import { shortChange } from '../../state/jobs/spelling/short-change.ts';
-import { linesBetween } from '../format/changed-lines.ts';
 import { capital } from '../format/formats.ts';
 
 export type Setting = JobChange['settings'][number];
@@ -36,7 +36,7 @@ export function Diff({ settings }: { readonly settings: readonly Setting[] }) {
         return (
           <div key={key}>
             <p className="key">{key}</p>
-            {linesBetween(before, after).map(({ sign, text, at }) => (
+            {[...changedLines(before, after).entries()].map(([at, { sign, text }]) => (
               <p key={at} className={{ '-': 'old', '+': 'new', ' ': 'quiet' }[sign]}>
                 {sign} {text}
               </p>

@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { formatDuration } from '../../../../src/state/schedules/local-time.ts';
-import { linesBetween } from '../../../../src/web/format/changed-lines.ts';
 import { duration, fromNow, roughly } from '../../../../src/web/format/duration.ts';
 import { nextAttemptWords, repetitionWords, unrunRepetitionWords } from '../../../../src/web/format/follow-up.ts';
 import { percent } from '../../../../src/web/format/formats.ts';
@@ -396,13 +395,6 @@ describe('a run with a follow-up', () => {
     const row = { job_name: 'a', state: 'missed', from: at, to: at, count: 3, reason: '', explanation: '' } as const;
     expect(unrunRepetitionWords({ ...row, repeated_runs: repeated })).toBe(words);
   });
-});
-
-it('the difference between two scripts shows only the changed lines, and those next to them', () => {
-  const script = ['set -e', 'cd /srv', 'make', 'make check', 'make install', 'date'];
-  const changed = script.map((line) => (line === 'make check' ? 'make test' : line));
-  const shown = linesBetween(script.join('\n'), changed.join('\n')).map(({ sign, text }) => sign + text);
-  expect(shown).toEqual([' cd /srv', ' make', '-make check', '+make test', ' make install', ' date']);
 });
 
 it('an outage is only called "No server" if its cause is unknown', () => {
