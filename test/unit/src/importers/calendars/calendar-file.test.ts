@@ -337,6 +337,6 @@ describe('the text of a calendar file', () => {
   });
 
   it('a calendar file is rejected if it is compressed with zip', () => {
-    expect(() => calendarTextOf(Buffer.from('PK\x03\x04 and more'), 10_000)).toThrow('is compressed with zip');
+    expect(() => calendarTextOf(Buffer.from('PK\x03\x04\x14\0'), 10_000)).toThrow('decompress it');
   });
 });
