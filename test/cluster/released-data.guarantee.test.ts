@@ -130,7 +130,8 @@ it.each([
     flags: [fewThreads, `--secrets-key-file=${path.join(recordings, 'secrets.key')}`],
   });
   try {
-    for (const [target, response] of Object.entries(recorded)) {
+    await expectCountedAttempts(node, recorded);
+    for (const [target, response] of Object.entries(recorded).filter(([target]) => !isOfStatistics(target))) {
       const { text } = await node.request({ method: 'GET', path: target });
       // Newer releases may add keys.
       expect(lastingPart(target, JSON.parse(text)), target).toMatchObject(lastingPart(target, response) as object);
@@ -221,3 +222,18 @@ it.each([
     }
   },
 );
+
+const isOfStatistics = (target: string): boolean => target.startsWith('/v1/stats?');
+
+/** The recordings have the statistics of each job and day. Their sums remain, together with those of deleted jobs. */
+async function expectCountedAttempts(node: NodeProcess, recorded: Readonly<Record<string, unknown>>): Promise<void> {
+  type Statistics = { readonly steps: readonly { readonly at: string; readonly succeeded: number }[] };
+  const steps = Object.entries(recorded).flatMap(([target, one]) =>
+    isOfStatistics(target) ? (one as Statistics).steps : [],
+  );
+  const { stats } = JSON.parse((await node.request({ method: 'GET', path: '/v1/stats?days=365' })).text);
+  for (const { date, success_count: counted } of stats) {
+    const sum = steps.filter(({ at }) => at === date).reduce((total, { succeeded }) => total + succeeded, 0);
+    expect(counted, date).toBeGreaterThanOrEqual(sum);
+  }
+}

@@ -1,7 +1,7 @@
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
 import { type JobName, type Stamp, wallMsOf, wallNs } from '../../../src/common/units.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
-import { minuteOf, limits as statsLimits } from '../../../src/state/runs/history/minute-stats.ts';
+import { limits as minuteLimits, minuteOf } from '../../../src/state/runs/history/attempt-counts.ts';
 import { type Run, startedRuns } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 
@@ -50,14 +50,11 @@ function isKnownComplete(state: StateReads, job: JobName, { since }: Period): bo
 const hasChildren = (state: StateReads, job: JobName): boolean =>
   state.job(job)?.dependentJobs != null || state.list('keptResults', `${state.get('jobIds', job)}\0`).length > 0;
 
-/** The statistics of a job count its deleted records by the minute of their end, but only for the latest such minutes. */
+/** Only the latest minutes with deleted attempts are stored. */
 function hasDeletedAttempts(state: StateReads, job: JobName, { since, before }: Period): boolean {
-  const minutes = state.get('jobStats', job) ?? [];
+  const minutes = state.get('deletedMinutes', job) ?? [];
   const [first, last] = [minuteOf(wallMsOf(wallNs(since))), minuteOf(wallMsOf(wallNs(before)))];
-  const oldest = minutes[0]?.minute ?? Number.POSITIVE_INFINITY;
-  if (minutes.length === statsLimits.statMinutesPerJob && oldest >= first) return true;
-  return (
-    oldest <= last &&
-    minutes.some(({ minute, succeeded, failed, lost }) => minute >= first && succeeded + failed + lost > 0)
-  );
+  const oldest = minutes[0] ?? Number.POSITIVE_INFINITY;
+  if (minutes.length === minuteLimits.deletedMinutesPerJob && oldest >= first) return true;
+  return oldest <= last && minutes.some((minute) => minute >= first);
 }

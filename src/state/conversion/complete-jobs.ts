@@ -107,7 +107,7 @@ function beginDays({ runs, overlay }: Ledger, job: JobRecord, nowMs: WallMs): nu
     ranges.filter(({ kind, lastMs }) => kind !== 'succeeded' || lastMs >= sinceMs),
   );
   const hasDeletedRuns =
-    overlay.table('jobStats').get(name) !== undefined || successCount + errorCount > executionsKept;
+    overlay.table('deletedMinutes').get(name) !== undefined || successCount + errorCount > executionsKept;
   if (hasDeletedRuns) runs.days.markGap(name, nowMs);
   return ranges.length;
 }

@@ -24,9 +24,9 @@ import { SINGLES_CODE, tables } from '../machine/tables.ts';
 import type { PlannedStep } from '../reruns/records.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
+import { countAttempts, minuteOf, noteDeletedAttempt, utcDayOf } from '../runs/history/attempt-counts.ts';
 import { keepLost } from '../runs/history/deleted-runs.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
-import { minuteOf, StatsLedger, withMinute } from '../runs/history/minute-stats.ts';
 import { findRange, isDueOutcome, removeResult, replacesResult } from '../runs/history/outcome-ranges.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
@@ -44,6 +44,7 @@ import { convertNote, storeConvertedRun } from './convert-runs.ts';
 import { mayRepeat } from './previous-attempts.ts';
 import { reasonOfText } from './previous-reasons.ts';
 import {
+  type MinuteStats,
   type PreviousBackfill,
   type PreviousExecution,
   type PreviousTable,
@@ -59,6 +60,8 @@ const currentCodes: ReadonlySet<number> = new Set([SINGLES_CODE, ...Object.value
  */
 export function convertNext(store: Store, origin: number, zones?: ZoneSource): ConversionStep {
   const step = new Step(store);
+  const writes = step.foldStatistics();
+  if (writes !== null) return { writes, jobs: 0 };
   return step.hasOldTables ? convertTables(step, origin) : completeJobs(store, origin, zones);
 }
 
@@ -93,7 +96,7 @@ class Step {
     this.#store = store;
     this.#reader = new StateReader(store);
     this.#overlay = new Overlay(this.#reader);
-    this.#runs = new RunLedger(this.#overlay, new StatsLedger(this.#overlay));
+    this.#runs = new RunLedger(this.#overlay);
     this.#meta = this.#reader.meta();
   }
 
@@ -163,10 +166,29 @@ class Step {
     const minutes = this.#values(previousTables.jobMinute, name).filter(
       ({ minute, launches }) => minute < first && launches > 0,
     );
-    if (minutes.length > 0)
-      this.#overlay
-        .table('jobStats')
-        .put(name, minutes.map((stats) => ({ ...stats, skipped: 0, missed: 0 })).reduce(withMinute, []));
+    this.#noteDeletedAttempts(name, minutes);
+  }
+
+  #noteDeletedAttempts(name: JobName, minutes: readonly MinuteStats[]): void {
+    for (const { minute, succeeded, failed, lost } of minutes)
+      if (succeeded + failed + lost > 0)
+        noteDeletedAttempt(this.#overlay.table('deletedMinutes'), name, wallMs(minute * 60_000));
+  }
+
+  /** Keeps what is still needed of the statistics that releases before 0.14 have for each minute. Null if there are none. */
+  foldStatistics(): readonly StoreWrite[] | null {
+    const { minutes, days, jobStats } = previousTables;
+    // Both are ring buffers, in which a later day must replace the one of a year before.
+    const all = [...this.#values(days), ...this.#values(minutes)].sort((a, b) => a.minute - b.minute);
+    for (const { minute, succeeded, failed, lost } of all)
+      countAttempts(this.#overlay.table('attemptDays'), {
+        day: utcDayOf(minute * 60_000),
+        succeeded,
+        failed: failed + lost,
+      });
+    for (let name = this.nextJob(jobStats, ''); name !== undefined && !this.isFull; name = this.nextJob(jobStats, name))
+      this.#noteDeletedAttempts(name, this.#values(jobStats, name).flat());
+    return this.#deletions.length === 0 ? null : this.drain();
   }
 
   /** Releases before 0.5 don't store the permanent IDs of jobs, by which planned runs are converted. */

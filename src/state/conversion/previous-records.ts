@@ -23,7 +23,6 @@ import {
   type OutcomeRange,
   outcomeKinds,
 } from '../runs/history/history-records.ts';
-import { type MinuteStats, minuteStats } from '../runs/history/stats-records.ts';
 import { isNotDone } from '../runs/reasons/reason-rows.ts';
 import {
   causes,
@@ -140,6 +139,22 @@ function outcomeOf(kind: OutcomeKind, text: string): Pick<OutcomeRange, 'kind' |
   return { kind: isNotDone(reason) ? 'missed' : 'skipped', reason };
 }
 
+const spread = record({ count: amount(), sumMs: amount(), maxMs: amount(), histogram: listOf(amount()) });
+
+/** The statistics of all jobs, or of one, in a minute or on a day. */
+const minuteStats = record({
+  minute: amount(),
+  launches: amount(),
+  succeeded: amount(),
+  failed: amount(),
+  lost: amount(),
+  skipped: amount(),
+  missed: amount(),
+  lateness: spread,
+  duration: spread,
+});
+export type MinuteStats = Static<typeof minuteStats>;
+
 function decodeJobMinute(bytes: Uint8Array): MinuteStats {
   const reader = openFields(bytes, 'minute');
   reader.number();
@@ -163,6 +178,7 @@ export const previousTables = {
   openRun: previous(5, fields(openRun)),
   work: previous(6, fields(work)),
   note: previous(7, previousNote),
+  minutes: previous(10, field(minuteStats)),
   jobMinute: previous(11, { decode: decodeJobMinute }),
   parents: previous(17, field(listOf(runParent))),
   backfill: previous(20, fields(backfill)),
@@ -174,4 +190,6 @@ export const previousTables = {
   ),
   outcomes: previous(60, { decode: decodeOutcomes }),
   lostExecution: previous<PreviousExecution>(82, executionCodec),
+  days: previous(90, field(minuteStats)),
+  jobStats: previous(104, field(listOf(minuteStats))),
 } as const;

@@ -514,7 +514,7 @@ function deleteHistory(ledger: Ledger, name: JobName): CommandResult {
     kept += Number(isNeeded);
   }
   ledger.runs.deleteAbsences(name);
-  ledger.stats.forget(name);
+  ledger.runs.forgetDeletedAttempts(name);
   ledger.runs.days.forget(name);
   ledger.runs.days.markGap(name, wallMsOf(ledger.lastStampNs));
   const job: JobRecord = {

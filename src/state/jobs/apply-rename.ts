@@ -112,7 +112,7 @@ class Renaming {
     moveRunKeys(overlay, from, to);
     this.#moveOne(overlay.table('jobIds'));
     this.#moveOne(overlay.table('appliedJobs'));
-    this.#moveOne(overlay.table('jobStats'));
+    this.#moveOne(overlay.table('deletedMinutes'));
     this.#moveOne(overlay.table('parentCycles'));
     this.#moveOne(overlay.table('pings'));
     this.#moveOne(overlay.table('previousDeliveries'));

@@ -30,7 +30,6 @@ import { PoolLedger } from '../pools/pools.ts';
 import { ProblemLedger } from '../problems/problem-ledger.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
 import { PartsByNode } from '../runs/absences/parts-by-node.ts';
-import { StatsLedger } from '../runs/history/minute-stats.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
 import { RowLedger } from '../runs/node-rows/row-ledger.ts';
@@ -148,7 +147,6 @@ const keyPrefixOf = (job: JobName): string => `${job}\0`;
 export class Ledger {
   /** An upper bound for the number of former names, so that a rename needn't count them. It isn't stored. */
   formerNamesAtMost = Number.POSITIVE_INFINITY;
-  readonly stats: StatsLedger;
   readonly runs: RunLedger;
   readonly nodeRows: RowLedger;
   readonly partsByNode: PartsByNode;
@@ -196,10 +194,9 @@ export class Ledger {
   constructor(reader: TableReader, zones?: ZoneSource) {
     const overlay = new Overlay(reader);
     this.overlay = overlay;
-    this.stats = new StatsLedger(overlay);
     const readZone = (name: string) => overlay.table('zones').get(name);
     const ofCluster = zones && new ClusterZones(zones, () => this.timezone, readZone);
-    this.runs = new RunLedger(overlay, this.stats, (name) => this.#zoneOf(name, ofCluster));
+    this.runs = new RunLedger(overlay, (name) => this.#zoneOf(name, ofCluster));
     this.nodeRows = new RowLedger(overlay);
     this.problems = new ProblemLedger(overlay);
     this.pools = new PoolLedger(overlay);
@@ -395,7 +392,7 @@ export class Ledger {
     this.#pendingRetries.delete(name);
     this.runs.forgetCached();
     this.nodeRows.deleteAll(name);
-    this.stats.forget(name);
+    this.runs.forgetDeletedAttempts(name);
     this.pauses.forget(name);
     this.reruns.jobDeleted(name, this.lastStampNs);
     this.changes.forget(name);

@@ -23,8 +23,6 @@ import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { plainOutput } from '../outputs/compressed-outputs.ts';
 import type { PausedJob } from '../pauses/records.ts';
-import { minuteKey, statsOfExecution, statsOfRun, withMinute } from '../runs/history/minute-stats.ts';
-import type { MinuteStats } from '../runs/history/stats-records.ts';
 import { latestEntries } from '../runs/history/timeline.ts';
 import { runLimits } from '../runs/limits.ts';
 import { findSleepingRun } from '../runs/planned/find-plan.ts';
@@ -594,38 +592,6 @@ export class StateReader extends StoredTables {
   /** Returns the last deleted job with this name. Undefined if none is stored. */
   deletedJob(name: JobName): DeletedJob | undefined {
     return this.#deletedJobs.find(name);
-  }
-
-  /**
-   * Returns the statistics of each minute with activity, in no particular order. `from` (inclusive) and `to`
-   * (exclusive) are Unix times in minutes. If `job` is null, these are the statistics of all jobs together, which cover
-   * the last week. For a single job, only its latest active minutes are stored.
-   */
-  minutesBetween(job: JobName | null, from: number, to: number): readonly MinuteStats[] {
-    // A caller that looks for activity between two outages passes such a range if the outages overlap.
-    if (to <= from) return [];
-    if (job === null) return this.#minutesOfAllJobs(from, to);
-    const runs = [...this.list('runs', absentRuns(job)), ...this.list('runs', startedRuns(job))];
-    const attempts = [...runs.flatMap((run) => run.attempts), ...this.list('attempts', `${job}\0`)];
-    const stored = [
-      ...runs.filter(({ result }) => result !== null).map(statsOfRun),
-      ...attempts.filter(({ state }) => state.result !== 'running').map((one) => statsOfExecution(one)),
-    ];
-    const minutes = stored.sort((a, b) => a.minute - b.minute).reduce(withMinute, this.get('jobStats', job) ?? []);
-    return minutes.filter(({ minute }) => minute >= from && minute < to);
-  }
-
-  /** The table is a ring buffer, so the period can continue at its beginning. */
-  #minutesOfAllJobs(from: number, to: number): readonly MinuteStats[] {
-    const found: MinuteStats[] = [];
-    const take = (_: string, stats: MinuteStats): boolean =>
-      stats.minute < from || stats.minute >= to || found.push(stats) > 0;
-    const ring = tableRange('minutes');
-    const [first, end] = [tableKey('minutes', minuteKey(from)), tableKey('minutes', minuteKey(to))];
-    if (to - from >= runLimits.statMinutes) this.scanRange('minutes', ring, take);
-    else if (minuteKey(from) < minuteKey(to)) this.scanRange('minutes', { from: first, to: end }, take);
-    else for (const part of [{ from: first }, { to: end }]) this.scanRange('minutes', { ...ring, ...part }, take);
-    return found;
   }
 
   /** Visits the running executions of all jobs, until `visit` returns false. */

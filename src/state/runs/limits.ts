@@ -16,8 +16,6 @@ export const runLimits = {
   runKeyMs: 24 * 3_600_000,
   /** A planned run still starts if it is at most this late when it is accepted, or when the deletion of its job is undone. */
   latePlanMs: 3_600_000,
-  /** Number of minutes for which cluster-wide statistics are stored: one week. */
-  statMinutes: 10_080,
   /** Number of days for which the successes and failures of all jobs are counted, as in Dkron. */
   statDays: 365,
   /** Maximum number of unfinished runs of one job, the same as `executionsPerWorker`. */

@@ -20,8 +20,8 @@ import { hostHold } from './calls/refusing-hosts.ts';
 import { waitingCycle } from './chains/records.ts';
 import { chainStep } from './chains/step-records.ts';
 import { dayLines } from './days/records.ts';
+import { attemptDay } from './history/attempt-counts.ts';
 import { historyCleanup, historyRecord } from './history/history-records.ts';
-import { minuteStats } from './history/stats-records.ts';
 import { nodeRow, nodeTotals } from './node-rows/records.ts';
 import { planTables } from './planned/tables.ts';
 import { parentCycle, runKeyEntry, runKeyRange, runKeyRecord, runRef, unplacedWork } from './records.ts';
@@ -56,11 +56,9 @@ export const runTables = {
   daysOfDeleted: unhashed(193, keyOnly, ofDeletedJobs),
   /** See timeline.ts. */
   timeline: unhashed(105, textList, derivedData),
-  minutes: table(10, field(minuteStats), pastActivity),
-  /** The sums of the minutes that `minutes` no longer has, for each day. */
-  days: unhashed(90, field(minuteStats), pastActivity),
-  /** The statistics of the runs of a job that retention has deleted. Keys: the job. */
-  jobStats: table(104, field(listOf(minuteStats)), pastActivity),
+  attemptDays: table(228, field(attemptDay), pastActivity),
+  /** The minutes in which the deleted attempts of a job had ended, oldest first. Keys: the job. */
+  deletedMinutes: table(229, field(listOf(amount())), pastActivity),
   /** Runs that were requested with an `Idempotency-Key`. Keys: job and key. */
   runKeys: table(
     44,

@@ -127,7 +127,7 @@ describe('the end of an opening', () => {
     ]);
     expect((await cluster.must('why work')).text).toContain('Succeeded on only some nodes');
     await jumpTo(at('12:00'));
-    await cluster.must('run work --failed-nodes --detach');
+    await cluster.must('rerun work --failed-nodes --run');
     await cluster.runFor(5_000);
     expect(new Set(await waiting())).toEqual(new Set(['work hours 22:00']));
     await jumpTo(at('22:00'));

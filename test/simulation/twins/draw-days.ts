@@ -70,12 +70,12 @@ function drawEpisode(dice: Dice, jobs: Jobs, round: number): readonly Event[] {
     [['delete'], ['undo deletion']],
     commands(`nodes cordon ${host}`, `nodes uncordon ${host}`),
     commands(`run ${job} --param word=round-${round} --detach --yes`),
-    commands(`run ${job} --failed-nodes --detach --yes`),
+    commands(`rerun ${job} --failed-nodes --run --yes`),
     commands(`stop ${job} --all --waiting`),
     commands(`pause ${job} --until 100h --on-resume ${dice.pick(['run-once', 'skip'])}`, `resume ${job}`),
     commands(`jobs disable ${job}`, `jobs enable ${job}`),
     commands('jobs skip $w'),
-    commands(`jobs rerun --not-done --job ${job} --run`),
+    commands(`rerun --not-done --job ${job} --run`),
     commands(`jobs dismiss --job ${job} --yes`),
   ]);
 }

@@ -27,7 +27,7 @@ export function withHours(history: History, seed: number): History {
       `${run} --queue`,
       `${run} --queue`,
       `${run} --anyway`,
-      `jobs rerun --not-done --job ${job} --run --anyway`,
+      `rerun --not-done --job ${job} --run --anyway`,
     ]);
     timetable.add(dice.between(1, rounds - 4), ['carillon', line] satisfies Event);
   }

@@ -84,7 +84,7 @@ function drawEpisode(dice: Dice, jobs: Jobs, round: number): readonly Event[] {
     [['edit', role, { schedule: dice.pick(schedules) }]],
   ];
   const ofChain = [
-    commands(`jobs rerun --job ${job}@ --for 2026-01-01T00:01 --run`),
+    commands(`rerun --job ${job}@ --for 2026-01-01T00:01 --run`),
     commands(`jobs done ${job}@ --for 2026-01-01T00:01 --run`),
   ];
   return dice.pick<readonly Event[]>([
@@ -96,9 +96,9 @@ function drawEpisode(dice: Dice, jobs: Jobs, round: number): readonly Event[] {
       [dice.pick(['crash', 'shut down'] as const), host],
       ['start', host],
     ],
-    commands('cordon a1', 'uncordon a1'),
+    commands('nodes cordon a1', 'nodes uncordon a1'),
     commands(`run ${job} --param word=round-${round} --detach --yes`),
-    commands(`run ${job} --param word=round-${round} --detach --yes`, `run ${job} --failed-nodes --detach --yes`),
+    commands(`run ${job} --param word=round-${round} --detach --yes`, `rerun ${job} --failed-nodes --run --yes`),
     commands(`run ${job} --node a1 --detach --yes`),
     commands(`stop ${job} --all`),
     commands(`stop ${job} --all --waiting`),
@@ -106,10 +106,10 @@ function drawEpisode(dice: Dice, jobs: Jobs, round: number): readonly Event[] {
     commands(`pause ${job} --until 133s --on-resume ${onResume}${dice.pick(['', ' --hold-planned'])}`),
     commands(`resume ${job}`),
     commands(`jobs disable ${job}`, `jobs enable ${job}`),
-    commands(`jobs rerun --not-done --job ${job} --run`),
-    commands(`jobs rerun --from 00:00 --job ${job} --run`),
+    commands(`rerun --not-done --job ${job} --run`),
+    commands(`rerun --from 00:00 --job ${job} --run`),
     commands(`jobs dismiss --job ${job} --yes`),
-    commands(`jobs rerun --not-done --job ${job} --latest --run`),
+    commands(`rerun --not-done --job ${job} --latest --run`),
     [['edit', role, edit]],
     [['edit', role, edit], ...commands(`jobs undo ${job}`)],
     [['delete'], ['undo deletion']],

@@ -22,7 +22,7 @@ export const savedHistories: readonly SavedHistory[] = [
       steps: [
         [3, 'behaviour', 'c', 'fails'],
         [3, 'carillon', 'run $c --param word=round-3 --detach --yes'],
-        [4, 'carillon', 'run $c --failed-nodes --detach --yes'],
+        [4, 'carillon', 'rerun $c --failed-nodes --run --yes'],
       ],
       rounds: 5,
     },
@@ -47,8 +47,8 @@ export const savedHistories: readonly SavedHistory[] = [
       jobs: { w: scheduled, c: { after: { jobs: ['$w'] }, placement: 'parent', catchup: { window: '20m' } } },
       steps: [
         [0, 'behaviour', 'w', 'is slow'],
-        [2, 'carillon', 'cordon a1'],
-        [26, 'carillon', 'uncordon a1'],
+        [2, 'carillon', 'nodes cordon a1'],
+        [26, 'carillon', 'nodes uncordon a1'],
       ],
       rounds: 28,
     },
@@ -61,7 +61,7 @@ export const savedHistories: readonly SavedHistory[] = [
       steps: [
         [3, 'behaviour', 'w', 'fails'],
         [3, 'carillon', 'run $w --detach'],
-        [4, 'carillon', 'cordon a1'],
+        [4, 'carillon', 'nodes cordon a1'],
       ],
       rounds: 5,
     },
@@ -103,7 +103,7 @@ export const savedHistories: readonly SavedHistory[] = [
     pair: 'retention',
     history: {
       jobs: { w: { ...onA1, schedule: '1,2,3 0 * * *' }, c: after('$w') },
-      steps: [[6, 'carillon', 'jobs rerun --job $c --for 2026-01-01T00:01 --run']],
+      steps: [[6, 'carillon', 'rerun --job $c --for 2026-01-01T00:01 --run']],
       rounds: 7,
     },
   },
@@ -149,7 +149,7 @@ export const savedHistories: readonly SavedHistory[] = [
       steps: [
         [0, 'behaviour', 'w', 'fails'],
         [3, 'carillon', 'run $w --detach --yes'],
-        [4, 'carillon', 'run $w --failed-nodes --detach --yes'],
+        [4, 'carillon', 'rerun $w --failed-nodes --run --yes'],
       ],
       rounds: 5,
     },

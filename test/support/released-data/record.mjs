@@ -227,7 +227,7 @@ const store = (name) => execFileSync('tar', [...unneeded, '-czf', path.join(fold
 async function acknowledge() {
   const { causes } = await get('/v1/problems');
   const cause = causes.find(({ jobs }) => JSON.stringify(jobs).includes('fails'));
-  await request('PUT', `/v1/causes/${cause.id}/acknowledgement`, {
+  await request('PUT', `/v1/problems/${cause.id}/acknowledgement`, {
     note: 'being repaired',
     until: '2099-01-01T00:00:00Z',
   });
@@ -273,7 +273,6 @@ try {
   const targets = [
     '/v1/jobs?secrets=shown&_sort=name',
     ...jobs.map(({ name }) => `/v1/jobs/${name}/executions`),
-    ...jobs.map(({ name }) => `/v1/stats?job=${name}&from=2026-12-01T00:00:00Z&to=2026-12-31T00:00:00Z&step=1440m`),
     ...['missed', 'skipped', 'lost', 'late'].map((state) => `/v1/launches?state=${state}`),
     '/v1/pools',
     '/v1/settings',

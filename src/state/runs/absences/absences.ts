@@ -15,7 +15,6 @@ import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { NewRun } from '../entrance/requests.ts';
 import type { OutcomeRange } from '../history/history-records.ts';
-import { statsOfRun } from '../history/minute-stats.ts';
 import { addOutcomes, type DueTimes } from '../history/outcome-ranges.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import { runLimits } from '../limits.ts';
@@ -98,7 +97,6 @@ export function recordAbsence(ledger: Ledger, absence: Absence, out: Change[], i
   const added = runOfAbsence(absence, earlier?.runStamp ?? absence.runStamp ?? allotted);
   if (earlier === undefined) storeAbsence(ledger, added);
   else ledger.runs.putAbsence(runOfAbsence(absence, added.runStamp, earlier));
-  ledger.stats.add(statsOfRun(added));
   out.push({
     type: 'launchNoted',
     note: noteOf(added),

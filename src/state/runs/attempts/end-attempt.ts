@@ -12,8 +12,8 @@ import { withSharedKey } from '../../problems/named-errors.ts';
 import { addSuccess } from '../../reruns/run-series.ts';
 import type { AttemptReport, FinishItem } from '../command-fields.ts';
 import { settleRun } from '../entrance/enter-run.ts';
+import { countAttempts, utcDayOf } from '../history/attempt-counts.ts';
 import { correctDeletedRun, finishDeleted, lostAttemptKey } from '../history/deleted-runs.ts';
-import { statsOfExecution } from '../history/minute-stats.ts';
 import { hasSurplusExecutions, isTurnToPrune } from '../history/retention.ts';
 import { isStartedLate } from '../launch/launch-rules.ts';
 import { noteNodeResult } from '../node-rows/node-results.ts';
@@ -28,7 +28,7 @@ import { nextAttempt } from '../retries/retries.ts';
 import { releasedMsOf } from '../timing/held-work.ts';
 import { nodeEnded, repeatedBy } from '../waiting/drop-work.ts';
 import { waitAgain } from '../waiting/returned-attempts.ts';
-import { type AttemptState, isReportedByApplication, plainStates } from './attempt-state.ts';
+import { type AttemptState, firstResultOf, isReportedByApplication, plainStates } from './attempt-state.ts';
 import { detailsOf } from './execution-result.ts';
 import { countingAttemptOf, recordLateResult, withLateResult } from './late-result.ts';
 import { openUnplacedWork } from './open-attempt.ts';
@@ -156,7 +156,12 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
   const ended = ledger.runs.withOutput(endOf(record, item), item.output);
   ledger.runs.putExecution(ended);
   noteConnectionWait(ledger, ended);
-  ledger.stats.add(statsOfExecution(ended, wallMsOf(nowNs)));
+  const succeeded = Number(firstResultOf(ended) === 'success');
+  countAttempts(ledger.overlay.table('attemptDays'), {
+    day: utcDayOf(wallMsOf(nowNs)),
+    succeeded,
+    failed: 1 - succeeded,
+  });
   noteIgnoredRetry(ledger, ended);
   const executionsRunning = job.executionsRunning - 1;
   const counted = ledger.changeProgress(job, { executionsRunning, ...countResult(ledger, job, record, item) });

@@ -47,7 +47,7 @@ export function forgetExecution(ledger: Ledger, record: ExecutionRecord, nowNs: 
   const run = ledger.runs.open(record);
   if (run !== undefined && run.pending > 1) ledger.runs.put({ ...run, pending: run.pending - 1 });
   else if (run !== undefined) endWithJob(ledger, run, nowNs);
-  ledger.stats.forget(job);
+  ledger.runs.forgetDeletedAttempts(job);
   out.push({ type: 'executionDropped', id: executionId(stamp, node), job });
 }
 
@@ -78,7 +78,7 @@ export function finishDeleted(
     keepLost(ledger, run, [execution]);
   }
   if (open !== undefined && hasSucceeded(execution)) noteSuccessOfDeleted(ledger, open, node);
-  ledger.stats.forget(job);
+  ledger.runs.forgetDeletedAttempts(job);
   const result = run !== undefined && isRunResult(run.result) ? run.result : null;
   out.push({ type: 'executionDropped', id: executionId(stamp, node), job, end: { execution, output, result } });
 }

@@ -11,7 +11,6 @@ import { restartInterval } from '../../schedules/interval-after-end.ts';
 import { catchUpOf, recordAbsentNodes } from '../absences/absent-parts.ts';
 import type { ChildStart } from '../chains/apply-after.ts';
 import { type StartRequest, startedByParents } from '../entrance/requests.ts';
-import { statsOfRun } from '../history/minute-stats.ts';
 import { isForFormerJob } from '../launch/ephemeral-jobs.ts';
 import { isPart, planKeyOf } from '../launch/purposes.ts';
 import type { EndedRun, Run, RunRef, RunResult } from '../records.ts';
@@ -42,7 +41,6 @@ export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]
     oldestOpenRun: oldest?.runStamp ?? stamp(0n),
   });
   ledger.reruns.runEnded(run, job.openRuns === 0, atNs);
-  if (before === undefined) ledger.stats.add(statsOfRun(run));
   restartInterval(ledger, job, wallMsOf(atNs), out);
   const children = isAbandoned ? abandon(ledger, job, run, atNs, out) : announceResult(ledger, run, atNs, out, before);
   if (before === undefined) recordAbsentNodes(ledger, run, out);

@@ -1,13 +1,13 @@
 import { assert } from '../../../common/assert.ts';
-import { type JobName, type NodeName, type Stamp, stamp as stampOf } from '../../../common/units.ts';
+import { type JobName, type NodeName, type Stamp, stamp as stampOf, wallMsOf } from '../../../common/units.ts';
 import { withFields } from '../../../common/with-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Overlay, OverlayTable, TableReader } from '../../machine/overlay.ts';
 import { plainOutput } from '../../outputs/compressed-outputs.ts';
 import { utcZone, type Zone } from '../../schedules/local-time.ts';
 import { DayLedger } from '../days/day-ledger.ts';
+import { noteDeletedAttempt } from '../history/attempt-counts.ts';
 import { HistoryLedger } from '../history/history.ts';
-import { type StatsLedger, statsOfExecution, statsOfRun } from '../history/minute-stats.ts';
 import { replacesResult } from '../history/outcome-ranges.ts';
 import { planLeftJob } from '../planned/plan-events.ts';
 import { PlanLedger } from '../planned/plan-ledger.ts';
@@ -58,15 +58,15 @@ export class RunLedger {
   readonly #runs: OverlayTable<Run>;
   readonly #attempts: OverlayTable<ExecutionRecord>;
   readonly #outputs: OverlayTable<Uint8Array>;
-  readonly #stats: StatsLedger;
+  readonly #deletedMinutes: OverlayTable<readonly number[]>;
   /** The attempts of the last run on many nodes that was read. Late failures of its nodes need all of them again. */
   #cached: { readonly run: RunRef; attempts: readonly ExecutionRecord[] } | null = null;
 
-  constructor(overlay: Overlay, stats: StatsLedger, zoneOf: (job: JobName) => Zone = () => utcZone) {
+  constructor(overlay: Overlay, zoneOf: (job: JobName) => Zone = () => utcZone) {
     this.#runs = overlay.table('runs', isReadAgainSoon);
     this.#attempts = overlay.table('attempts', ({ state }) => state.result === 'running');
     this.#outputs = overlay.table('outputs', never);
-    this.#stats = stats;
+    this.#deletedMinutes = overlay.table('deletedMinutes');
     this.days = new DayLedger(overlay, zoneOf);
     this.history = new HistoryLedger(overlay, this.days);
     this.plans = new PlanLedger(overlay);
@@ -114,7 +114,6 @@ export class RunLedger {
     if (!isRunResult(run.result)) return;
     if (replacesResult(run)) this.#countAbsence(run);
     this.history.add(run);
-    this.#stats.keep(run.job, statsOfRun(run));
   }
 
   /** Moves the due times of the runs that didn't start to the history, if the result of this run replaces one of them. */
@@ -249,7 +248,8 @@ export class RunLedger {
 
   deleteWithoutOutput(record: ExecutionRecord, visited?: Run): void {
     this.forgetCached();
-    if (record.state.result !== 'running') this.#stats.keep(record.job, statsOfExecution(record));
+    if (record.state.result !== 'running')
+      noteDeletedAttempt(this.#deletedMinutes, record.job, wallMsOf(record.finishedAtNs));
     this.days.addAttempt(record);
     if (
       visited !== undefined &&
@@ -298,7 +298,10 @@ export class RunLedger {
     this.#runs.delete(absentRuns(run.job) + run.runStamp, run);
     if (isDueAgain) return;
     this.history.add(run);
-    this.#stats.keep(run.job, statsOfRun(run));
+  }
+
+  forgetDeletedAttempts(job: JobName): void {
+    if (this.#deletedMinutes.get(job) !== undefined) this.#deletedMinutes.delete(job);
   }
 
   deleteAbsences(job: JobName): void {

@@ -22,8 +22,5 @@ it('the days and statistics of a job with per_node add up its instances, includi
   expect(days).toMatchObject([{ runs: sums }]);
   expect(days[0].deleted_runs).toBeGreaterThan(0);
   expect(get('/v1/jobs/backup@h-0007/days').runs).toEqual({ failed: 15 });
-  expect(get('/v1/stats?job=backup&days=1')).toMatchObject({
-    total: sums,
-    stats: [{ success_count: sums.succeeded, failed_count: sums.failed }],
-  });
+  expect(get('/v1/stats?days=1').stats).toMatchObject([{ success_count: sums.succeeded, failed_count: sums.failed }]);
 });

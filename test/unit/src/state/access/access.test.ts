@@ -93,7 +93,6 @@ describe('API tokens', () => {
     expect(executions.map((execution) => execution.job_name)).toEqual(['a-1']);
     for (const [route, ofAll] of [
       ['/v1/executions', 200],
-      ['/v1/stats', 200],
       ['/v1/launches?state=lost', 403],
     ] as const) {
       const of = (job: string): string => `${route}${route.includes('?') ? '&' : '?'}job=${job}`;

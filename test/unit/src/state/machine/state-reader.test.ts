@@ -5,7 +5,6 @@ import { expect, it } from 'vitest';
 import { ApiStateReader } from '../../../../../actors/api/ports.ts';
 import { assert } from '../../../../../src/common/assert.ts';
 import { instantOfNs, jobName, wallMs } from '../../../../../src/common/units.ts';
-import { minuteOf } from '../../../../../src/state/runs/history/minute-stats.ts';
 import { keyOfRun } from '../../../../../src/state/runs/records.ts';
 import { lmdbStores } from '../../../../../src/store/lmdb-store.ts';
 import { StateHarness, T0 } from '../../../../support/state/state-harness.ts';
@@ -30,18 +29,6 @@ it('a job shows the end of its latest run, even if the clock was ahead during ea
   expect(reader.listedJob(jobName('a'))).toMatchObject(ends);
   run(T0 + 2_000, 'failed');
   expect(reader.job(jobName('a'))).toMatchObject({ ...ends, lastError: endAt(T0 + 2_000) });
-});
-
-it('reads no statistics for a period that ends before it begins', () => {
-  const state = new StateHarness();
-  state.setJob('a');
-  state.run('a');
-  for (const record of state.running('a')) state.finish(record, 'success');
-  const minute = minuteOf(state.nowMs);
-  expect(state.reader.minutesBetween(null, minute, minute + 1)).toHaveLength(1);
-  const { visits } = state.store;
-  for (const job of [null, jobName('a')]) expect(state.reader.minutesBetween(job, minute + 1, minute)).toEqual([]);
-  expect(state.store.visits).toBe(visits);
 });
 
 it('a job name that is too long for a key of the store is treated as unknown', async () => {

@@ -133,7 +133,7 @@ it('the timeline lists exactly the stored runs, after any commands in batches of
       });
       const batched = new StateReader(applyInBatches(world.commands, size));
       expect(readTimeline(batched)).toEqual({ stored, expected });
-      for (const table of ['runs', 'attempts', 'progress', 'work', 'jobStats'] as const)
+      for (const table of ['runs', 'attempts', 'progress', 'work', 'deletedMinutes'] as const)
         expect(batched.list(table)).toEqual(world.reader.list(table));
     }),
     { numRuns: 60 },
