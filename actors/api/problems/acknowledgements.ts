@@ -5,18 +5,16 @@ import type { Command } from '../../../src/state/machine/commands.ts';
 import { jobOfCause } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import { lastsWithoutJobs, latestAcknowledgement } from '../../../src/state/problems/problem-reads.ts';
-import type { Acknowledgement } from '../../../src/state/problems/records.ts';
-import { LocalTimes, readLocalTime, type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import { readLocalTime, type Zone, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { local, visibleJobs } from '../access/authentication.ts';
-import { readActivity } from '../runs/activity.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Input, propose, type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { foldNodesDown } from './down-together.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
-import { acknowledgedSchema, causeSchema } from './problem-schemas.ts';
-import { acknowledgementJson, causeJson, leadingJob, stateOf } from './problem-views.ts';
+import { acknowledgedSchema } from './problem-schemas.ts';
+import { acknowledgementJson, leadingJob, stateOf } from './problem-views.ts';
 import { hasId } from './problems-json.ts';
 import type { ProblemServices } from './routes.ts';
 
@@ -61,47 +59,27 @@ type AcknowledgingServices = ProblemServices & Pick<Services, 'writes'>;
 type Acknowledging = Extract<Command, { type: 'acknowledge' }>;
 type Request = Pick<Input<never>, 'caller' | 'call'>;
 
+const acknowledged = { 200: ['The acknowledgement.', objectOf({ acknowledged: acknowledgedSchema })] } as const;
+
+/** Upgrading from 0.13: its command line calls the two routes under `/v1/causes`. */
 const acknowledgeCause = route('PUT /v1/causes/:cause/acknowledgement', {
   id: 'acknowledgeCause',
-  summary:
-    'Acknowledge a problem of jobs. No emails and chat messages about it are sent until the given time, or until it gets worse. The acknowledgement ends with the problem.',
+  summary: 'Only for the command line of release 0.13.',
   ...acknowledging,
-  answers: { 200: ['The cause of the problem.', causeSchema] },
-  handle(input, services: AcknowledgingServices) {
-    const { state, rules, nowMs } = services;
-    const prefix = visibleJobs(input.caller, input.call.request.headers);
-    return acknowledge(
-      services,
-      input.path.cause,
-      input,
-      true,
-      (found, value) =>
-        ({ reply }) =>
-          readActivity(
-            services,
-            () => false,
-            (activity) => {
-              const times = new LocalTimes(zoneOfJob(rules), nowMs(), 'minute');
-              const situation = { state, prefix, times, nowMs: nowMs(), activity };
-              reply(() => causeJson(found, value, situation) ?? refuse('cause_not_found'));
-            },
-          ),
-    );
-  },
+  answers: acknowledged,
+  handle: (input, services: AcknowledgingServices) => acknowledge(services, input.path.cause, input),
 });
 
 const acknowledgeProblem = route('PUT /v1/problems/:problem/acknowledgement', {
   id: 'acknowledgeProblem',
-  summary: 'Like `PUT /v1/causes/{cause}/acknowledgement`, but also for problems that affect no job.',
+  summary:
+    'Acknowledge a problem. No emails and chat messages about it are sent until the given time, or until it gets worse. The acknowledgement ends with the problem.',
   ...acknowledging,
-  answers: { 200: ['The acknowledgement.', objectOf({ acknowledged: acknowledgedSchema })] },
-  handle: (input, services: AcknowledgingServices) =>
-    acknowledge(services, input.path.problem, input, false, (_, value) => ({
-      acknowledged: acknowledgementJson(value),
-    })),
+  answers: acknowledged,
+  handle: (input, services: AcknowledgingServices) => acknowledge(services, input.path.problem, input),
 });
 
-function acknowledge<Body>(
+function acknowledge(
   services: AcknowledgingServices,
   id: string,
   {
@@ -110,15 +88,12 @@ function acknowledge<Body>(
   }: Request & {
     readonly body: { readonly note: string; readonly name: string; readonly until?: string | null | undefined };
   },
-  needsJobs: boolean,
-  respond: (found: ProblemWithJobs, value: Acknowledgement) => Reply<Body>,
-): Reply<Body> {
+) {
   const { nowMs, rules, writes } = services;
   const { note, name, until = null } = body;
   const { caller } = request;
   const untilMs = until === null ? null : endTimeIn(until, nowMs(), zoneOfJob(rules));
   return findOpenProblem(services, id, request, (found, prefix, downWith) => {
-    if (needsJobs && found.jobs.length === 0) refuse('cause_not_found');
     // If the caller is identified by a token, the name in the request is ignored.
     const who = caller !== null && caller.name !== local.name ? caller.name : name.trim() || local.name;
     const commandFor = ({ problem, jobs }: ProblemWithJobs) => {
@@ -134,7 +109,9 @@ function acknowledge<Body>(
       return { type: 'acknowledge', cause: problem.id, value } as const;
     };
     const own = commandFor(found);
-    return proposeEach(writes, [...downWith.map(commandFor), own], () => respond(found, own.value));
+    return proposeEach(writes, [...downWith.map(commandFor), own], () => ({
+      acknowledged: acknowledgementJson(own.value),
+    }));
   });
 }
 
@@ -148,31 +125,44 @@ function proposeEach<Body>(
   return first === undefined ? make() : propose(writes, first, () => proposeEach(writes, others, make));
 }
 
-const removeAcknowledgement = route('DELETE /v1/causes/:cause/acknowledgement', {
-  id: 'unacknowledgeCause',
-  summary: 'Remove the acknowledgement of a problem.',
+const removing = {
   access: 'operator of their jobs',
   answers: { 200: ['The acknowledgement was removed.', objectOf({})] },
   errors: ['cause_not_found', 'servers_too_old', ...writeCodes],
-  handle(input, services: AcknowledgingServices) {
-    return findOpenProblem(services, input.path.cause, input, (found, prefix, downWith) => {
-      const latestOf = ({ problem, jobs }: ProblemWithJobs) =>
-        latestAcknowledgement(
-          problem,
-          jobs.map(({ job }) => job),
-        );
-      const own = latestOf(found) ?? refuse('cause_not_found');
-      const commands = [...downWith.flatMap((one) => latestOf(one) ?? []), own].map((known) => {
-        // `jobs: 0` means that the acknowledgement was removed for jobs with this prefix. It remains valid for jobs of
-        // other teams.
-        const value = prefix === '' ? null : { ...known, prefix, jobs: 0 };
-        // The acknowledgement may have another ID than its problem, if a server of the previous release has received it.
-        return { type: 'acknowledge', cause: known.cause, value, nowMs: services.nowMs() } as const;
-      });
-      return proposeEach(services.writes, commands, () => ({}));
-    });
-  },
+} as const;
+
+const unacknowledgeProblem = route('DELETE /v1/problems/:problem/acknowledgement', {
+  id: 'unacknowledgeProblem',
+  summary: 'Remove the acknowledgement of a problem.',
+  ...removing,
+  handle: (input, services: AcknowledgingServices) => unacknowledge(services, input.path.problem, input),
 });
+
+const unacknowledgeCause = route('DELETE /v1/causes/:cause/acknowledgement', {
+  id: 'unacknowledgeCause',
+  summary: 'Only for the command line of release 0.13.',
+  ...removing,
+  handle: (input, services: AcknowledgingServices) => unacknowledge(services, input.path.cause, input),
+});
+
+function unacknowledge(services: AcknowledgingServices, id: string, request: Request) {
+  return findOpenProblem(services, id, request, (found, prefix, downWith) => {
+    const latestOf = ({ problem, jobs }: ProblemWithJobs) =>
+      latestAcknowledgement(
+        problem,
+        jobs.map(({ job }) => job),
+      );
+    const own = latestOf(found) ?? refuse('cause_not_found');
+    const commands = [...downWith.flatMap((one) => latestOf(one) ?? []), own].map((known) => {
+      // `jobs: 0` means that the acknowledgement was removed for jobs with this prefix. It remains valid for jobs of
+      // other teams.
+      const value = prefix === '' ? null : { ...known, prefix, jobs: 0 };
+      // The acknowledgement may have another ID than its problem, if a server of the previous release has received it.
+      return { type: 'acknowledge', cause: known.cause, value, nowMs: services.nowMs() } as const;
+    });
+    return proposeEach(services.writes, commands, () => ({}));
+  });
+}
 
 /**
  * Finds an open problem, with the jobs that the caller can see. Refuses the request unless the caller is an operator of
@@ -222,4 +212,4 @@ function endTimeIn(text: string, nowMs: WallMs, zone: Zone): WallMs {
       );
 }
 
-export const acknowledgementRoutes = [acknowledgeCause, acknowledgeProblem, removeAcknowledgement];
+export const acknowledgementRoutes = [acknowledgeCause, acknowledgeProblem, unacknowledgeProblem, unacknowledgeCause];

@@ -107,7 +107,7 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       costs: [
         ...totals('GET /v1/jobs/work/why', 'GET /v1/jobs/work/nodes?', 'GET /v1/jobs/work/executions:', 'carillon why'),
         ...totals('GET /v1/not-repeated-runs?limit=5&job'),
-        ...totals('GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill', 'GET /v1/stats?job'),
+        ...totals('GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill'),
         ...totals('GET /v1/executions?_end=5&job', 'GET /v1/executions?_end=5&state=failed&job'),
         ...totals('POST /v1/jobs/work:', 'POST /v1/jobs/work/run:', 'DELETE /v1/jobs/work/executions'),
       ],
@@ -137,7 +137,7 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
     },
     { costs: totals('POST /v1/jobs/work/stop'), bound: { perItem: 25 }, because: 'it stops each instance' },
     {
-      costs: totals('PUT /v1/problems/', 'PUT /v1/causes/', 'DELETE /v1/causes/'),
+      costs: totals('PUT /v1/problems/', 'DELETE /v1/problems/', 'PUT /v1/causes/', 'DELETE /v1/causes/'),
       bound: { perItem: 20 },
       because:
         'the leader examines all offline hosts in slices, also while an acknowledgement waits for the list of problems',
@@ -187,7 +187,7 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
   'stored runs': [
     {
       costs: [
-        ...both('GET /v1/jobs/work/why', 'GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill', 'GET /v1/stats?job'),
+        ...both('GET /v1/jobs/work/why', 'GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill'),
         ...both('GET /v1/jobs/work/executions:', 'GET /v1/jobs/work/executions/<execution>/comparison'),
         ...both('GET /v1/executions?_end=5&state=late&job', 'GET /v1/runs?', 'GET /v1/runs/<run>:', 'GET /v1/agenda'),
         ...both('POST /v1/jobs/work/runs', 'carillon why', 'carillon runs'),

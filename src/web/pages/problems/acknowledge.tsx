@@ -144,9 +144,9 @@ export function Acknowledge({ cause, onClose, renew }: Props) {
 /** Removes the acknowledgement of a problem. */
 export function UnacknowledgeButton({ cause, renew }: { readonly cause: Named; readonly renew: () => Promise<void> }) {
   const { attempt, error } = useAttempt();
-  const path = { cause: cause.id };
+  const path = { problem: cause.id };
   const remove = (): void =>
-    attempt(() => request('DELETE /v1/causes/{cause}/acknowledgement', { path }).finally(renew));
+    attempt(() => request('DELETE /v1/problems/{problem}/acknowledgement', { path }).finally(renew));
   return (
     <>
       <Problem error={error} />

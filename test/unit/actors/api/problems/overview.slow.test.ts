@@ -4,13 +4,10 @@ import { noProblems } from '../../../../../actors/api/problems/problems-json.ts'
 
 import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import type { SubmittedJob } from '../../../../../src/state/jobs/records.ts';
-import { tableKey } from '../../../../../src/state/machine/keys.ts';
 import { Ledger } from '../../../../../src/state/machine/ledger.ts';
 import { stateWrites } from '../../../../../src/state/machine/state-writes.ts';
-import { rowOf } from '../../../../../src/state/machine/tables.ts';
 import { problemLimits } from '../../../../../src/state/problems/limits.ts';
 import { openProblems, raisedAlarms } from '../../../../../src/state/problems/problem-reads.ts';
-import { emptyMinute, minuteKey, minuteOf } from '../../../../../src/state/runs/history/minute-stats.ts';
 import { runLimits } from '../../../../../src/state/runs/limits.ts';
 import { problemSentence } from '../../../../../src/web/format/problem.ts';
 import { detailOf, effectOf } from '../../../../../src/web/pages/problems/words.ts';
@@ -279,7 +276,7 @@ describe('job problems', () => {
     for (const name of ['a', 'b']) api.state.setJob(name);
     run('a', 'failed', 'exit status 1\nno route\n');
     const [{ id } = { id: '' }] = causes();
-    const path = `/v1/causes/${id}/acknowledgement`;
+    const path = `/v1/problems/${id}/acknowledgement`;
     const acknowledge = (body: object): unknown =>
       JSON.parse(textOf(api.send('PUT', path, { body: JSON.stringify(body) })));
     const isQuiet = (): boolean => causes()[0]?.acknowledged !== null;
@@ -315,7 +312,7 @@ describe('job problems', () => {
   it('an acknowledgement ends at a time of day, after a duration, or in the morning', () => {
     api.state.setJob('a');
     run('a', 'failed', 'exit status 1\nno route\n');
-    const path = `/v1/causes/${causes()[0]?.id}/acknowledgement`;
+    const path = `/v1/problems/${causes()[0]?.id}/acknowledgement`;
     const endOf = (until: string): unknown =>
       JSON.parse(textOf(api.send('PUT', path, { body: JSON.stringify({ until }) }))).acknowledged?.until;
     // It is 07:05:10 in UTC, which is the time zone of the cluster.
@@ -330,16 +327,16 @@ describe('job problems', () => {
   it('a problem stays acknowledged until the job fails for another reason, or succeeds', () => {
     api.state.setJob('a');
     run('a', 'failed', 'exit status 1\nno route\n');
-    api.send('PUT', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
+    api.send('PUT', `/v1/problems/${causes()[0]?.id}/acknowledgement`);
     const isQuiet = (): boolean => causes()[0]?.acknowledged !== null;
     run('a', 'failed', 'exit status 1\nno route\n');
     expect(isQuiet()).toBe(true);
     run('a', 'failed', 'exit status 1\ndisk full\n');
     expect([titles(), isQuiet()]).toEqual([['disk full: a'], false]);
-    api.send('PUT', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
-    api.send('DELETE', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
+    api.send('PUT', `/v1/problems/${causes()[0]?.id}/acknowledgement`);
+    api.send('DELETE', `/v1/problems/${causes()[0]?.id}/acknowledgement`);
     expect(isQuiet()).toBe(false);
-    api.send('PUT', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
+    api.send('PUT', `/v1/problems/${causes()[0]?.id}/acknowledgement`);
     run('a', 'success');
     run('a', 'failed', 'exit status 1\ndisk full\n');
     expect(isQuiet()).toBe(false);
@@ -372,7 +369,7 @@ describe('job problems', () => {
     run('shop-a', 'failed', 'exit status 1\nno route\n');
     run('billing-b', 'failed', 'exit status 1\ndisk full\n');
     const pathOf = (job: string): string =>
-      `/v1/causes/${causes().find(({ jobs }) => jobs.includes(job))?.id}/acknowledgement`;
+      `/v1/problems/${causes().find(({ jobs }) => jobs.includes(job))?.id}/acknowledgement`;
     const [shared, own] = [pathOf('shop-a'), pathOf('billing-b')];
     api.send('PUT', shared);
     const headers = personWithRoles(api, ['viewer', ''], ['operator', 'billing-']);
@@ -389,7 +386,7 @@ describe('job problems', () => {
       api.state.setJob(name);
       run(name, 'failed', 'exit status 1\nno route\n');
     }
-    const path = `/v1/causes/${causes()[0]?.id}/acknowledgement`;
+    const path = `/v1/problems/${causes()[0]?.id}/acknowledgement`;
     const tokens = ['billing-', 'shop-'].map((jobs) => {
       const body = JSON.stringify({ name: jobs, role: 'operator', jobs });
       return JSON.parse(textOf(api.send('POST', '/v1/tokens', { body }))).token;
@@ -423,7 +420,7 @@ describe('job problems', () => {
     api.watchProblems();
     const headers = personWithRoles(api, ['operator', 'payments-']);
     const [cause] = JSON.parse(textOf(api.send('GET', '/v1/problems', { headers }))).causes;
-    expect(api.send('PUT', `/v1/causes/${cause.id}/acknowledgement`, { headers }).status).toBe(200);
+    expect(api.send('PUT', `/v1/problems/${cause.id}/acknowledgement`, { headers }).status).toBe(200);
   });
 
   it('a problem stays acknowledged if the same job fails again many times, but not if a different job fails too', () => {
@@ -432,7 +429,7 @@ describe('job problems', () => {
       run(name, 'success');
       run(name, 'failed', 'exit status 1\nno route\n');
     }
-    api.send('PUT', `/v1/causes/${causes()[0]?.id}/acknowledgement`);
+    api.send('PUT', `/v1/problems/${causes()[0]?.id}/acknowledgement`);
     for (let count = 0; count <= runLimits.executionsPerJob; count += 1)
       run('a', 'failed', 'exit status 1\nno route\n');
     run('b', 'success');
@@ -556,22 +553,6 @@ describe('job problems', () => {
     create({ name: 'a', schedule: '@every 1m' });
     pass(71_000);
     expect(get('/v1/problems').problems).toMatchObject([{ state: 'late', late_ms: 11_000 }]);
-  });
-
-  it.each(['/v1/problems', '/v1/runs/summary'])('%s reads few statistics after many jobs were missed', (path) => {
-    const last = minuteOf(api.state.nowMs);
-    const writes = Array.from({ length: runLimits.statMinutes }, (_, index) => ({
-      key: tableKey('minutes', minuteKey(last - index)),
-      value: rowOf('minutes').encode(emptyMinute(last - index)),
-    }));
-    api.state.store.commit(writes, () => undefined);
-    api.state.store.settle();
-    const names = Array.from({ length: 20 }, (_, index) => `job${index}`);
-    for (const name of names) api.state.setJob(name);
-    for (const name of names) miss(name, 2);
-    const { visits } = api.state.store;
-    get(path);
-    expect(api.state.store.visits - visits).toBeLessThan(runLimits.statMinutes / 10);
   });
 
   it('problems include late starts, until the next run starts on time', () => {

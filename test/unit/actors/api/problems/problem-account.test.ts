@@ -253,7 +253,7 @@ it('the acknowledgement of nodes that went down together applies to each of them
   const acknowledged = () => others.map((one: { id: string }) => get(`/v1/problems/${one.id}`).acknowledged?.who);
   acknowledge(id, { name: 'Mira' });
   expect(acknowledged()).toEqual(['Mira', 'Mira']);
-  api.send('DELETE', `/v1/causes/${id}/acknowledgement`);
+  api.send('DELETE', `/v1/problems/${id}/acknowledgement`);
   expect(acknowledged()).toEqual([undefined, undefined]);
 });
 

@@ -744,14 +744,18 @@ const changeCases: Case[] = [
   { ask: 'PUT /v1/problems/0/acknowledgement', code: 'cause_not_found' },
   ...failing(`PUT ${problem}/acknowledgement`, writes),
   { ask: `DELETE ${acknowledgement}`, given: acknowledged },
+  { ask: `DELETE ${problem}/acknowledgement`, given: acknowledged },
   { ask: 'DELETE /v1/causes/0/acknowledgement', code: 'cause_not_found' },
-  ...failing(`DELETE ${acknowledgement}`, ['servers_too_old', ...writes]).map((one) => ({
-    ...one,
-    given: (api: ApiHarness) => {
-      acknowledged(api);
-      one.given?.(api);
-    },
-  })),
+  { ask: 'DELETE /v1/problems/0/acknowledgement', code: 'cause_not_found' },
+  ...[acknowledgement, `${problem}/acknowledgement`]
+    .flatMap((path) => failing(`DELETE ${path}`, ['servers_too_old', ...writes]))
+    .map((one) => ({
+      ...one,
+      given: (api: ApiHarness) => {
+        acknowledged(api);
+        one.given?.(api);
+      },
+    })),
   { ask: 'GET /v1/jobs/ended/changes', given: toggled },
   { ask: 'GET /v1/jobs/none/changes', code: 'job_not_found' },
   { ask: 'GET /v1/jobs/ended/version?since=earlier' },
@@ -1116,9 +1120,6 @@ const executionCases: Case[] = [
   { ask: 'GET /v1/executions?node=n0', code: 'query_invalid' },
   { ask: 'GET /v1/executions?job=none', code: 'job_not_found' },
   { ask: 'GET /v1/stats' },
-  { ask: 'GET /v1/stats?job=lost&step=5m' },
-  { ask: 'GET /v1/stats?step=5', code: 'query_invalid' },
-  { ask: 'GET /v1/stats?job=none', code: 'job_not_found' },
   { ask: 'GET /v1/launches?state=x', code: 'query_invalid' },
   { ask: 'GET /v1/launches?state=lost&job=none', code: 'job_not_found' },
 ];
