@@ -46,8 +46,8 @@ async function main({ POD_NAME: pod = '' }) {
   const set = await readStatefulSet(name, process.env, process.env.KUBERNETES_ACCOUNT_FOLDER ?? account);
   if (!isRemoved(pod, set)) return;
   const carillon = process.env.CARILLON_PROGRAM ?? join(__dirname, 'carillon.cjs');
-  const { status } = spawnSync('sh', [carillon, 'drain', '--no-wait', pod], { stdio: 'inherit' });
-  if (status !== 0) throw new Error(`carillon drain ${pod} ended with exit code ${status}`);
+  const { status } = spawnSync('sh', [carillon, 'nodes', 'drain', '--no-wait', pod], { stdio: 'inherit' });
+  if (status !== 0) throw new Error(`carillon nodes drain ${pod} ended with exit code ${status}`);
 }
 
 main(process.env).catch((error) => {

@@ -406,7 +406,10 @@ export class Api implements HttpHandler {
   }
 
   #groupHeaders(): Header[] {
-    const headers: Header[] = [['X-Whom', this.#services.node.name]];
+    const headers: Header[] = [
+      ['X-Whom', this.#services.node.name],
+      ['Carillon-Version', this.#services.node.version],
+    ];
     // Without a leader, the response may be outdated, and changes are impossible.
     const sinceMs = this.#services.cluster.leaderlessSince();
     if (sinceMs !== null) headers.push(['Carillon-No-Leader', 'true'], ['Carillon-No-Leader-Since', secondOf(sinceMs)]);

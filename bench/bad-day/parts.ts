@@ -125,7 +125,7 @@ async function rerun({ report, large, rerunMs }: Setting): Promise<void> {
   const leader = await cluster.leader();
   assert(arrivals.size === 0, 'no reminder may be sent before the rerun');
   await bystander.watch(report, async () => {
-    const command = 'jobs rerun --not-done --job remind --run';
+    const command = 'rerun --not-done --job remind --run';
     const fromMs = Date.now();
     await timed(report, `carillon ${command}`, () => runCommand(leader, ...command.split(' ')));
     const lastMs = await untilAllArrived(arrivals, backlog.notDone, Date.now() + rerunMs);

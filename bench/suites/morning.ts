@@ -43,7 +43,7 @@ const commandsFor = ({ jobs }: Night): readonly (readonly [words: string, expect
   ['jobs list', customerJob(jobs - 1)],
   [`status ${job}`, 'failed'],
   [`why ${job}`, 'failed'],
-  ['jobs rerun --not-repeated', `these ${jobs} runs`],
+  ['rerun --not-done', `these ${jobs} runs`],
 ];
 
 /** The requests that each page sends when it is opened. */

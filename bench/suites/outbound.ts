@@ -146,7 +146,7 @@ async function idle(
     effort.amount(60, 1),
   );
   const written = (await logOf(leader)).commit_index - before.commit_index;
-  const [program = '', ...args] = [...carillon.command, 'members'];
+  const [program = '', ...args] = [...carillon.command, 'nodes'];
   const listNodes = () => promisify(execFile)(program, args, { env: { CARILLON_API: leader.url } });
   return [
     reading('processor use of the busiest server', 'percent', 100 * Math.max(...cores), 5),
@@ -158,7 +158,7 @@ async function idle(
       target: atMost((ofGossiping * secondMs) / 3, 'a third'),
     },
     reading('GET /v1/members', 'ms', await durationOf(() => call(leader, '/v1/members'))),
-    reading('carillon members', 'ms', await durationOf(listNodes)),
+    reading('carillon nodes', 'ms', await durationOf(listNodes)),
   ];
 }
 

@@ -113,7 +113,7 @@ describe('a job with unusual strings', () => {
     const head = Buffer.from('{"name":"odd","schedule":"@manually","displayname":"a');
     const broken = Buffer.concat([head, Buffer.from([0xff, 0xc3, 0x28, 0xe2, 0x82]), Buffer.from('"}')]);
     const refused = await node.create(broken);
-    expect([refused.status, refused.text]).toEqual([400, expect.stringContaining('byte 54 (0xFF) is not UTF-8')]);
+    expect([refused.status, refused.text]).toEqual([400, expect.stringContaining('is not text in UTF-8')]);
     const stored = await node.ask({ method: 'GET', path: '/v1/jobs/odd' });
     expect(stored.text).toContain('"displayname":"a\ufffdb\ufffd');
     await remove('odd');

@@ -120,11 +120,11 @@ it('the files of a rollout, a per_node job and 5,000 reminders agree with pause,
     await expect.poll(cluster.countNotDone, { timeout: patiently.deadlineMs, interval: 500 }).toBe(allRuns);
     for (const job of jobs) {
       expectDone(job, times - 1);
-      const printed = await cluster.carillon(`jobs rerun --not-done --job ${job.name} --at-once 20 --run --wait`);
+      const printed = await cluster.carillon(`rerun --not-done --job ${job.name} --at-once 20 --run --wait`);
       expect(printed).toContain(`: ${job.runs} succeeded, 0 failed, 0 cancelled`);
       expectDone(job, times);
     }
-    expect(await cluster.carillon('jobs rerun --not-done')).toContain('There is nothing to repeat');
+    expect(await cluster.carillon('rerun --not-done')).toContain('There is nothing to repeat');
     for (const job of jobs) expectDone(job, times);
   };
 

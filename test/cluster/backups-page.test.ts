@@ -63,7 +63,7 @@ it('everything is back after the disk is lost and the page about backups is foll
       const problem = async () =>
         JSON.parse((await node.request({ method: 'GET', path: '/v1/problems?job=fails' })).text).causes[0];
       await expect.poll(problem, { timeout: 30_000 }).toBeDefined();
-      const acknowledgement = `/v1/causes/${(await problem()).id}/acknowledgement`;
+      const acknowledgement = `/v1/problems/${(await problem()).id}/acknowledgement`;
       expect((await node.request({ method: 'PUT', path: acknowledgement, body: '{"note":"known"}' })).status).toBe(200);
       const before = await Promise.all(lists.map(get));
       const reader = new DocumentRunner(node, folder);

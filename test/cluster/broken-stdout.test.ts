@@ -42,11 +42,11 @@ describe('a CLI command that cannot write to stdout', () => {
     const id = `${newest.stamp}-${newest.node}`;
     const quiet = { code: 0, error: '' };
     expect(await withoutReader('jobs', 'list')).toMatchObject(quiet);
-    expect(await withoutReader('executions', 'logs', 'a')).toMatchObject({
+    expect(await withoutReader('logs', 'a')).toMatchObject({
       code: 0,
       error: expect.stringMatching(/^The latest attempt .*\n$/),
     });
-    expect(await withoutReader('executions', 'logs', 'a', id, '-f')).toMatchObject(quiet);
+    expect(await withoutReader('logs', 'a', id, '-f')).toMatchObject(quiet);
   });
 
   it.each([

@@ -222,8 +222,8 @@ describe('carillon jobs run --wait', () => {
       const carillon = (...args: string[]): Promise<Ended> => run(node, node.dataDir, args);
       expect(await carillon('jobs', 'run', '--wait', 'good')).toMatchObject({ code: 0, out: 'good succeeded\n' });
       expect(await carillon('jobs', 'run', '--wait', 'bad')).toMatchObject({ code: 5, out: '' });
-      expect(await carillon('executions', 'logs', 'good')).toMatchObject({ code: 0, out: 'done\n' });
-      expect((await carillon('executions', 'list', 'bad')).out).toMatch(/ failed /);
+      expect(await carillon('logs', 'good')).toMatchObject({ code: 0, out: 'done\n' });
+      expect((await carillon('runs', '--attempts', 'bad')).out).toMatch(/ failed /);
       expect((await carillon('jobs', 'get', 'nobody')).code).toBe(2);
       await node.kill();
       expect((await carillon('jobs', 'list')).code).toBe(4);

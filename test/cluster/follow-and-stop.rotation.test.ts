@@ -50,11 +50,11 @@ describe('a long-running job', needsProc, () => {
       await dkron.create({ name: 'long', retries: 2, executor_config: forking(marker) });
       try {
         await dkron.run('long');
-        const follower = new Watched(node, ['executions', 'logs', '-f', 'long']);
+        const follower = new Watched(node, ['logs', '-f', 'long']);
         await follower.until('begun\n');
         await waitUntil(() => processesWith(marker).length >= 3, { what: 'all processes of the job are running' });
 
-        const stopped = await run(node, node.dataDir, ['executions', 'stop', 'long', '--wait']);
+        const stopped = await run(node, node.dataDir, ['stop', 'long', '--wait']);
         expect([stopped.code, stopped.out, stopped.error]).toEqual([
           0,
           expect.stringMatching(/ was stopped\n$/),
@@ -67,7 +67,7 @@ describe('a long-running job', needsProc, () => {
         // Stopped executions aren't retried.
         const executions = await dkron.executions('long');
         expect(executions.map(({ success, attempt }) => [success, attempt])).toEqual([[false, 1]]);
-        const again = await run(node, node.dataDir, ['executions', 'stop', 'long', executions[0]?.id ?? '']);
+        const again = await run(node, node.dataDir, ['stop', 'long', executions[0]?.id ?? '']);
         expect(again.code).toBe(3);
       } finally {
         endProcesses(processesWith(marker));
@@ -90,9 +90,9 @@ describe('a long-running job', needsProc, () => {
         const deleted = await carillon('jobs', 'delete', 'ghost');
         expect(deleted.error).toMatch(/^Still running: \d+-n0. To stop: carillon stop --all ghost\n$/);
         await waitUntil(() => processesWith(marker).length <= 4, { what: 'the stopped job has ended' });
-        expect((await carillon('executions', 'stop', '--all', '--wait', 'ghost')).code).toBe(0);
+        expect((await carillon('stop', '--all', '--wait', 'ghost')).code).toBe(0);
         expect(processesWith(marker)).toEqual([]);
-        expect((await carillon('executions', 'stop', 'ghost')).error).toMatch(/no job.*ghost|ghost.*not/);
+        expect((await carillon('stop', 'ghost')).error).toMatch(/no job.*ghost|ghost.*not/);
       } finally {
         endProcesses(processesWith(marker));
       }
@@ -112,7 +112,7 @@ describe('a long-running job', needsProc, () => {
       try {
         await dkron.run('long');
         await events.until('"started"');
-        const follower = new Watched(node, ['executions', 'logs', '-f', 'long']);
+        const follower = new Watched(node, ['logs', '-f', 'long']);
         await follower.until('begun\n');
         for (const watched of [follower, events]) watched.interrupt();
         expect(await follower.ended).toMatchObject({ code: 130, signal: null, out: 'begun\n', error: '' });
@@ -120,7 +120,7 @@ describe('a long-running job', needsProc, () => {
         expect(processesWith(marker).length).toBeGreaterThan(0);
         const picture = await run(node, node.dataDir, ['top']);
         expect(picture.out).toMatch(/1 running.*\n {2}long .* begun\n/s);
-        expect((await run(node, node.dataDir, ['executions', 'stop', 'long', '--all', '--wait'])).code).toBe(0);
+        expect((await run(node, node.dataDir, ['stop', 'long', '--all', '--wait'])).code).toBe(0);
         expect(processesWith(marker)).toEqual([]);
       } finally {
         endProcesses(processesWith(marker));
@@ -143,7 +143,7 @@ describe('a long-running job, on two terminals', needsProc, () => {
       try {
         await dkron.run('long');
         await waitUntil(() => processesWith(marker).length >= 3, { what: 'all processes of the job are running' });
-        const logs = ['executions', 'logs', '-f', 'long'];
+        const logs = ['logs', '-f', 'long'];
         await runOnTerminal(node, logs, options, async (left) => {
           await left.untilShown('begun');
           left.type('\u0003');
@@ -152,7 +152,7 @@ describe('a long-running job, on two terminals', needsProc, () => {
         expect(processesWith(marker).length).toBeGreaterThanOrEqual(3);
         await runOnTerminal(node, logs, options, async (follower) => {
           await follower.untilShown('begun');
-          await runOnTerminal(node, ['executions', 'stop', 'long', '--wait'], options, async (stopper) => {
+          await runOnTerminal(node, ['stop', 'long', '--wait'], options, async (stopper) => {
             expect(await stopper.ended).toEqual({ code: 0, isRestored: true });
             expect(stopper.screen.text).toMatch(/\n\d+-n0 was stopped\nNothing else of long is running or waiting\.$/);
           });

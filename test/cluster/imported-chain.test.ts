@@ -23,7 +23,7 @@ it('the last step of a Rundeck job gets the options of the run, also after a ste
     expect(await run(['jobs', 'apply', '-f', '-', '--yes'], out)).toMatchObject({ exitCode: 0, error: '' });
     await run(['jobs', 'enable', 'a']);
     await run(['jobs', 'run', 'a', '--param', 'db= $(x)  "y" ']);
-    const output = async () => (await run(['executions', 'logs', 'a-step-3'])).out;
+    const output = async () => (await run(['logs', 'a-step-3'])).out;
     await waitUntil(async () => (await output()) !== '', { what: 'the last step has run' });
     expect(await output()).toMatch(/^< \$\(x\) {2}"y" \|\|\d{4}>\n$/);
   } finally {

@@ -295,7 +295,7 @@ describe('a node with a keeper', { ...needsProc, timeout: 120_000 }, () => {
       await dkron.untilEnded('probe', 1);
       await begin(agent, 'backup', `${untilGo}; echo done`, { server, job });
       expect(await agent.stop('SIGUSR2')).toEqual(cleanExit);
-      expect((await run(server, server.dataDir, ['members'])).out).toMatch(/^a1 .* restarting /m);
+      expect((await run(server, server.dataDir, ['nodes'])).out).toMatch(/^a1 .* restarting /m);
       await dkron.create({ name: 'asked', executor_config: { command: 'echo late' }, ...job });
       await dkron.run('asked');
       await agent.boot();

@@ -63,7 +63,7 @@ new SMTPServer({
 
 /** Runs the commands for many hosts, and confirms their questions. Here, the only host is also the server. */
 async function moveFleetAndBack(host: CronHost, commands: string): Promise<void> {
-  await host.run('until carillon members >/dev/null 2>&1; do sleep 1; done');
+  await host.run('until carillon nodes >/dev/null 2>&1; do sleep 1; done');
   await host.runOnTerminal(commands, async (terminal) => {
     for (const question of [
       'Send a test email to ann@example.com?',

@@ -37,7 +37,7 @@ async function archiveOf({ dataDir }: NodeProcess): Promise<string> {
 }
 
 const members = async (node: NodeProcess, ...args: string[]): Promise<string> => {
-  const { exitCode, out, error } = await cli(['members', '--api', node.url, ...args]);
+  const { exitCode, out, error } = await cli(['nodes', '--api', node.url, ...args]);
   expect(exitCode, error).toBe(0);
   return out + error;
 };

@@ -45,8 +45,8 @@ class Views {
     return (await this.#get<{ no_leader_since: string | null }>('/v1/problems')).no_leader_since !== null;
   }
 
-  async launches(job: string): Promise<string> {
-    const { code, out, error } = await run(this.#server, folder.path, ['launches', job]);
+  async launches(job: string, state: string): Promise<string> {
+    const { code, out, error } = await run(this.#server, folder.path, ['runs', job, '--starts', state]);
     expect(code, error).toBe(0);
     return out;
   }
@@ -62,7 +62,7 @@ async function sumOfMetric(servers: readonly NodeProcess[], name: string): Promi
   return lines.reduce((sum, line) => sum + Number(line?.slice(name.length + 1) ?? 0), 0);
 }
 
-it('the API, `carillon launches` and the metrics report launches that did not start', {
+it('the API, `runs --starts` and the metrics report launches that did not start', {
   timeout: 120_000,
 }, async () => {
   const nodes = await NodeProcess.startCluster({ servers: 2, flags: [fewThreads] });
@@ -75,7 +75,8 @@ it('the API, `carillon launches` and the metrics report launches that did not st
     await waitUntil(async () => (await views.now(job)).includes(onNow), {
       what: `the Problems page shows ${job} as ${onNow}`,
     });
-    await waitUntil(async () => inLaunches.test(await views.launches(job)), {
+    const state = onNow === 'waiting' ? 'held' : onNow;
+    await waitUntil(async () => inLaunches.test(await views.launches(job, state)), {
       what: `the expected launch of ${job} is listed`,
     });
     await waitUntil(async () => (await sumOfMetric(servers, metric)) > 0, { what: `${metric} counts ${job}` });

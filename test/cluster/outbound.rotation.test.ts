@@ -68,14 +68,14 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
   afterAll(() => proxy.close());
 
   it('the printed line adds the host, with the tags of the token instead of its own', async () => {
-    const { out } = await carillon('members', 'add', 'web1', '--tag', 'kind=web');
+    const { out } = await carillon('nodes', 'add', 'web1', '--tag', 'kind=web');
     expect(out).toMatch(new RegExp(`^carillon agent --connect ${url} --register carillon_host_\\S+\n$`));
     const words = out.trim().split(' ').slice(2);
     token = words.at(-1)!;
     flags.push(...words);
     agent = await kept(NodeProcess.start({ name: 'web1', isAgent: true, flags }));
     await untilStatus(server, 'web1', 'alive');
-    expect((await carillon('members')).out).toMatch(
+    expect((await carillon('nodes')).out).toMatch(
       /^web1 +\S+ +alive +outbound +\d\S+ +\d{4}-\S+ +kind=web max_executions=2 region=global$/m,
     );
     expect(agent.log).toContain('ignoring the configured tags');
@@ -134,9 +134,9 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
   it('starts no runs while it is cordoned', async () => {
     const job = await startJob(server, 'web1', 'true');
     await resultsOf(server, job);
-    await carillon('cordon', 'web1');
+    await carillon('nodes', 'cordon', 'web1');
     expect((await server.request({ method: 'POST', path: `/v1/jobs/${job}/run` })).status).toBeGreaterThan(400);
-    await carillon('uncordon', 'web1');
+    await carillon('nodes', 'uncordon', 'web1');
     await resultsOf(server, await startJob(server, 'web1', 'true'));
     expect(await new DkronClient(server).executions(job)).toHaveLength(1);
   });
@@ -158,7 +158,7 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
       error: expect.stringContaining('this data directory is a copy'),
     });
     await waitUntil(async () => (await findMember(server, 'web1'))?.Tags.carillon_copy ?? false, { what: 'a copy' });
-    expect((await carillon('members')).out).toContain('A copy of web1 was refused');
+    expect((await carillon('nodes')).out).toContain('A copy of web1 was refused');
     expect(await resultsOf(server, await startJob(server, 'web1', 'echo original'))).toEqual([[true, 'original\n']]);
   });
 
@@ -275,7 +275,7 @@ describe('a server with an outbound agent behind a proxy', { timeout: 180_000 },
 
   it('when it is removed, it stops its job and exits, and only returns with a new token', async () => {
     await untilBegun(await startJob(server, 'web1', waitingFor('never')));
-    const { error } = await carillon('members', '--remove', 'web1');
+    const { error } = await carillon('nodes', 'remove', 'web1');
     expect(error).toContain('its key was revoked\nWarning: it had 1 active run, which will be recorded as lost');
     expect((await agent.exited()).code).toBe(exitCodes.agentRefused);
     await agent.boot();

@@ -106,11 +106,9 @@ describe('the page about production', {
         for (const host of servers) copyFileSync(fileOn('own', `${host}.join`), fileOn(host, 'etc/carillon/node.join'));
       if (text.includes('systemctl'))
         // A new server stores its admin token shortly after it has become ready.
-        await until('s1 lists the members', async () =>
-          (await runOn('s1', 'carillon members || :')).includes(' alive '),
-        );
+        await until('s1 lists the members', async () => (await runOn('s1', 'carillon nodes || :')).includes(' alive '));
     });
-    expect((await runOn('s1', 'carillon members')).match(/ alive /g)).toHaveLength(3);
+    expect((await runOn('s1', 'carillon nodes')).match(/ alive /g)).toHaveLength(3);
   });
 
   it('publishes the inbound routes to everybody, and the API only to the own network', async () => {

@@ -35,7 +35,7 @@ it('carillon run names a host that is away, and --failed-nodes completes the run
   }
   await host.boot();
   await untilReached();
-  expect(await carillon('run', 'follow', '--failed-nodes')).toMatchObject({
+  expect(await carillon('rerun', 'follow', '--failed-nodes', '--run', '--follow')).toMatchObject({
     code: 0,
     out: expect.stringMatching(/^\d+-web2\n$/),
   });

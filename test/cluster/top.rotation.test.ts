@@ -48,7 +48,7 @@ describe('carillon top on a terminal', () => {
       await terminal.untilShown(/Recent events\n.* attempt started +other /);
       terminal.type('r');
       await terminal.untilShown(/by duration, reversed\n.*\n {2}other .*\n {2}long /);
-      await run(node.process, node.dataDir, ['executions', 'stop', 'other', '--wait']);
+      await run(node.process, node.dataDir, ['stop', 'other', '--wait']);
       // A stopped run is not a failure.
       await terminal.untilShown(/ 1 running .* 1 failing/);
 

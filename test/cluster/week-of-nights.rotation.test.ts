@@ -145,12 +145,12 @@ it("one command repairs each bad night of a week, and later steps run once with 
   await playNight('2027-03-05');
   expect(await notDone()).toEqual(['clean', 'merge', 'prices', 'revenue', 'revenue']);
 
-  await carillon('jobs', 'rerun', '--job', 'clean', '--for', hung, '--run');
+  await carillon('rerun', '--job', 'clean', '--for', hung, '--run');
   await expectRuns(linesOf(hung, ['clean', 'merge', 'revenue']));
   await carillon('jobs', 'done', 'prices', '--for', manual, '--value', 'prices=typed', '--run');
   await expectRuns(linesOf(manual, ['revenue'], { prices: 'typed' }));
   await playNight('2027-03-06');
-  await carillon('jobs', 'rerun', '--job', 'orders', '--for', wrong, '--run');
+  await carillon('rerun', '--job', 'orders', '--for', wrong, '--run');
   await expectRuns(linesOf(wrong, [...diamond, 'revenue']));
   await playNight('2027-03-07');
   expect(await notDone()).toEqual([]);

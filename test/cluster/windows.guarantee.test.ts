@@ -124,7 +124,7 @@ describe('Windows', { ...needsWindows, timeout: 360_000 }, () => {
   });
 
   it('an agent joins with its certificate, and logs no warnings', async () => {
-    const { out } = await run(server, server.dataDir, ['members']);
+    const { out } = await run(server, server.dataDir, ['nodes']);
     expect(out).toMatch(/^w1 .*alive/m);
     expect(agent.output()).not.toMatch(/"level":(?:"(?:warn|error)"|[45]0)/);
   });

@@ -50,7 +50,7 @@ it('one lasting failure in five minutes is one problem, and programs still get e
   expect(events()).toEqual(Array.from({ length: 24 }, () => ['failure', 'recovery']).flat());
   expect([await titles(), await metric('not_done')]).toEqual([['remind has 24 planned runs that are not done'], 24]);
   cluster.script = () => ({});
-  await cluster.must('jobs rerun --not-done --run --wait');
+  await cluster.must('rerun --not-done --run --wait');
   await cluster.runFor(MINUTE_MS);
   expect([await titles(), alerts().slice(4)]).toEqual([[], [expect.stringContaining('no more planned runs')]]);
 });
@@ -178,7 +178,7 @@ it('keys that are not done stay one verdict with a rerun, while others run and s
   expect(await shown()).toEqual([[[0, false]], expect.stringContaining('failed')]);
   expect(alerts().join()).not.toMatch(/succeeded/i);
   cluster.script = () => ({ runMs: MINUTE_MS });
-  await cluster.must('jobs rerun --not-done --run');
+  await cluster.must('rerun --not-done --run');
   expect((await shown())[0]).toEqual([[1, false]]);
 });
 

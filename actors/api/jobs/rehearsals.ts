@@ -17,8 +17,7 @@ import {
   rehearsedDays,
 } from '../../../src/state/jobs/rehearsal.ts';
 import { describeRestart, describeTransition } from '../../../src/state/jobs/schedule-transition.ts';
-import { minuteOf } from '../../../src/state/runs/history/minute-stats.ts';
-import { runLimits } from '../../../src/state/runs/limits.ts';
+import { totalMsOf } from '../../../src/state/runs/days/day-lines.ts';
 import { LocalTimes, startOfDay, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import { countInvalidPlans } from '../runs/plan-warnings.ts';
@@ -185,20 +184,20 @@ function* rehearseOne(
 
 /**
  * The durations of the latest executions in ms, oldest first. If no executions are stored, the only value is the
- * average duration in the last week.
+ * average duration on the latest day with a success.
  */
-function recentDurations({ state, nowMs }: Pick<Services, 'state' | 'nowMs'>, job: JobRecord): readonly number[] {
+function recentDurations({ state }: Pick<Services, 'state'>, job: JobRecord): readonly number[] {
   const ended = state
     .latestExecutions(job.name, limits.rehearsedDurations)
     .filter(({ state }) => state.result === 'success' || state.result === 'failed');
   if (ended.length > 0) {
     return ended.map((one) => Math.max(0, Number((one.finishedAtNs - one.startedAtNs) / 1_000_000n))).reverse();
   }
-  const minute = minuteOf(nowMs());
-  const stats = state.minutesBetween(job.name, minute - runLimits.statMinutes, minute + 1);
-  const count = stats.reduce((sum, { duration }) => sum + duration.count, 0);
-  const sumMs = stats.reduce((sum, { duration }) => sum + duration.sumMs, 0);
-  return count === 0 ? [] : [Math.round(sumMs / count)];
+  const line = state
+    .list('jobDays', `${job.name}\0`)
+    .flat()
+    .findLast(({ timed }) => timed > 0);
+  return line === undefined ? [] : [Math.round(totalMsOf(line) / line.timed)];
 }
 
 const runsJson = (runs: RehearsedRuns): ValueOf<typeof runsSchema> => ({

@@ -34,7 +34,7 @@ export type AnswerTo<Method extends string, Path extends string> = [OperationOf<
   ? unknown
   : Answer<OperationOf<Method, WithoutQuery<Path>>>;
 
-/** The object in a response. Only its keys are certain, because older servers and Dkron may send other values. */
+/** The object in a response. Only its keys are certain, because Dkron may send other values. */
 export type ObjectIn<Body> = unknown extends Body ? JsonObject : Extract<Body, object>;
 
 /** An entry of the list in a response. */

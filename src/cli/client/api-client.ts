@@ -7,7 +7,9 @@ import { setTimeout } from 'node:timers/promises';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import type { Dispatcher, Pool } from 'undici';
 import { parse } from 'yaml';
+import { hasOldRelease } from '../../common/old-releases.ts';
 import { NODE_NAME_FILE } from '../../common/servers.ts';
+import { oldestClusterRelease } from '../../common/version.ts';
 import { localUrl, resolveAddress } from '../../config/addresses.ts';
 import { readConfigFile, resolvePath } from '../../config/file.ts';
 import type { ConfigHost } from '../../config/host.ts';
@@ -383,6 +385,8 @@ export interface ApiAnswer<Body = unknown> {
   readonly leaderlessSince: string;
   /** Value of the header `Carillon-Disk-Full`. Empty if the leader has disk space. */
   readonly fullDisk: string;
+  /** Whether the response may come from a server of an earlier release, because it doesn't name one. */
+  readonly lacksVersion: boolean;
   /** Whether the client's token had no effect, because it is invalid, and the server requires none. */
   readonly isTokenIgnored: boolean;
   /**
@@ -468,6 +472,7 @@ export class ApiClient {
   /** When the cluster lost its leader, according to the latest response. Empty if there is a leader. */
   leaderlessSince = '';
   fullDisk = '';
+  #status: Promise<ApiAnswer<AnswerTo<'GET', 'v1'>>> | null = null;
   isTokenIgnored = false;
 
   constructor(api: URL, host: ClientHost, servers: readonly URL[] = [api]) {
@@ -521,6 +526,7 @@ export class ApiClient {
     let pausedMs = 0;
     for (;;) {
       const answer = await this.#sendOnce(request);
+      if (answer.lacksVersion) await this.#refuseOldServer();
       const pauseMs = Math.max(answer.retryAfterMs ?? 0, minRetryPauseMs);
       // The pauses are added up, because the clock may be set back.
       const spentMs = Math.max(pausedMs, clock.nowMs() - begunMs);
@@ -529,6 +535,18 @@ export class ApiClient {
       await clock.pause(pauseMs, this.#closing.signal);
       pausedMs += pauseMs;
     }
+  }
+
+  /** Commands rely on the API of the previous release. An older server would ignore a part of what they ask for. */
+  async #refuseOldServer(): Promise<void> {
+    this.#status ??= this.#sendOnce({ method: 'GET', path: 'v1', about: 'the server' });
+    const answer = await this.#status;
+    const release = answer.status === 200 ? objectIn(answer).agent.version : undefined;
+    if (release === undefined || !hasOldRelease({ version: release })) return;
+    throw new CliError(
+      `the server has release ${visible(release)}, but this command line requires ${oldestClusterRelease} or later: upgrade the server, or use its own command line`,
+      exitCodes.refused,
+    );
   }
 
   #announceRetries(refusal: ApiAnswer): void {
@@ -608,6 +626,7 @@ async function readWhole<Body>({ statusCode, headers, body }: Dispatcher.Respons
     warnings: [headers['carillon-warning'] ?? []].flat().map(unescapeHeader),
     leaderlessSince: header('carillon-no-leader-since'),
     fullDisk: header('carillon-disk-full'),
+    lacksVersion: header('carillon-version') === '' && (header('x-whom') !== '' || statusCode === 404),
     isTokenIgnored: header('carillon-token-ignored') === 'true',
     total: Number(header('x-total-count')) || 0,
     retryAfterMs: /^\d+$/.test(header('retry-after')) ? Number(header('retry-after')) * 1_000 : null,

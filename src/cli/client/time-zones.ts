@@ -1,7 +1,7 @@
 import { textOf } from '../../encoding/json-object.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { type ApiClient, objectIn } from './api-client.ts';
-import { sendBriefWhy } from './brief-explanation.ts';
+import { briefWhy } from './brief-explanation.ts';
 
 /** Returns the default time zone of the cluster. UTC if the server doesn't report it, like Dkron. */
 export async function clusterTimezone(client: ApiClient, limit: { readonly timeoutMs?: number } = {}): Promise<string> {
@@ -16,6 +16,6 @@ export async function clusterTimezone(client: ApiClient, limit: { readonly timeo
 export async function timeFormatFor(client: ApiClient, job?: string): Promise<TimeFormat> {
   if (job === undefined) return timesIn(await clusterTimezone(client));
   // Unlike the job itself, this route also knows the time zone of a deleted job, and one that is part of a schedule.
-  const answer = await sendBriefWhy(client, job);
+  const answer = await client.send(briefWhy(job));
   return answer.status === 200 ? timesIn(textOf(objectIn(answer), 'timezone')) : timeFormatFor(client);
 }

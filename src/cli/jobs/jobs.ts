@@ -26,7 +26,6 @@ import { CliError, type CliHost } from '../program/types.ts';
 import { addBackfillCommand } from '../reruns/backfill.ts';
 import { addDismissCommand } from '../reruns/dismiss.ts';
 import { addDoneCommand } from '../reruns/done.ts';
-import { addRerunCommand } from '../reruns/rerun.ts';
 import { idOf, jobPath } from '../runs/execution-requests.ts';
 import { addPlannedCommand, readPlanLines } from '../runs/planned-runs.ts';
 import { addRunCommand } from '../runs/start-run.ts';
@@ -119,7 +118,6 @@ export function addJobsCommand(program: Command, host: CliHost): void {
   addPlannedCommand(jobs, host);
   addSkipCommand(jobs, host);
   addBackfillCommand(jobs, host);
-  addRerunCommand(jobs, host);
   addDoneCommand(jobs, host);
   addDismissCommand(jobs, host);
   addApiOptions(
@@ -152,7 +150,6 @@ function addListCommand(jobs: Command, host: CliHost): void {
     .option(...selectorTexts, addSelector)
     .addOption(new Option('--status <status>', 'Only jobs with this status').choices(statuses))
     .option('--not-done', 'Only jobs with runs whose work is not done')
-    .addOption(new Option('--not-repeated').implies({ notDone: true }).hideHelp())
     .addOption(new Option('--sort <field>', 'Sort by this field').choices(jobSortFields).default('name'))
     .option('--desc', 'Sort in descending order')
     .option(...secretsTexts);

@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { selectorOf } from '../../state/nodes/node-selector.ts';
@@ -24,7 +24,6 @@ import { isSelected, type NodeTagOptions, nodeTagOption } from './node-tags.ts';
 import { readInterruptedText, readOwedText, readStrandedText, showNode } from './node-work.ts';
 import { addOutboundCommands, revoke } from './outbound-agents.ts';
 import { addRaftCommand } from './raft.ts';
-import { changeSettings, readSettingChanges, type SettingOptions, settingOptions } from './settings.ts';
 
 const columns: readonly Column[] = ['NAME', 'ADDRESS', 'STATUS', 'ROLE', 'VERSION', 'LAST CONTACT', 'TAGS'];
 
@@ -56,16 +55,15 @@ To see the node's work first: carillon nodes show NODE
 To add a reimaged host again, remove its node, and then run: carillon nodes add NODE
 `;
 
-export function addNodesCommand(program: Command, host: CliHost, name: 'nodes' | 'members'): void {
+export function addNodesCommand(program: Command, host: CliHost): void {
   const members = addApiOptions(
     program
-      .command(name)
+      .command('nodes')
       .description('List the nodes of the cluster and their status')
       .usage('[command] [options]')
       .option(...nodeTagOption('Only list'))
       .option('--adopt <node>', 'Move this node from a cluster that no longer exists to this one, then list the nodes'),
   ).action((options: MembersOptions) => listMembers(options, host));
-  for (const former of [...settingOptions(), new Option('--remove <node>')]) members.addOption(former.hideHelp());
   members.hook('preAction', passOptionsOn);
   addApiOptions(members.command('show <node>'))
     .description('Show what runs on a node, what is due next, what can run nowhere else, and what is not done')
@@ -80,13 +78,14 @@ export function addNodesCommand(program: Command, host: CliHost, name: 'nodes' |
     .action((duration: string, options: ApiOptions) => removeAbsentHosts(duration, options, host));
   addOutboundCommands(members, host);
   addAllowCommand(members, host);
-  addMaintenanceCommands(members, host);
+  addCordonCommands(members, host);
+  addDrainCommand(members, host);
+  addUndrainCommand(members, host);
+  addCommandsOfDkron(members, host);
 }
 
-export function addMaintenanceCommands(parent: Command, host: CliHost): void {
-  addCordonCommands(parent, host);
-  addDrainCommand(parent, host);
-  addUndrainCommand(parent, host);
+/** Dkron has these without a group. */
+export function addCommandsOfDkron(parent: Command, host: CliHost): void {
   addLeaveCommand(parent, host);
   addRaftCommand(parent, host);
 }
@@ -140,19 +139,17 @@ async function removeNodeOrToken(name: string, options: ApiOptions, host: CliHos
   else await listMembers({ ...options, remove: name }, host);
 }
 
-interface MembersOptions extends ApiOptions, NodeTagOptions, SettingOptions {
+interface MembersOptions extends ApiOptions, NodeTagOptions {
   readonly adopt?: string;
   readonly remove?: string;
 }
 
 async function listMembers(options: MembersOptions, host: CliHost): Promise<void> {
   const { api, json, adopt, remove } = options;
-  const changes = readSettingChanges(options);
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split it before you add a case
   await withApi(api, host, async (client) => {
     if (adopt !== undefined) await adoptNode(client, adopt, host);
     if (remove !== undefined) await removeNode(client, remove, host);
-    await changeSettings(client, changes);
     const answer = await client.ask({ method: 'GET', path: 'v1/members', about: 'the nodes' });
     // An outbound agent is listed until its connection has closed.
     const selector = options.nodeTag && selectorOf(Object.fromEntries(options.nodeTag));
@@ -188,8 +185,7 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
       const zone = textOf(objectIn(set), 'timezone');
       const hasOutbound = members.some(({ Tags }) => isJsonObject(Tags) && outboundTag in Tags);
       host.output.out(`\nJobs without tags run on ${where}${hasOutbound ? ', but never on outbound agents' : ''}\n`);
-      // Servers before 0.4.0 have no default time zone.
-      if (zone !== '') host.output.out(`Schedules without a time zone use ${visible(zone)}\n`);
+      host.output.out(`Schedules without a time zone use ${visible(zone)}\n`);
       if (textOf(objectIn(set), 'clock_change') === 'once')
         host.output.out('Jobs run once if daylight saving time skips or repeats their time\n');
       if (textOf(objectIn(set), 'catchup_window') === 'half_interval')

@@ -83,7 +83,6 @@ async function setTags(
     const path = `v1/members/${encodeURIComponent(node)}/tags` as const;
     const answer = await client.ask({ method: 'PUT', path, body: JSON.stringify({ tags }), about: `the node ${node}` });
     host.output.out(`${json ? answer.text : visible(`${node} now has the tags ${tagsText(tags)}`)}\n`);
-    // Servers of release 0.8 don't report them.
     const removed = tagsText(objectIn(answer).removed ?? {});
     if (removed !== '') host.output.error(`Removed ${visible(removed)}. To keep a tag, name it in the command too\n`);
     const { lost_jobs: jobs = [] } = objectIn(answer);

@@ -37,13 +37,13 @@ const settings = [
 ] as const;
 
 type Setting = (typeof settings)[number];
-export type SettingOptions = Readonly<Partial<Record<Setting['option'], string>>>;
+type SettingOptions = Readonly<Partial<Record<Setting['option'], string>>>;
 type SettingChange = readonly [key: Setting['key'], value: string];
 
 const flagOf = ({ key }: Setting): string => `--${key.replace('_', '-')}`;
 const request = { path: 'v1/settings', about: 'the settings' } as const;
 
-export const settingOptions = (): readonly Option[] =>
+const settingOptions = (): readonly Option[] =>
   settings.map(
     (setting) => new Option(`${flagOf(setting)} <${setting.choices === null ? 'zone' : 'rule'}>`, setting.about),
   );
@@ -75,7 +75,7 @@ function zoneRulesText(values: JsonObject): string {
   return `\n${visible(`Time zone rules: ${textOf(rules, 'version')}, from the server ${textOf(rules, 'server')}`)}\n`;
 }
 
-export function readSettingChanges(options: SettingOptions): readonly SettingChange[] {
+function readSettingChanges(options: SettingOptions): readonly SettingChange[] {
   return settings.flatMap((setting): SettingChange[] => {
     const value = options[setting.option];
     if (value === undefined) return [];
@@ -87,7 +87,7 @@ export function readSettingChanges(options: SettingOptions): readonly SettingCha
 }
 
 /** Each request to the API can only change one setting. */
-export async function changeSettings(client: ApiClient, changes: readonly SettingChange[]): Promise<void> {
+async function changeSettings(client: ApiClient, changes: readonly SettingChange[]): Promise<void> {
   for (const [key, value] of changes)
     await client.ask({ method: 'PUT', ...request, body: JSON.stringify({ [key]: value }) });
 }

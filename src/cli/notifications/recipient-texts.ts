@@ -5,8 +5,6 @@ import { type ApiClient, listOf, objectIn, objectsOf } from '../client/api-clien
 import { jobPath } from '../runs/execution-requests.ts';
 import { quantity } from '../show/words.ts';
 
-/* Older servers and Dkron don't have these routes. The texts are then empty. */
-
 /** Returns the hint that the failures of some jobs would notify nobody. */
 export async function readUnheardText(client: ApiClient): Promise<string> {
   const answer = await client.send({ method: 'GET', path: 'v1/unheard-jobs', about: 'the recipients' });

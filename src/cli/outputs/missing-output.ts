@@ -12,10 +12,9 @@ export async function describeRest(
   execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>,
 ): Promise<string> {
   const id = idOf(execution);
-  const checked = await client.send({ method: 'GET', path: executionPath(job, id, '/whole-output'), about: 'output' });
-  // Servers of earlier releases don't have this route.
-  const found =
-    checked.status === 200 ? objectIn(checked) : { problem: 'To store more, set --output-limit on the nodes' };
+  const found = objectIn(
+    await client.ask({ method: 'GET', path: executionPath(job, id, '/whole-output'), about: 'output' }),
+  );
   const command = `carillon logs --full ${visible(job)} ${visible(id)}`;
   if (textOf(found, 'problem') === '') return `To get all of it: ${command}`;
   const problem = textOf(found, 'problem') + (found.partial_bytes === undefined ? '' : `. To get them: ${command}`);

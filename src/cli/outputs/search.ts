@@ -1,10 +1,9 @@
-import type { Command } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { describeDeletedOutputs } from '../../state/runs/explanations/incomplete-periods.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions, nonEmpty, parseDurationMs } from '../program/shared.ts';
+import { type ApiOptions, parseDurationMs } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
 import { readUnknownOwnerText } from '../runs/unknown-owner.ts';
@@ -18,22 +17,6 @@ interface SearchOptions extends ApiOptions {
   readonly job?: string | undefined;
   readonly count?: number;
   readonly matchCase?: true;
-}
-
-export function addSearchCommand(executions: Command, host: CliHost): void {
-  const search = executions
-    .command('search <text>')
-    .description('Search the stored outputs of all jobs, newest first')
-    .usage('<text> [options]')
-    .option(
-      '--since <time>',
-      'Only runs that started after this time, or within this period before now, such as 90m or 7d',
-      '24h',
-    )
-    .option('--before <time>', 'Only runs that started before this time. Use this to continue an earlier search')
-    .option('--owner <name>', 'Only jobs of this owner', nonEmpty('--owner'))
-    .option('--match-case', 'Distinguish upper and lower case');
-  addApiOptions(search).action((text: string, options: SearchOptions) => searchOutputs(text, options, host));
 }
 
 const columns: readonly Column[] = [

@@ -67,8 +67,6 @@ async function changePool(
     const answer = await client.ask({ method, path, about: `the pool ${name}`, ...body });
     const pool = objectIn(answer);
     const most = size === null ? 'no limit on concurrent attempts' : `at most ${sizeOf(pool)} concurrent attempts`;
-    if (rate && rate !== 'none' && pool.rate === undefined)
-      throw new CliError('pools set: the size was set, but this server is too old for --rate: upgrade it');
     const pace = pool.rate === undefined ? '' : `, and starts at most ${visible(pool.rate)}`;
     host.output.out(json ? `${answer.text}\n` : `The pool ${visible(name)} has ${most}${pace}\n`);
   });

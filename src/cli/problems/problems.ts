@@ -135,17 +135,9 @@ async function acknowledge(
   host: CliHost,
 ): Promise<void> {
   await withApi(api, host, async (client) => {
-    const request = {
-      method: 'PUT',
-      about: `problem ${visible(cause)}`,
-      body: JSON.stringify({ note, until, name }),
-    } as const;
-    const id = encodeURIComponent(cause);
-    const listed = await client.ask({ method: 'GET', path: 'v1/problems?_end=0', about: 'the problems' });
-    // A node that affects no job is not among the causes.
-    const answer = objectsOf(objectIn(listed), 'nodes').some((node) => node.id === cause)
-      ? await client.ask({ ...request, path: `v1/problems/${id}/acknowledgement` })
-      : await client.ask({ ...request, path: `v1/causes/${id}/acknowledgement` });
+    const path = `v1/problems/${encodeURIComponent(cause)}/acknowledgement` as const;
+    const body = JSON.stringify({ note, until, name });
+    const answer = await client.ask({ method: 'PUT', path, body, about: `problem ${visible(cause)}` });
     const { acknowledged } = objectIn(answer);
     const end = isJsonObject(acknowledged) ? textOf(acknowledged, 'until') : '';
     host.output.out(
@@ -158,6 +150,7 @@ async function acknowledge(
 
 async function reopen(cause: string, { api, json }: ApiOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
+    // Upgrading from 0.13: its servers have no such route under `v1/problems`.
     const path = `v1/causes/${encodeURIComponent(cause)}/acknowledgement` as const;
     const answer = await client.ask({ method: 'DELETE', path, about: `problem ${visible(cause)}` });
     host.output.out(json ? `${answer.text}\n` : 'Reopened: new failures are reported again\n');

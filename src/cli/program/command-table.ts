@@ -6,16 +6,14 @@ export function optionTerm(option: Option): string {
   return option.optional ? `${option.long}[=true|false]` : Help.prototype.optionTerm(option);
 }
 
-/** Released commands that another one includes. They keep working, but help and completion leave them out. */
-const formerCommands: Readonly<Record<string, readonly string[]>> = {
-  carillon: ['members', 'cordon', 'uncordon', 'drain', 'undrain', 'leave', 'raft', 'launches', 'executions', 'keygen'],
-  jobs: ['rerun'],
-};
+/** Dkron's names for commands of `nodes` and `keys`. Help and completion leave them out. */
+const namesOfDkron: readonly string[] = ['leave', 'raft', 'keygen'];
 
-export function taughtCommands(parent: Command): Command[] {
-  const former = formerCommands[parent.name()] ?? [];
-  return new Help().visibleCommands(parent).filter((command) => !former.includes(command.name()));
-}
+const hasNameOfDkron = (command: Command): boolean =>
+  command.parent?.parent === null && namesOfDkron.includes(command.name());
+
+export const taughtCommands = (parent: Command): Command[] =>
+  new Help().visibleCommands(parent).filter((command) => !hasNameOfDkron(command));
 
 /** A command, for documentation and shell completion. */
 export interface CommandEntry {
@@ -83,12 +81,8 @@ export function commandTable(command: Command): CommandEntry {
 }
 
 /** Describes the commands that `commandTable` leaves out, each with its subcommands. */
-export function formerCommandTables(parent: Command): readonly CommandEntry[] {
-  const former = formerCommands[parent.name()] ?? [];
-  return parent.commands.flatMap((child) =>
-    former.includes(child.name()) ? commandTable(child) : formerCommandTables(child),
-  );
-}
+export const tablesOfDkron = (program: Command): readonly CommandEntry[] =>
+  program.commands.filter(hasNameOfDkron).map(commandTable);
 
 function namesOf(command: Command): CommandEntry['names'] {
   const argument = command.registeredArguments[0]?.name() ?? '';

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { version } from '../../common/version.ts';
-import { allCommands, type CommandEntry, commandTable, formerCommandTables } from './command-table.ts';
+import { allCommands, type CommandEntry, commandTable, tablesOfDkron } from './command-table.ts';
 import { CliError, type CliHost, messageOf } from './types.ts';
 
 const defaultDirectory = '/tmp/carillondoc/';
@@ -33,8 +33,8 @@ function writePages(program: Command, directory: string, host: CliHost): void {
   }
   host.output.out(`Generating Carillon command-line documentation in ${directory} ...\n`);
   const date = new Date().toISOString();
-  // Programs may read the pages of former commands. The pages of the taught commands don't link to them.
-  const entries = [commandTable(program), ...formerCommandTables(program)].flatMap(allCommands);
+  // Dkron's `doc` has these pages, too. The pages of the taught commands don't link to them.
+  const entries = [commandTable(program), ...tablesOfDkron(program)].flatMap(allCommands);
   for (const entry of entries) {
     writeFileSync(join(directory, `${slug(entry)}.md`), renderPage(entry, entries, date));
   }

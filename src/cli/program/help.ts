@@ -78,7 +78,7 @@ const summaries: ReadonlyMap<string, string> = new Map(
 );
 
 /** The commands of groups that also exist without the name of the group. */
-const secondNames: ReadonlySet<string> = new Set(['jobs apply', 'jobs run', 'executions logs', 'executions stop']);
+const secondNames: ReadonlySet<string> = new Set(['jobs apply', 'jobs run']);
 
 const isTopLevel = (command: Command): boolean => (command.parent?.parent ?? null) === null;
 

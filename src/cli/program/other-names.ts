@@ -39,7 +39,7 @@ const guesses: Readonly<Record<string, readonly string[]>> = {
   'stop JOB': ['kill', 'cancel', 'abort', 'terminate'],
   'logs JOB': ['log', 'output', 'tail', 'journal'],
   status: ['ps', 'info', 'health', 'state', 'dashboard'],
-  runs: ['report', 'summary', 'night'],
+  runs: ['launches', 'report', 'summary', 'night'],
   'problems list': ['failed', 'failures', 'errors', 'incidents'],
   'alerts list': ['alert', 'notify', 'notifications', 'channels'],
   'runs --search TEXT': ['search', 'grep', 'find'],
@@ -53,7 +53,8 @@ const guesses: Readonly<Record<string, readonly string[]>> = {
   'pause JOB --until TIME': ['suspend', 'hold', 'freeze', 'mute', 'silence'],
   'resume JOB': ['unpause', 'unsuspend', 'continue', 'release', 'unfreeze'],
   'jobs import --machine': ['crontab', 'cron', 'migrate', 'convert'],
-  nodes: ['node', 'agents', 'workers', 'cluster'],
+  'runs --attempts': ['executions', 'attempts'],
+  nodes: ['members', 'node', 'agents', 'workers', 'cluster'],
   'nodes raft list-peers': ['leader', 'peers', 'servers'],
   'agent --server': ['server', 'serve', 'daemon', 'standalone', 'up', 'standalone-server'],
   'nodes cordon NODE': ['maintenance'],
@@ -104,7 +105,7 @@ function adviseCommand(program: Command, args: readonly string[]): string | null
   if (group.name() === 'alerts' && ['set', 'remove', 'rm', 'delete'].includes(word))
     return 'carillon alerts default RECIPIENTS';
   // In a group, the same name means something else, such as `secrets update`.
-  const isAboutJobs = group === program || ['jobs', 'executions'].includes(group.name());
+  const isAboutJobs = group === program || group.name() === 'jobs';
   const known = isAboutJobs ? byGuess.get(word) : undefined;
   if (known !== undefined) return `carillon ${known}`;
   const groups = taughtCommands(program).filter((one) => one.commands.some((command) => command.name() === word));

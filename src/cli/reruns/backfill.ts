@@ -63,8 +63,7 @@ async function showProgress(client: ApiClient, name: string, { json }: BackfillO
       numberOf(state, 'running'),
       numberOf(state, 'cancelled'),
     ];
-    // Servers of earlier releases only return the total.
-    const finished = state.finished ?? numberOf(state, 'total') - left - running;
+    const { finished } = state;
     const title = state.stopping ? 'Cancelled backfill' : 'Backfill';
     const counts = describeBackfill({ finished, running, left, cancelled, stopping: state.stopping });
     host.output.out(`${title} of ${quantity(finished + running + left + cancelled, 'run')}: ${counts}\n`);

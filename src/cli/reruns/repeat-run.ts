@@ -2,9 +2,9 @@ import type { Command } from 'commander';
 import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { describeNames } from '../../encoding/name-ranges.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { type ApiClient, objectIn, refusalOf, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, withApi } from '../client/api-client.ts';
 import type { ApiOptions } from '../program/shared.ts';
-import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
 import { addParam, shownParams } from '../runs/params.ts';
 import type { Permission } from '../runs/run-permission.ts';
@@ -94,7 +94,7 @@ export async function repeatRun(
       return;
     }
     // Standard output is reserved for the result and the job's output.
-    if (plan !== null && !options.json) host.output.error(describeRuns(name, plan));
+    if (!options.json) host.output.error(describeRuns(name, plan));
     await startRun(client, name, input, options, host);
   });
 }
@@ -104,20 +104,12 @@ const planOfInput = ({ node, ...input }: JsonObject): Plan => ({
   left_out: [],
 });
 
-/** Null if the server is too old to make this plan. */
-async function readFailedNodes(client: ApiClient, name: string): Promise<Plan | null> {
+async function readFailedNodes(client: ApiClient, name: string): Promise<Plan> {
   const about = `job ${visible(name)}`;
-  const answer = await client.send({ method: 'POST', path: jobPath(name, '/run-failed/plan'), about });
-  if (answer.error.startsWith('route_not_found')) return null;
-  if (answer.status !== 200) throw refusalOf(answer, about);
-  return objectIn(answer);
+  return objectIn(await client.ask({ method: 'POST', path: jobPath(name, '/run-failed/plan'), about }));
 }
 
-function showOnly(name: string, plan: Plan | null, { json, failedNodes, anyway }: RepeatOptions, host: CliHost): void {
-  if (plan === null) {
-    const advice = `'carillon status ${visible(name)}' shows the nodes, and --run repeats the work without a plan`;
-    throw new CliError(`this plan requires a server of release 0.12. ${advice}`, exitCodes.refused);
-  }
+function showOnly(name: string, plan: Plan, { json, failedNodes, anyway }: RepeatOptions, host: CliHost): void {
   if (json) {
     host.output.out(`${JSON.stringify(plan)}\n`);
     return;

@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { rerunLimits } from '../../state/reruns/limits.ts';
@@ -50,7 +50,6 @@ export function addRerunCommand(parent: Command, host: CliHost): void {
     )
     .option('--to <time>', 'Latest scheduled time of the runs (default: now)')
     .option('--not-done', 'Instead of a period: all runs whose work is not done')
-    .addOption(new Option('--not-repeated').implies({ notDone: true }).hideHelp())
     .option('--problem <id>', 'Instead of a period: the runs of this problem whose work was not done')
     .option('--latest', 'With --not-done or --problem: only the latest run of each job')
     .option('--job <name>', 'Only this job; can be repeated', (name, names: readonly string[] = []) => [...names, name])

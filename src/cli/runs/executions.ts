@@ -1,4 +1,3 @@
-import type { Command } from 'commander';
 import { memberOf, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { runLimits } from '../../state/runs/limits.ts';
@@ -6,31 +5,15 @@ import type { AnyExecution } from '../client/answer-types.ts';
 import { objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
-import { addLogsCommand } from '../outputs/logs.ts';
-import { addSearchCommand } from '../outputs/search.ts';
-import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
+import { type ApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, shownDuration } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { httpStatusText, isRunning, jobPath, nestedText, stopText } from './execution-requests.ts';
-import { addStopCommand } from './stop.ts';
 
 interface ListOptions extends ApiOptions {
-  readonly failed?: true;
   readonly since?: string;
   readonly before?: string;
-}
-
-function addListCommand(executions: Command, host: CliHost): void {
-  addApiOptions(
-    executions
-      .command('list [job]')
-      .description('List the attempts of a job, or the latest attempts of all jobs, newest first')
-      .usage('[job] [options]')
-      .option('--failed', 'Show failed and lost attempts first')
-      .option('--since <time>', 'Only attempts that ended after this time, such as 22:00, 12h or 2026-12-24T22:00:00Z')
-      .option('--before <time>', 'Only attempts that ended before this time'),
-  ).action((job: string | undefined, options: ListOptions) => listAttempts(job, options, host));
 }
 
 export function listAttempts(job: string | undefined, options: ListOptions, host: CliHost): Promise<void> {
@@ -38,7 +21,7 @@ export function listAttempts(job: string | undefined, options: ListOptions, host
   return job === undefined || isPeriod ? listAll(job, options, host) : listOfJob(job, options, host);
 }
 
-async function listOfJob(job: string, { api, json, failed }: ListOptions, host: CliHost): Promise<void> {
+async function listOfJob(job: string, { api, json }: ListOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
     // The outputs aren't requested, because the table doesn't contain them.
     const path = jobPath(job, `/executions?_sort=started_at&run${json ? '' : '&output_size_limit=0'}`);
@@ -47,23 +30,17 @@ async function listOfJob(job: string, { api, json, failed }: ListOptions, host: 
     if (json) host.output.out(`${answer.text}\n`);
     else if (executions.length === 0) host.output.error(`${visible(job)} has no runs yet\n`);
     else {
-      const hasFailed = (execution: AnyExecution): boolean =>
-        !isRunning(execution) && memberOf(execution, 'success') !== true;
-      const first = failed ? executions.filter(hasFailed) : [];
-      const sorted = [...first, ...executions.filter((execution) => !first.includes(execution))];
       const nowMs = host.clock.nowMs();
       const time = await timeFormatFor(client, job);
-      const rows = sorted.map((execution) => executionRow(execution, nowMs, time));
+      const rows = executions.map((execution) => executionRow(execution, nowMs, time));
       host.output.out(renderTable(executionColumns, rows, painter(host)));
     }
   });
 }
 
-const failuresFirst = ['failed', 'lost', 'running', 'succeeded'] as const;
-
 /** Lists the executions of all jobs, or those that ended in a period. */
 async function listAll(job: string | undefined, options: ListOptions, host: CliHost): Promise<void> {
-  const { api, json, failed, since, before } = options;
+  const { api, json, since, before } = options;
   const isPeriod = since !== undefined || before !== undefined;
   const selection = {
     ...(job && { job }),
@@ -71,21 +48,12 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
     ...(before && { to: before }),
     ...(isPeriod && { _end: String(runLimits.listedLaunches) }),
   };
-  const states = failuresFirst.filter((state) => !isPeriod || state !== 'running');
-  const queries = failed ? states.map((state) => ({ state, ...selection })) : [selection];
   await withApi(api, host, async (client) => {
-    const lists = [];
-    for (const query of queries) {
-      const path = `v1/executions?${new URLSearchParams(query)}` as const;
-      lists.push(await client.ask({ method: 'GET', path, about: 'list of attempts' }));
-    }
-    const executions = lists.flatMap((answer) => objectsIn(answer));
-    if (json) {
-      // The `group` of an execution has too many digits for a JavaScript number. So the JSON lists are joined as text,
-      // without parsing them.
-      const members = lists.map(({ text }) => text.trim().slice(1, -1).trim()).filter((text) => text !== '');
-      host.output.out(`[${members.join(',')}]\n`);
-    } else if (executions.length === 0)
+    const path = `v1/executions?${new URLSearchParams(selection)}` as const;
+    const answer = await client.ask({ method: 'GET', path, about: 'list of attempts' });
+    const executions = objectsIn(answer);
+    if (json) host.output.out(`${answer.text}\n`);
+    else if (executions.length === 0)
       host.output.error(isPeriod ? 'No attempt ended in this period\n' : 'No job has run yet\n');
     else {
       const nowMs = host.clock.nowMs();
@@ -97,7 +65,7 @@ async function listAll(job: string | undefined, options: ListOptions, host: CliH
       ]);
       host.output.out(renderTable(['JOB', ...executionColumns, 'WHY'], rows, painter(host)));
       if (!isPeriod) host.output.error('These are only the latest attempts. For earlier ones, add --since 7d\n');
-      else if (lists.some((list) => objectsIn(list).length >= runLimits.listedLaunches))
+      else if (executions.length >= runLimits.listedLaunches)
         host.output.error(`The list ends after ${runLimits.listedLaunches} attempts. For earlier ones, add --before\n`);
     }
   });
@@ -140,15 +108,6 @@ function statusCell(execution: AnyExecution): Cell {
   return { text: textOf(execution, 'stop') === '' ? 'failed' : 'stopped', style: 'red' };
 }
 
-function addShowCommand(executions: Command, host: CliHost): void {
-  addApiOptions(
-    executions
-      .command('show <run>')
-      .description('Show a run with all its attempts, including a retry that is still to come')
-      .usage('<run> [options]'),
-  ).action((run: string, options: ApiOptions) => showRunWithAttempts(run, options, host));
-}
-
 export async function showRunWithAttempts(run: string, options: ApiOptions, host: CliHost): Promise<void> {
   const path = `v1/runs/${encodeURIComponent(run)}` as const;
   await showAnswer({ path, about: `run ${visible(run)}` }, options, host, async (answer, client) => {
@@ -185,15 +144,4 @@ function attemptRow(attempt: AnyExecution, nowMs: number, time: TimeFormat): rea
 function whyCell(execution: AnyExecution): string {
   const parts = [nestedText(execution, 'next_attempt', 'text'), httpStatusText(execution), reasonOf(execution)];
   return stopText(execution) || parts.filter((part) => part !== '').join(': ');
-}
-
-export function addExecutionsCommand(program: Command, host: CliHost): void {
-  const executions = program
-    .command('executions')
-    .description('List attempts, show and search their output, and stop them');
-  addListCommand(executions, host);
-  addLogsCommand(executions, host);
-  addShowCommand(executions, host);
-  addSearchCommand(executions, host);
-  addStopCommand(executions, host);
 }

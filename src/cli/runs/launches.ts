@@ -1,4 +1,3 @@
-import { type Command, Option } from 'commander';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { runWord } from '../../state/runs/explanations/run-words.ts';
@@ -6,53 +5,35 @@ import { formatDuration } from '../../state/schedules/local-time.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
-import { type ApiOptions, addApiOptions, parseCount } from '../program/shared.ts';
+import type { ApiOptions } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, type StyleName } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { shownReason } from './execution-requests.ts';
 
 interface LaunchesOptions extends ApiOptions {
-  readonly state?: string;
+  readonly state: string;
   readonly count: number;
 }
 
-const states = ['missed', 'skipped', 'held', 'queued', 'late', 'lost'];
+export const startStates = ['missed', 'skipped', 'held', 'queued', 'late', 'lost'];
 const styles: Readonly<Record<string, StyleName>> = { missed: 'red', lost: 'red', held: 'yellow', queued: 'yellow' };
 
 const columns: readonly Column[] = ['JOB', 'STATE', 'DUE', { title: 'TIMES', align: 'right' }, 'WHY'];
-
-export function addLaunchesCommand(program: Command, host: CliHost): void {
-  const launches = program
-    .command('launches [job]')
-    .description(
-      'List runs that were missed, skipped or held back, with the reasons. Without a job, lists those of all jobs',
-    )
-    .usage('[job] [options]')
-    .addOption(
-      new Option('--state <state>', 'Only runs in this state (default: missed, skipped and held)').choices(states),
-    )
-    .option('-n, --count <number>', 'Maximum number of rows', parseCount, 100);
-  addApiOptions(launches).action((job: string | undefined, options: LaunchesOptions) =>
-    listLaunches(job ?? null, options, host),
-  );
-}
 
 export async function listLaunches(
   job: string | null,
   { api, json, state, count }: LaunchesOptions,
   host: CliHost,
 ): Promise<void> {
-  const query = new URLSearchParams({ _start: '0', _end: String(count) });
-  if (state !== undefined) query.set('state', state);
+  const query = new URLSearchParams({ _start: '0', _end: String(count), state });
   if (job !== null) query.set('job', job);
   await withApi(api, host, async (client) => {
     const about = job === null ? 'the runs' : `job ${visible(job)}`;
     const answer = await client.ask({ method: 'GET', path: `v1/launches?${query}`, about });
     const launches = objectsIn(answer);
     if (json) host.output.out(`${answer.text}\n`);
-    else if (launches.length === 0)
-      host.output.error(`${state === undefined ? 'No runs were missed, skipped or held' : 'No runs in this state'}\n`);
+    else if (launches.length === 0) host.output.error('No runs in this state\n');
     else {
       const time = await timeFormatFor(client, job ?? undefined);
       const rows = launches.map((launch) => launchRow(launch, time));

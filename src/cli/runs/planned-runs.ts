@@ -35,11 +35,8 @@ export async function planRun(
   );
 }
 
-/** Servers before release 0.12 don't count them. */
-export async function countPlannedRuns(client: ApiClient, name: string) {
-  const answer = await client.send({ method: 'GET', path: jobPath(name, '/planned-counts'), about: 'planned runs' });
-  return answer.status === 200 ? objectIn(answer) : { waiting: 0, later: 0, retrying: 0, held: false };
-}
+export const countPlannedRuns = async (client: ApiClient, name: string) =>
+  objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/planned-counts'), about: 'planned runs' }));
 
 /** Returns a sentence about the planned runs of a job, if it has any. */
 export async function readPlanLines(client: ApiClient, name: string): Promise<readonly string[]> {
@@ -172,11 +169,7 @@ async function showFirstPage(
   });
   const isFiltered = (filter.prefix ?? filter.phase) !== undefined;
   const time = await timeFormatFor(client, name);
-  const stateOf = (run: (typeof runs)[number]) =>
-    // Servers before release 0.13 report no phase.
-    isFiltered
-      ? [run.last_error ?? '', textOf(run, 'phase') === '' ? (run.result ?? run.state) : describePhase(run)]
-      : [];
+  const stateOf = (run: (typeof runs)[number]) => (isFiltered ? [run.last_error ?? '', describePhase(run)] : []);
   const rows = runs.slice(0, ROWS_PER_PAGE).map((run) => [...rowOf(run, time), ...stateOf(run)]);
   host.output.out(renderTable(isFiltered ? [...columns, 'LAST ERROR', 'STATE'] : columns, rows, painter(host)));
   const notes = [

@@ -6,7 +6,7 @@ import { expiredBefore } from '../../state/runs/explanations/incomplete-periods.
 import { runWord } from '../../state/runs/explanations/run-words.ts';
 import { runLimits } from '../../state/runs/limits.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
-import { type ApiClient, codeOf, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, refusalOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { reasonOf } from '../jobs/job-notes.ts';
 import { periodName, periodText, searchOutputs, widerPeriodText } from '../outputs/search.ts';
@@ -21,7 +21,7 @@ import { daysText } from './days.ts';
 import { dueTimeOf } from './due-time.ts';
 import { executionsOf, jobPath, nestedText, shownReason } from './execution-requests.ts';
 import { executionColumns, executionRow, listAttempts, showRunWithAttempts } from './executions.ts';
-import { listLaunches } from './launches.ts';
+import { listLaunches, startStates } from './launches.ts';
 import { readUnknownOwnerText } from './unknown-owner.ts';
 import { readUnrepeatedText } from './unrepeated.ts';
 
@@ -75,12 +75,16 @@ export function addRunsCommand(program: Command, host: CliHost): void {
         'reason',
       ]),
     )
+    .option('--match-case', 'With --search: distinguish upper and lower case')
     .addOption(
       new Option('--attempts', 'List the latest attempts instead, with their nodes').conflicts([...filters, 'count']),
     )
     .addOption(
-      new Option('--starts <state>', 'List the runs that are held back, wait in a queue, or have started late')
-        .choices(['held', 'queued', 'late'])
+      new Option(
+        '--starts <state>',
+        'List the runs that are held back or queued, or were late, missed, skipped or lost, with the reasons',
+      )
+        .choices(startStates)
         .conflicts([...filters, 'since', 'before', 'attempts']),
     )
     .addOption(
@@ -138,7 +142,7 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
         ? null
         : await client.send({ method: 'GET', path: `v1/runs/summary?${period}`, about: 'the runs' });
     // Reports refuse long periods. If a time is invalid instead, the request for the days fails too.
-    if (job !== undefined && report?.status === 400 && (await showDays(client, job, options, host))) return;
+    if (job !== undefined && report?.status === 400) return showDays(client, job, options, host);
     if (report !== null && report.status !== 200) throw refusalOf(report, 'the runs');
     const summary = report && objectIn(report);
     // With exactly the same period, the server takes the list from the report that it has just created.
@@ -204,20 +208,13 @@ async function showRuns(job: string | undefined, options: RunsOptions, host: Cli
 const lacksRunsBefore = ({ is_complete: isComplete, days }: Answer<'GET /v1/jobs/{job}/days'>, time: string): boolean =>
   !isComplete || days.some((day) => day.deleted_runs > 0 && Date.parse(day.from) < Date.parse(time));
 
-/** Null if the server is of an earlier release. */
-async function readDays(client: ApiClient, job: string, { since, before }: RunsOptions) {
+function readDays(client: ApiClient, job: string, { since, before }: RunsOptions) {
   const query = new URLSearchParams({ from: since, ...(before && { to: before }) });
-  const about = `job ${visible(job)}`;
-  const answer = await client.send({ method: 'GET', path: jobPath(job, `/days?${query}`), about });
-  if (answer.status === 404 && codeOf(answer) !== 'job_not_found') return null;
-  if (answer.status !== 200) throw refusalOf(answer, about);
-  return answer;
+  return client.ask({ method: 'GET', path: jobPath(job, `/days?${query}`), about: `job ${visible(job)}` });
 }
 
-/** Returns false if the server has no days. */
-async function showDays(client: ApiClient, job: string, options: RunsOptions, host: CliHost): Promise<boolean> {
+async function showDays(client: ApiClient, job: string, options: RunsOptions, host: CliHost): Promise<void> {
   const answer = await readDays(client, job, options);
-  if (answer === null) return false;
   const { status, reason, owner, count, json } = options;
   if ((status ?? reason ?? owner) !== undefined || count !== defaultCount)
     throw new CliError(
@@ -226,7 +223,6 @@ async function showDays(client: ApiClient, job: string, options: RunsOptions, ho
   const days = objectIn(answer);
   host.output.out(json ? `${answer.text}\n` : daysText(days, host));
   if (!json) host.output.out(await readUnrepeatedText(client, { job }, timesIn(days.timezone), host));
-  return true;
 }
 
 const latestAttempts = 5;

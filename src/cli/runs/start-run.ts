@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { stamp } from '../../common/units.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { describeNames } from '../../encoding/name-ranges.ts';
@@ -63,9 +63,6 @@ export function addRunCommand(parent: Command, host: CliHost): void {
     .option('--env <text>', "Environment for this run instead of the job's env, written as KEY=value,KEY2=value2")
     .option('--node <name>', "Run the job on this node, regardless of the job's tags; can be repeated", addNode)
     .option(...nodeTagOption("Among the job's nodes, only run it on"))
-    // The help teaches these two as options of `rerun`.
-    .addOption(new Option('--again <attempt>').hideHelp())
-    .addOption(new Option('--failed-nodes').hideHelp())
     .option('--queue', queueHelp)
     .option('--anyway', anywayHelp)
     .option('--yes', "Don't ask, for example if the job is running, or has a night that is not done")
@@ -114,14 +111,13 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
 }
 
 export function checkRunOptions(options: RunOptions): void {
-  const { json, wait, follow, detach, failedNodes, at } = options;
-  if (options.nodeTag !== undefined && (options.node ?? failedNodes ?? at) !== undefined)
-    throw new CliError("--node-tag can't be combined with --node, --failed-nodes or --at");
+  const { json, wait, follow, detach, at } = options;
+  if (options.nodeTag !== undefined && (options.node ?? at) !== undefined)
+    throw new CliError("--node-tag can't be combined with --node or --at");
   const [waits] = [follow && '--follow', wait && '--wait'].filter((flag) => typeof flag === 'string');
   const [never] = [at !== undefined && '--at', detach && '--detach'].filter((flag) => typeof flag === 'string');
   if (waits !== undefined && never !== undefined) throw new CliError(`${waits} can't be combined with ${never}`);
   checkPermission(options);
-  if (failedNodes && at !== undefined) throw new CliError("--failed-nodes can't be combined with --at");
   if (follow && json) throw new CliError("--follow can't be combined with --json: use --wait --json");
 }
 
@@ -132,9 +128,7 @@ export async function startRun(
   options: RunOptions,
   host: CliHost,
 ): Promise<void> {
-  const { failedNodes, at } = options;
-  if (failedNodes && input !== null)
-    throw new CliError('--failed-nodes uses the parameters of the latest run, so no others can be set');
+  const { at } = options;
   const override = ['command', 'env', 'node'].find((key) => input?.[key] !== undefined);
   if (at !== undefined && override !== undefined)
     throw new CliError(

@@ -3,7 +3,7 @@ import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnyJob } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
-import { askBriefWhy } from '../client/brief-explanation.ts';
+import { briefWhy } from '../client/brief-explanation.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { readFailureLines, readUndeliveredText, readUnheardText } from '../notifications/recipient-texts.ts';
 import { readPauseEnds } from '../pauses/paused-jobs.ts';
@@ -90,7 +90,7 @@ async function showJob(name: string, options: ApiOptions, host: CliHost): Promis
     const nodes = await readJobNodes(client, name);
     // On many nodes, the latest attempts are an arbitrary sample, and there may be thousands.
     const executions = nodes === null ? await executionsOf(client, name) : [];
-    const latest = objectIn(await askBriefWhy(client, name));
+    const latest = objectIn(await client.ask(briefWhy(name)));
     const timezone = textOf(latest, 'timezone');
     const time = timesIn(timezone);
     const isActive = nodes === null ? executions.some(isRunning) : latest.outcome === 'running';

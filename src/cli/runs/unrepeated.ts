@@ -11,7 +11,7 @@ import { quantity } from '../show/words.ts';
 import { dueTimeOf } from './due-time.ts';
 import { shownParams } from './params.ts';
 
-/** Returns the verdict of a job in words. Servers of earlier releases only report its status, which may be empty. */
+/** Returns the verdict of a job in words. A job that was read without `health` only has its status, which may be empty. */
 export const healthText = (job: AnyJob): string => textOf(job, 'verdict_text') || runWord(textOf(job, 'status'));
 
 export type Unrepeated = Answer<'GET /v1/not-repeated-runs'>['runs'][number];
@@ -34,9 +34,6 @@ export function unrepeatedTable(runs: readonly Unrepeated[], time: TimeFormat, h
   });
   return renderTable(['NOT DONE', 'DUE', 'STATE', 'DETAILS'], rows, painter(host));
 }
-
-/** A server of an earlier release names no actions. */
-const mayRerun = ({ actions }: Partial<Unrepeated>): boolean => actions?.includes('rerun') ?? true;
 
 interface Listed {
   readonly total: number;
@@ -72,7 +69,7 @@ export function unrepeatedText(
   const aboutCurrent =
     rows.length === 0 ? `${quantity(unlisted, 'run')} not done\n` : unrepeatedTable(rows, time, host) + aboutUnlisted;
   const table = aboutCurrent + aboutEarlier;
-  const repeatable = runs.filter(mayRerun).length;
+  const repeatable = runs.filter(({ actions }) => actions.includes('rerun')).length;
   // The command dismisses all runs, also those that the list leaves out and that a rerun could repeat.
   if (repeatable === 0 && runs.length === total)
     return `\n${table}Carillon can't repeat ${total === 1 ? 'this run' : 'these runs'}. To remove ${total === 1 ? 'it' : 'them'} from the list: ${dismiss}\n`;

@@ -5,8 +5,8 @@ import { afterEndWords } from '../../schedule/after-end.ts';
 import { shortSchedule } from '../../schedule/foreign-schedules.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import type { AnyJob } from '../client/answer-types.ts';
-import { type ApiClient, codeOf, objectIn, parentsIn, refusalOf, withApi } from '../client/api-client.ts';
-import { askBriefWhy } from '../client/brief-explanation.ts';
+import { type ApiClient, objectIn, parentsIn, withApi } from '../client/api-client.ts';
+import { briefWhy } from '../client/brief-explanation.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
@@ -92,7 +92,7 @@ async function showNext(name: string, { api, json, count }: NextOptions, host: C
   await withApi(api, host, async (client) => {
     const job = objectIn(await client.ask({ method: 'GET', path: jobPath(name), about: `job ${visible(name)}` }));
     const idle = reasonWithoutTimes(job);
-    const { due, outside } = idle === null ? await dueTimes(client, job, count, host) : { due: [], outside: [] };
+    const { due, outside } = idle === null ? await dueTimes(client, job, count) : { due: [], outside: [] };
     const timesWith = (mark: Mark) => due.filter((time) => time.mark === mark).map(({ at }) => at);
     const paused = timesWith(pausedMark);
     const waiting = due.flatMap(({ at, startsAt }) =>
@@ -124,7 +124,7 @@ export async function nextText(client: ApiClient, job: AnyJob, time: TimeFormat)
   const last = job.next_until === undefined ? '' : ` on the first node, ${time(job.next_until)} on the last`;
   const next = time(shownNext(job)) + last;
   if (isPausedAnywhere(job)) return `Next run: ${next}. Paused ${pausedText(job)}`;
-  const explanation = objectIn(await askBriefWhy(client, name, { at: nextDue(job) }));
+  const explanation = objectIn(await client.ask(briefWhy(name, { at: nextDue(job) })));
   // The job is due, but can't run, for example because of a pause.
   const isPrevented = ['leader', 'nodes', 'pause'].includes(textOf(explanation, 'decided_by'));
   return `Next run: ${isPrevented ? textOf(explanation, 'answer') : next}`;
@@ -153,7 +153,7 @@ const expiryText = (job: AnyJob, time: TimeFormat = (text) => text): string =>
  * Returns the due times of the job, starting with its `next`. The request only names the job, so that the server
  * applies all its settings, as the scheduler does.
  */
-async function dueTimes(client: ApiClient, job: AnyJob, count: number, host: CliHost): Promise<DueTimes> {
+async function dueTimes(client: ApiClient, job: AnyJob, count: number): Promise<DueTimes> {
   const first = textOf(job, 'next');
   const query = new URLSearchParams({
     n: String(count),
@@ -162,15 +162,7 @@ async function dueTimes(client: ApiClient, job: AnyJob, count: number, host: Cli
     from: new Date(Date.parse(first) - 1).toISOString(),
   });
   const request = { method: 'GET', path: `v1/schedule/preview?${query}`, about: 'preview of the schedule' } as const;
-  const answer = await client.send(request);
-  if (answer.status === 404 && (codeOf(answer) === '' || codeOf(answer) === 'route_not_found')) {
-    if (count > 1)
-      host.output.error(
-        'Only the next time can be shown, because the server does not support GET /v1/schedule/preview\n',
-      );
-    return { due: [{ at: first, mark: '' }], outside: [] };
-  }
-  if (answer.status !== 200) throw refusalOf(answer, request.about);
+  const answer = await client.ask(request);
   const { next, left_out: leftOut = [], waiting = [], paused_until: pausedUntil } = objectIn(answer);
   const skipped = leftOut
     .filter(({ by }) => by === 'user')

@@ -1,7 +1,7 @@
 # The Carillon node of this machine. Each flag of `carillon agent` is a key here, without its dashes; `man carillon` lists them.
 # After a change: systemctl restart carillon
 
-# false: an agent, which only runs jobs. It needs the URL and the token that `carillon members add` prints, or `retry-join`.
+# false: an agent, which only runs jobs. It needs the URL and the token that `carillon nodes add` prints, or `retry-join`.
 server: true
 # connect: https://jobs.example.com
 # register: TOKEN

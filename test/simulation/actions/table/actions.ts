@@ -138,13 +138,13 @@ const rows = {
   },
   repeat: {
     expects: repeated,
-    act: command('jobs rerun --not-done --job work --run --wait'),
+    act: command('rerun --not-done --job work --run --wait'),
     says: sentences.ofRerun,
   },
   'repeat on failed nodes': {
     expects: repeated,
     onlyIf: ({ keys }) => keys.tags !== undefined,
-    act: command('run work --failed-nodes --wait --yes'),
+    act: command('rerun work --failed-nodes --run --wait --yes'),
     says: sentences.ofFailedNodes,
   },
   dismiss: {

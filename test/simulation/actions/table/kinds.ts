@@ -115,7 +115,7 @@ const columns = {
       for (const key of fewKeys) await plan(cluster, key, 0);
       await cluster.must('resume work');
       await plan(cluster, 'next', nextMs);
-      stage.at(dueMs, () => cluster.must(`jobs rerun --not-done --at-once ${fewKeys.length} --run`));
+      stage.at(dueMs, () => cluster.must(`rerun --not-done --at-once ${fewKeys.length} --run`));
     },
   },
   'a backfill': {

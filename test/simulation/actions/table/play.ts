@@ -109,7 +109,7 @@ class Play implements Stage {
       });
     const afterAction = await this.#snapshotAt(times.verdictMs + this.#movedMs);
     await this.#audit.check();
-    if (afterAction.listed.length > 0) await cluster.cli('jobs rerun --not-done --run');
+    if (afterAction.listed.length > 0) await cluster.cli('rerun --not-done --run');
     const afterRepair = await this.#snapshotAt(this.nextMs - 500);
     const announcedLast = await this.#readAgenda();
     const next = isScheduled(this.kind)

@@ -54,7 +54,10 @@ async function stop(pod: string, status: number, body: object): Promise<readonly
 }
 
 it('a server gives up its vote when its StatefulSet is scaled down and its pod is removed', async () => {
-  expect(await stop('bells-server-2', 200, { spec: { replicas: 2 } })).toEqual([0, 'drain --no-wait bells-server-2']);
+  expect(await stop('bells-server-2', 200, { spec: { replicas: 2 } })).toEqual([
+    0,
+    'nodes drain --no-wait bells-server-2',
+  ]);
   expect(asked).toEqual(['/apis/apps/v1/namespaces/jobs/statefulsets/bells-server', 'Bearer secret token']);
 });
 

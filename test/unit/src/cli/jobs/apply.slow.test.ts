@@ -292,7 +292,7 @@ describe('carillon jobs apply', () => {
         '',
       ].join('\n'),
     );
-    await api.cli(['members', '--untagged-jobs', 'one']);
+    await api.cli(['settings', '--untagged-jobs', 'one']);
     api.harness.hasMailServer = true;
     expect((await run('apply', '--dry-run')).error).toBe('');
   });

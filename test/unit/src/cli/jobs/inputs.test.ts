@@ -18,13 +18,11 @@ const readable: readonly (readonly [string, (text: string) => Buffer])[] = [
   ['UTF-8 with a byte order mark', (text) => Buffer.from(`${mark}${text}`)],
   ['UTF-16 as written by PowerShell 5', (text) => utf16(`${mark}${text}`)],
   ['big-endian UTF-16', (text) => swapped(`${mark}${text}`)],
-  ['UTF-16 without a byte order mark', utf16],
   ['gzip', (text) => gzipSync(text)],
-  ['line ends of old Macs', (text) => Buffer.from(text.replaceAll('\n', '\r'))],
   ['line ends of Windows', (text) => Buffer.from(text.replaceAll('\n', '\r\n'))],
 ];
 const latin1 = Buffer.from(job, 'latin1');
-const notUtf8 = 'line 5: byte 39 (0xF6) is not UTF-8; save it as UTF-8';
+const notUtf8 = 'is not text in UTF-8: decompress it, or save it as UTF-8';
 
 let api: HttpApi;
 let folder: TemporaryFolder;
@@ -64,7 +62,7 @@ describe('a job definition in a file, a request or standard input', () => {
     expect(piped.out).toBe('0 to create, 0 to change, 0 to delete, 1 unchanged\n');
   });
 
-  it('a job definition that is not in a known encoding is rejected with the line number', async () => {
+  it('a job definition that is not in a known encoding is rejected', async () => {
     folder.write('job.json', latin1);
     folder.write('dump.json', Buffer.from(`[${job}]`, 'latin1'));
     expect((await run('jobs', 'apply', '-f', 'job.json', '--yes')).error).toContain(`Error: job.json: ${notUtf8}\n`);
@@ -74,8 +72,9 @@ describe('a job definition in a file, a request or standard input', () => {
   });
 
   it.each([
-    ['is compressed with xz', [0xfd, 0x37, 0x7a, 0x58, 0x5a, 0]],
-    ['is compressed with zip', [0x50, 0x4b, 3, 4]],
+    [notUtf8, [0xfd, 0x37, 0x7a, 0x58, 0x5a, 0]],
+    [notUtf8, [0x50, 0x4b, 3, 4, 20, 0]],
+    [notUtf8, [...utf16('name: a')]],
     ['is a damaged or incomplete gzip file', [0x1f, 0x8b, 8, 0, 1]],
   ])('a job file is rejected with the reason: %s', async (problem, bytes) => {
     folder.write('job.yaml', Buffer.from(bytes));

@@ -41,10 +41,10 @@ it.each([
   ['--jobs', ['jobs', 'enable', '--owner', 'billing', '--jobs=']],
   ['--tag', ['jobs', 'disable', '--tag', '']],
   ['--selector', ['jobs', 'disable', '--selector', '']],
-  ['--owner', ['jobs', 'rerun', '--from', '01:00', '--run', '--owner', '']],
+  ['--owner', ['rerun', '--from', '01:00', '--run', '--owner', '']],
   ['--owner', ['pause', '--until', '06:00', '--owner', '']],
   ['--owner', ['resume', '--owner', '']],
-  ['--owner', ['executions', 'search', 'deadlock', '--owner', '']],
+  ['--owner', ['runs', '--search', 'deadlock', '--owner', '']],
   ['--jobs', ['tokens', 'create', 'ci', '--role', 'admin', '--jobs', '']],
 ])('an empty value of %s does not select all jobs: %j', async (option, args) => {
   const { exitCode, error } = await api.cli(args);

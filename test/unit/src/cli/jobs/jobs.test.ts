@@ -200,7 +200,7 @@ describe('carillon jobs run and backfill', () => {
     );
   });
 
-  it('run passes parameters, and reuses those of an earlier run with --again', async () => {
+  it('run passes parameters, and `rerun --again` reuses those of an earlier run', async () => {
     api.create({ name: 'a', params: [{ name: 'day', required: true }, { name: 'note' }], schedule: '@manually' });
     const inputs = (): unknown[] => api.harness.state.executions('a').map(({ input }) => input);
     const run = (...more: string[]) => api.cli(['jobs', 'run', 'a', ...more]);
@@ -210,11 +210,12 @@ describe('carillon jobs run and backfill', () => {
     const first = { params: { day: 'a=b', note: '' }, command: 'echo x' };
     expect(inputs()).toEqual([first]);
     const [{ stamp, node } = { stamp: 0, node: '' }] = api.harness.state.executions('a');
-    expect((await run('--again', `${stamp}-${node}`, '--param', 'note=2')).exitCode).toBe(0);
+    const again = await api.cli(['rerun', 'a', '--again', `${stamp}-${node}`, '--param', 'note=2', '--run']);
+    expect(again.exitCode).toBe(0);
     expect(inputs()[1]).toEqual({ ...first, params: { day: 'a=b', note: '2' } });
   });
 
-  it.each(['--wait', '--failed-nodes'])('run refuses %s together with --at', async (option) => {
+  it.each(['--wait', '--follow'])('run refuses %s together with --at', async (option) => {
     api.create({ name: 'a' });
     const { exitCode, error } = await api.cli(['jobs', 'run', 'a', option, '--at', '22:00']);
     expect([exitCode, error]).toEqual([1, expect.stringContaining(`${option} can't be combined with --at`)]);
@@ -401,21 +402,6 @@ describe('carillon jobs next', () => {
     expect((await api.cli(['jobs', 'next', 'a', '-n', '2'])).out).toBe('2026-11-21T09:05:00Z\n2026-11-21T10:05:00Z\n');
   });
 
-  it('jobs next prints only one due time if the server has no schedule preview', async () => {
-    api.create({ name: 'a', schedule: '@every 1h' });
-    const served = api.harness.api.handle.bind(api.harness.api);
-    api.harness.api.handle = (exchange) => {
-      if (!exchange.request.target.startsWith('/v1/schedule')) served(exchange);
-      else exchange.answer({ status: 404, headers: [], body: '404 page not found' });
-    };
-    const { exitCode, out, error } = await api.cli(['jobs', 'next', 'a']);
-    expect([exitCode, out]).toEqual([0, '2026-11-21T08:05:00Z\n']);
-    expect(error).toBe(
-      'Only the next time can be shown, because the server does not support GET /v1/schedule/preview\n',
-    );
-    expect(await api.cli(['jobs', 'next', 'a', '-n', '1'])).toMatchObject({ out: '2026-11-21T08:05:00Z\n', error: '' });
-  });
-
   it('jobs next reports why a job has no next run, and refuses an invalid count', async () => {
     api.create({ name: 'a' });
     api.create({ name: 'b', parent_job: 'a', schedule: '' });
@@ -434,50 +420,50 @@ describe('carillon jobs next', () => {
 });
 
 describe('carillon executions', () => {
-  it('executions list prints a table, newest execution first', async () => {
+  it('runs --attempts prints a table, newest execution first', async () => {
     api.create({ name: 'a', executor_config: { command: 'echo one' } });
     await api.cli(['jobs', 'run', 'a']);
     api.harness.runToEnd();
     await api.cli(['jobs', 'run', 'a']);
-    const { out } = await api.cli(['executions', 'list', 'a']);
+    const { out } = await api.cli(['runs', '--attempts', 'a']);
     const [titles = '', running = '', ended = ''] = out.split('\n');
     expect(titles.split(/ {2,}/)).toEqual(['ID', 'STARTED', 'DURATION', 'STATUS', 'NODE', 'ATTEMPT', 'RUN', 'TRIGGER']);
     expect(running).toMatch(/^\d{19}-n0 {2}2026-\S+Z +0 ms {2}running {4}n0 +1 {2}[0-9a-z]{12} {2}manually$/);
     expect(ended).toMatch(/^\d{19}-n0 {2}2026-\S+Z +\S+ \S+ {2}succeeded {2}n0 +1 {2}[0-9a-z]{12} {2}manually$/);
-    expect((await api.cli(['executions', 'list', 'a', '--json'])).out).toMatch(/"group":\d{19},/);
+    expect((await api.cli(['runs', '--attempts', 'a', '--json'])).out).toMatch(/"group":\d{19},/);
   });
 
   it.each([[[]], [['--follow']]])('logs %j sends a terminal no escape sequences of a job', async (options) => {
     api.create({ name: 'a', executor_config: { command: 'echo \x1b[2Jone' } });
     await api.cli(['jobs', 'run', 'a']);
     api.harness.runToEnd();
-    const [{ id }] = JSON.parse((await api.cli(['executions', 'list', 'a', '--json'])).out);
+    const [{ id }] = JSON.parse((await api.cli(['runs', '--attempts', 'a', '--json'])).out);
     expect((await api.cli(['logs', 'a', id, ...options], { ...noTerminal, isOutputTty: true })).out).toBe('one\n');
   });
 
-  it('executions logs prints the output of the latest execution, or of the given one', async () => {
+  it('logs prints the output of the latest execution, or of the given one', async () => {
     api.create({ name: 'a', executor_config: { command: 'echo one' } });
-    const none = await api.cli(['executions', 'logs', 'a']);
+    const none = await api.cli(['logs', 'a']);
     expect([none.exitCode, none.error]).toEqual([2, expect.stringContaining('To run it: carillon jobs run a')]);
     await api.cli(['jobs', 'run', 'a']);
-    const running = await api.cli(['executions', 'logs', 'a']);
+    const running = await api.cli(['logs', 'a']);
     expect([running.exitCode, running.out, running.error]).toEqual([
       0,
       '',
       expect.stringContaining('is still running'),
     ]);
     api.harness.runToEnd();
-    expect((await api.cli(['executions', 'logs', 'a'])).out).toBe('one\n');
-    const [{ id }] = JSON.parse((await api.cli(['executions', 'list', 'a', '--json'])).out);
-    expect((await api.cli(['executions', 'logs', 'a', id])).out).toBe('one\n');
-    expect(JSON.parse((await api.cli(['executions', 'logs', 'a', id, '--json'])).out)).toMatchObject({ id });
-    expect((await api.cli(['executions', 'logs', 'a', '1-x'])).exitCode).toBe(2);
+    expect((await api.cli(['logs', 'a'])).out).toBe('one\n');
+    const [{ id }] = JSON.parse((await api.cli(['runs', '--attempts', 'a', '--json'])).out);
+    expect((await api.cli(['logs', 'a', id])).out).toBe('one\n');
+    expect(JSON.parse((await api.cli(['logs', 'a', id, '--json'])).out)).toMatchObject({ id });
+    expect((await api.cli(['logs', 'a', '1-x'])).exitCode).toBe(2);
   });
 
-  it('executions list reports that a job has no executions', async () => {
+  it('runs --attempts reports that a job has no executions', async () => {
     api.create({ name: 'a' });
-    expect((await api.cli(['executions', 'list', 'a'])).error).toBe('a has no runs yet\n');
-    expect((await api.cli(['executions', 'list', 'b'])).exitCode).toBe(2);
+    expect((await api.cli(['runs', '--attempts', 'a'])).error).toBe('a has no runs yet\n');
+    expect((await api.cli(['runs', '--attempts', 'b'])).exitCode).toBe(2);
   });
 });
 

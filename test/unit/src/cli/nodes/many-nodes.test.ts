@@ -25,13 +25,13 @@ async function start(gapMs = 86_400_000) {
 
 describe('a job with per_node', () => {
   it.each([
-    [[], hosts],
-    [['--node', 'h-0004'], ['h-0004']],
-    [['--node-tag', 'rack=b'], hosts.slice(3)],
-    [['--failed-nodes'], ['h-0000']],
-  ])('runs with %j on %j, as one rerun', async (flags, nodes) => {
+    ['run dump --detach', hosts],
+    ['run dump --detach --node h-0004', ['h-0004']],
+    ['run dump --detach --node-tag rack=b', hosts.slice(3)],
+    ['rerun dump --failed-nodes --run', ['h-0000']],
+  ])('runs with %j on %j, as one rerun', async (line, nodes) => {
     const { cli, waiting } = await start();
-    expect((await cli('run', 'dump', '--detach', ...flags)).error).toContain('carillon rerun 1');
+    expect((await cli(...line.split(' '))).error).toContain('carillon rerun 1');
     expect(waiting()).toEqual(nodes.map((node) => `dump@${node}`));
   });
 
@@ -63,7 +63,7 @@ describe('a job with per_node', () => {
   it('does not blame its tags for a run that one node has missed', async () => {
     const { api, cli } = await start();
     api.state.launch('dump@h-0001', 3 * 86_400_000, []);
-    expect((await cli('launches', 'dump@h-0001')).out).toContain('its node was not available');
+    expect((await cli('runs', 'dump@h-0001', '--starts', 'missed')).out).toContain('its node was not available');
   });
 
   it('shows on which nodes its parent blocks it', async () => {
@@ -90,7 +90,7 @@ describe('a job with per_node', () => {
 
   it('lists, explains and stops the attempts of its instances', async () => {
     const { api, cli } = await start();
-    expect((await cli('executions', 'list', 'dump')).out.match(/ (succeeded|failed) /g)).toHaveLength(6);
+    expect((await cli('runs', '--attempts', 'dump')).out.match(/ (succeeded|failed) /g)).toHaveLength(6);
     expect(JSON.parse(textOf(api.send('GET', '/v1/executions?job=dump&state=failed')))).toHaveLength(1);
     expect(await cli('why', 'dump')).toMatchObject({ out: expect.stringContaining('On h-0000: '), error: '' });
     runInstances(api.state, 'dump', hosts.slice(0, 2), 86_400_000, () => undefined);
@@ -129,16 +129,16 @@ describe('a job with per_node', () => {
 
 it('--node-tag cordons, uncordons and lists a rack, and members counts the versions', async () => {
   const { api, cli } = await start();
-  expect((await cli('cordon', '--node-tag', 'rack=a')).out).toContain('Cordoned 3 nodes');
+  expect((await cli('nodes', 'cordon', '--node-tag', 'rack=a')).out).toContain('Cordoned 3 nodes');
   expect(api.state.reader.list('cordons').map(({ node }) => node)).toEqual(hosts.slice(0, 3));
-  await cli('uncordon', '--node-tag', 'rack=a');
+  await cli('nodes', 'uncordon', '--node-tag', 'rack=a');
   expect(api.state.reader.list('cordons')).toEqual([]);
-  const { out } = await cli('members', '--node-tag', 'rack=a');
+  const { out } = await cli('nodes', '--node-tag', 'rack=a');
   expect([out.match(/^h-/gm)?.length, out]).toEqual([
     3,
     expect.stringContaining('0.11.0 on 2 nodes, 0.10.0 on 1 node'),
   ]);
-  expect((await cli('cordon', '--node-tag', 'rack=c')).error).toContain('no node has the tag rack=c');
+  expect((await cli('nodes', 'cordon', '--node-tag', 'rack=c')).error).toContain('no node has the tag rack=c');
 });
 
 it('--node-tag runs a canary of an ordinary job, and --failed-nodes names the nodes that a run has left out', async () => {
@@ -146,7 +146,7 @@ it('--node-tag runs a canary of an ordinary job, and --failed-nodes names the no
   api.state.setJob('plain', { tags: { role: 'db' } });
   api.state.run('plain', hosts.slice(0, 3));
   api.state.finishAll('plain');
-  expect((await cli('run', 'plain', '--failed-nodes')).error).toMatch(/didn't include h-\[0003–0005\]/);
+  expect((await cli('rerun', 'plain', '--failed-nodes', '--run')).error).toMatch(/didn't include h-\[0003–0005\]/);
   await cli('run', 'plain', '--detach', '--node-tag', 'rack=b');
   expect(api.runs.map(({ input }) => input?.node).sort()).toEqual(hosts.slice(3));
 });

@@ -19,14 +19,14 @@ const memberOf = (name: string, address: string, status: ClusterMember['status']
   tags: { role: 'dkron', version: '1', dc: 'dc1', region: 'global', port: '6868', ...tags },
 });
 
-it('carillon members lists nodes with their role and the tags that distinguish them', async () => {
+it('carillon nodes lists nodes with their role and the tags that distinguish them', async () => {
   api.harness.leader = nodeName('n1');
   api.harness.members = [
     memberOf('n1', '10.0.0.1', 'alive', { server: 'true', expect: '3' }),
     memberOf('n2', 'fd00::2', 'failed', { server: 'true', secrets_keys: '1a2b' }),
     memberOf('worker', '10.0.0.3', 'alive', { rack: '7' }),
   ];
-  const { exitCode, out } = await api.cli(['members']);
+  const { exitCode, out } = await api.cli(['nodes']);
   expect(exitCode).toBe(0);
   expect(out).toBe(
     [
@@ -40,66 +40,66 @@ it('carillon members lists nodes with their role and the tags that distinguish t
       '',
     ].join('\n'),
   );
-  const json = await api.cli(['members', '--json']);
+  const json = await api.cli(['nodes', '--json']);
   expect(JSON.parse(json.out)).toMatchObject([{ Name: 'n1' }, { Status: 4 }, { Tags: { rack: '7' } }]);
 });
 
-it('settings that differ between the servers are shown by carillon members and carillon problems list', async () => {
+it('settings that differ between the servers are shown by carillon nodes and carillon problems list', async () => {
   expect(await api.cli(['problems', 'list'])).toMatchObject({ out: '', error: 'No problems\n' });
   api.harness.members = [
     memberOf('s1', '10.0.0.1', 'alive', { server: 'true', carillon_settings: 'mail-host:1a' }),
     memberOf('s2', '10.0.0.2', 'alive', { server: 'true', carillon_settings: '' }),
   ];
   const difference = 'mail-host and the other mail-… settings: set on s1, but not on s2\n';
-  const members = await api.cli(['members']);
+  const members = await api.cli(['nodes']);
   expect(members.out).toContain(difference);
   expect(members.out).not.toContain('carillon_settings');
   const problems = await api.cli(['problems', 'list']);
   expect([problems.out, problems.error]).toEqual([expect.stringContaining(difference), '']);
 });
 
-it('carillon members lists nodes even if there is no leader', async () => {
+it('carillon nodes lists nodes even if there is no leader', async () => {
   api.harness.members = [memberOf('n1', '10.0.0.1', 'alive', { server: 'true' })];
   api.harness.leader = null;
-  const { out } = await api.cli(['members']);
+  const { out } = await api.cli(['nodes']);
   expect(out).toContain('n1    10.0.0.1:8946  alive   server');
 });
 
-it('carillon members --untagged-jobs changes where jobs without tags run', async () => {
-  const { exitCode, out } = await api.cli(['members', '--untagged-jobs', 'one']);
+it('carillon settings --untagged-jobs changes where jobs without tags run', async () => {
+  const { exitCode, out } = await api.cli(['settings', '--untagged-jobs', 'one']);
   expect(exitCode).toBe(0);
-  expect(out).toContain('\nJobs without tags run on one node\n');
+  expect(out).toMatch(/^--untagged-jobs +one /m);
   expect(api.harness.state.reader.untagged()).toBe('one');
-  const refused = await api.cli(['members', '--untagged-jobs', 'some']);
+  const refused = await api.cli(['settings', '--untagged-jobs', 'some']);
   expect(refused.error).toContain('Error: --untagged-jobs: "some" must be "all" or "one"\n');
-  expect((await api.cli(['members'])).out).toContain('on one node');
+  expect((await api.cli(['nodes'])).out).toContain('on one node');
 });
 
-it('carillon members --timezone changes the default time zone', async () => {
-  const { exitCode, out } = await api.cli(['members', '--timezone', 'Asia/Tokyo', '--untagged-jobs', 'one']);
+it('carillon settings --timezone changes the default time zone', async () => {
+  const { exitCode, out } = await api.cli(['settings', '--timezone', 'Asia/Tokyo', '--untagged-jobs', 'one']);
   expect(exitCode).toBe(0);
-  expect(out).toContain('\nJobs without tags run on one node\nSchedules without a time zone use Asia/Tokyo\n');
+  expect(out).toMatch(/^--timezone +Asia\/Tokyo .*\n--untagged-jobs +one /m);
   expect(api.harness.state.reader.timezone()).toMatchObject({ name: 'Asia/Tokyo', isChosen: true });
   for (const [zone, problem] of [
     ['Asia/Kyoto', 'unknown time zone Asia/Kyoto'],
     ['', '"" is not a known time zone'],
     ['Local', '"Local" is not a known time zone'],
   ] as const) {
-    const refused = await api.cli(['members', '--timezone', zone]);
+    const refused = await api.cli(['settings', '--timezone', zone]);
     expect(refused.exitCode).not.toBe(0);
     expect(refused.error).toContain(`timezone: ${problem}`);
   }
-  expect((await api.cli(['members'])).out).toContain('use Asia/Tokyo');
+  expect((await api.cli(['nodes'])).out).toContain('use Asia/Tokyo');
 });
 
-it('carillon members shows how far a server has copied the state', async () => {
+it('carillon nodes shows how far a server has copied the state', async () => {
   const server = { id: 'c0ffee', name: 'n1', votes: false, match: 0, silentMs: 0, copiedPercent: 42 };
   api.harness.servers = { ...api.harness.servers, servers: [server] };
-  const { out } = await api.cli(['members']);
+  const { out } = await api.cli(['nodes']);
   expect(out).toContain('n1 is copying the state of the leader: 42 %');
 });
 
-describe('carillon members --remove', () => {
+describe('carillon nodes --remove', () => {
   beforeEach(() => {
     api.harness.members = [
       memberOf('n0', '10.0.0.1', 'alive', { server: 'true' }),
@@ -115,7 +115,7 @@ describe('carillon members --remove', () => {
 
   it('removes agents that are offline', async () => {
     for (const name of ['a1', 'a2']) {
-      const { exitCode, out, error } = await api.cli(['members', '--remove', name]);
+      const { exitCode, out, error } = await api.cli(['nodes', 'remove', name]);
       expect(exitCode).toBe(0);
       expect(error.split('\n')).toEqual([
         `${name} was removed from the list. If it is started again, it rejoins the cluster`,
@@ -131,7 +131,7 @@ describe('carillon members --remove', () => {
     const web1 = memberOf('web1', '10.0.0.6', 'alive', { [outboundTag]: 'n0' });
     for (const command of registering(api.harness.state.nowMs)) api.harness.state.apply(command);
     api.harness.members = [...members, web1];
-    const { out, error } = await api.cli(['members', 'remove', 'web1']);
+    const { out, error } = await api.cli(['nodes', 'remove', 'web1']);
     expect(error).toContain('web1 was removed, and its key was revoked');
     expect(out).not.toContain('web1');
   });
@@ -142,31 +142,31 @@ describe('carillon members --remove', () => {
     ['an unknown node', 'a9', 'a9 does not exist'],
   ])('does not remove %s, and explains what to do', async (_, name, message) => {
     const before = namesOf();
-    const { exitCode, error } = await api.cli(['members', '--remove', name]);
+    const { exitCode, error } = await api.cli(['nodes', 'remove', name]);
     expect(exitCode).not.toBe(0);
     expect(error).toContain(message);
     expect(namesOf()).toEqual(before);
   });
 
   it('is recommended if a user tries to drain a node that is offline', async () => {
-    expect((await api.cli(['drain', 'a1'])).error).toContain("'carillon nodes remove a1'");
+    expect((await api.cli(['nodes', 'drain', 'a1'])).error).toContain("'carillon nodes remove a1'");
   });
 });
 
 describe('a node that belongs to another cluster', () => {
   const refusing = { node: nodeName('a1'), reason: 'other_cluster', clusterId: 'c0ffee' } as const;
 
-  it('carillon members shows why a node of another cluster receives no jobs, and the command that moves it to this cluster', async () => {
+  it('carillon nodes shows why a node of another cluster receives no jobs, and the command that moves it to this cluster', async () => {
     api.harness.refusing = [refusing];
-    expect((await api.cli(['members'])).out).toContain(
+    expect((await api.cli(['nodes'])).out).toContain(
       '\na1 receives no jobs, because it belongs to another cluster. If that cluster no longer exists, move the node to this one: carillon nodes --adopt a1\n',
     );
     api.harness.refusing = [{ ...refusing, reason: 'has_leader' }];
-    expect((await api.cli(['members'])).out).toContain('belongs to another cluster, which still has a leader\n');
+    expect((await api.cli(['nodes'])).out).toContain('belongs to another cluster, which still has a leader\n');
   });
 
-  it('carillon members --adopt moves a node from another cluster to this one', async () => {
-    const adopt = async (node = 'a1') => await api.cli(['members', '--adopt', node]);
+  it('carillon nodes --adopt moves a node from another cluster to this one', async () => {
+    const adopt = async (node = 'a1') => await api.cli(['nodes', '--adopt', node]);
     api.harness.refusing = [refusing];
     api.harness.takeOver = { taken: [nodeName('a1')], refused: [] };
     const moved = await adopt();
@@ -178,30 +178,30 @@ describe('a node that belongs to another cluster', () => {
   });
 });
 
-it('with thousands of nodes, carillon members ends with the number in each state, and names those that are down', async () => {
+it('with thousands of nodes, carillon nodes ends with the number in each state, and names those that are down', async () => {
   const statusOf = (at: number) => (at % 100 === 0 ? 'failed' : 'alive');
   const tags = { carillon_outbound: 'n1' };
   api.harness.members = Array.from({ length: 2_000 }, (_, at) => memberOf(`w${at}`, '10.0.0.1', statusOf(at), tags));
-  const { out } = await api.cli(['members']);
+  const { out } = await api.cli(['nodes']);
   expect(out).toContain('2000 nodes: 1980 alive, 20 failed (w0 w100 w200 w300 w400 w500 w600 w700 w800 w900 …)');
   expect(out).toContain('Jobs without tags run on all nodes, but never on outbound agents');
 });
 
-it('carillon members creates, lists and revokes tokens for hosts, and changes the tags of an outbound agent', async () => {
+it('carillon nodes creates, lists and revokes tokens for hosts, and changes the tags of an outbound agent', async () => {
   const { state } = api.harness;
   const expires = ['--expires', '36500d'];
-  const added = await api.cli(['members', 'add', 'db-', '--count', '5', '--tag', 'kind=db', ...expires]);
+  const added = await api.cli(['nodes', 'add', 'db-', '--count', '5', '--tag', 'kind=db', ...expires]);
   expect(added.out).toMatch(/^carillon agent --connect https:\/\/jobs.example.com --register \S+\n$/);
-  const [, id = ''] = /^(\w+) +db-\* +0 of 5 +\S+ +kind=db$/m.exec((await api.cli(['members', 'tokens'])).out) ?? [];
-  expect(await api.cli(['members', 'revoke', id])).toMatchObject({ exitCode: 0, out: `Token ${id} revoked\n` });
+  const [, id = ''] = /^(\w+) +db-\* +0 of 5 +\S+ +kind=db$/m.exec((await api.cli(['nodes', 'tokens'])).out) ?? [];
+  expect(await api.cli(['nodes', 'revoke', id])).toMatchObject({ exitCode: 0, out: `Token ${id} revoked\n` });
   for (const command of registering(state.nowMs)) state.apply(command);
-  await api.cli(['members', 'tag', 'web1', 'zone=a', 'kind=db']);
+  await api.cli(['nodes', 'tag', 'web1', 'zone=a', 'kind=db']);
   expect(state.reader.get('outboundAgents', 'web1')?.tags).toEqual({ kind: 'db', zone: 'a' });
-  expect((await api.cli(['members', 'tag', 'web1', 'kind=web'])).error).toMatch(/^Removed zone=a\. /);
-  expect((await api.cli(['members', '--remove', 'web1'])).error).toContain('carillon nodes revoke aaaaaaaaaa');
+  expect((await api.cli(['nodes', 'tag', 'web1', 'kind=web'])).error).toMatch(/^Removed zone=a\. /);
+  expect((await api.cli(['nodes', 'remove', 'web1'])).error).toContain('carillon nodes revoke aaaaaaaaaa');
 });
 
-it('carillon members prune removes the hosts that have been away for this long, but only if that is confirmed', async () => {
+it('carillon nodes prune removes the hosts that have been away for this long, but only if that is confirmed', async () => {
   const { state } = api.harness;
   const name = nodeName('web1');
   for (const command of registering(state.nowMs)) state.apply(command);
@@ -210,7 +210,7 @@ it('carillon members prune removes the hosts that have been away for this long, 
   state.apply({ type: 'changeAgentSessions', nowMs, changes: [{ type: 'end', name, after: '5e55', how: 'lost' }] });
   api.harness.members = [memberOf(name, '10.0.0.3', 'failed', { [outboundTag]: 'true' })];
   const leftAfter = async (...args: readonly string[]): Promise<number> => {
-    await api.cli(['members', 'prune', ...args]);
+    await api.cli(['nodes', 'prune', ...args]);
     return state.reader.list('outboundAgents').length;
   };
   expect([await leftAfter('9000d', '--yes'), await leftAfter('7d'), await leftAfter('7d', '--yes')]).toEqual([1, 1, 0]);

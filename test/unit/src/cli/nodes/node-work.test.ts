@@ -38,33 +38,33 @@ it.each(['alive', 'failed'] as const)('all views find the same jobs for a node t
   api.harness.members = api.harness.members.map((one) => (one.name === 'n0' ? { ...one, status } : one));
   const possible = [...bound, 'zone'];
   expect((await json('jobs list --host n0')).map(({ name }: { name: string }) => name)).toEqual(possible);
-  const { due, only_here: onlyHere } = await json('members show n0');
+  const { due, only_here: onlyHere } = await json('nodes show n0');
   expect([jobsIn(due.rows), jobsIn(onlyHere.rows)]).toEqual([possible, bound]);
   const { entries } = JSON.parse(textOf(api.harness.send('GET', '/v1/agenda?node=n0&to=2026-11-21T10:00:00Z')));
   expect(jobsIn(entries.flatMap(({ jobs }: { jobs: unknown }) => jobs))).toEqual(possible);
 });
 
-it.each(['cordon n0', 'drain n0 --no-wait'])('%s names the jobs that have no other node', async (line) => {
+it.each(['nodes cordon n0', 'nodes drain n0 --no-wait'])('%s names the jobs that have no other node', async (line) => {
   expect((await run(line)).error).toBe(`Warning: 5 jobs can't run on any other node: ${bound.join(', ')}\n`);
 });
 
-it.each(['remove', '--remove'])('members %s names them too', async (word) => {
+it('nodes remove names them too', async () => {
   api.harness.members = api.harness.members.map((one) => (one.name === 'web1' ? { ...one, status: 'failed' } : one));
-  expect((await run(`members ${word} web1`)).error).toMatch(/was removed.*other node: step-any, web, web-step\n/s);
+  expect((await run(`nodes remove web1`)).error).toMatch(/was removed.*other node: step-any, web, web-step\n/s);
 });
 
-it('members show says what a reboot would interrupt, and what the node owes', async () => {
+it('nodes show says what a reboot would interrupt, and what the node owes', async () => {
   const { state } = api.harness;
-  expect((await run('members show n0')).out).toMatch(
+  expect((await run('nodes show n0')).out).toMatch(
     /^Nothing is running on n0\.\n5 jobs .*only server.*None of its work is listed as not done/s,
   );
   // The server caches the running attempts for a moment.
   state.nowMs = wallMs(state.nowMs + 5_000);
   state.launch('by-name', 0);
-  expect((await run('members show n0')).out).toMatch(/^A reboot now would interrupt 1 run .*\nRUNNING .*\nby-name /s);
+  expect((await run('nodes show n0')).out).toMatch(/^A reboot now would interrupt 1 run .*\nRUNNING .*\nby-name /s);
   for (const record of state.running('by-name')) state.finish(record, 'failed');
-  expect((await run('members show n0')).out).toMatch(/\nNOT DONE .*\nby-name +\S+ +failed\n/);
-  expect(jobsIn((await json('members show web1')).owed.rows)).not.toContain('by-name');
+  expect((await run('nodes show n0')).out).toMatch(/\nNOT DONE .*\nby-name +\S+ +failed\n/);
+  expect(jobsIn((await json('nodes show web1')).owed.rows)).not.toContain('by-name');
 });
 
 it('a job with many failed runs does not hide the failed run of another job', async () => {
@@ -75,7 +75,7 @@ it('a job with many failed runs does not hide the failed run of another job', as
     state.launch(name, 0);
     for (const record of state.running(name)) state.finish(record, 'failed');
   }
-  const { rows } = (await json('members show n0')).owed;
+  const { rows } = (await json('nodes show n0')).owed;
   expect(rows).toHaveLength(20);
   expect(rows[0]).toMatchObject({ job: 'by-name', total_of_job: 30 });
   expect(rows.at(-1)).toMatchObject({ job: 'zone', total_of_job: 1, has_other_nodes: false });
@@ -106,7 +106,7 @@ it('a one-time job only needs its node until it has run, unlike a manual job', a
   api.create({ name: 'once', schedule: `@at ${new Date(state.nowMs + 5_000).toISOString()}`, tags });
   api.create({ name: 'manual', schedule: '@manually', tags });
   const onlyHere = async () =>
-    jobsIn((await json('members show n0')).only_here.rows).filter((job) => !bound.includes(job));
+    jobsIn((await json('nodes show n0')).only_here.rows).filter((job) => !bound.includes(job));
   expect(await onlyHere()).toEqual(['manual', 'once']);
   state.nowMs = wallMs(state.nowMs + 5_000);
   state.launch('once', 0);
@@ -114,9 +114,9 @@ it('a one-time job only needs its node until it has run, unlike a manual job', a
   expect(await onlyHere()).toEqual(['manual']);
 });
 
-it('members show says which jobs are due more than once', async () => {
+it('nodes show says which jobs are due more than once', async () => {
   api.create({ name: 'nightly', schedule: '0 30 2 * * *' });
-  const { out } = await run('members show n0');
+  const { out } = await run('nodes show n0');
   expect(out).toMatch(/^by-name .*repeats from \S+:00:00/m);
   expect(out).toMatch(/^nightly (?!.*repeats)/m);
 });

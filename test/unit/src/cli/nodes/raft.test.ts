@@ -34,12 +34,12 @@ it('carillon raft remove-peer accepts a name or an ID, and lists the servers if 
 });
 
 it('carillon drain drains a node, and refuses an unknown one', async () => {
-  const { exitCode, out } = await api.cli(['drain', 'n1', '--no-wait']);
+  const { exitCode, out } = await api.cli(['nodes', 'drain', 'n1', '--no-wait']);
   expect([exitCode, out]).toEqual([
     0,
     'n1 accepts no new jobs, and will leave the cluster when its running jobs have ended\n',
   ]);
-  const refused = await api.cli(['drain', 'n9']);
+  const refused = await api.cli(['nodes', 'drain', 'n9']);
   expect(refused.exitCode).toBe(3);
   expect(refused.error).toContain('the node n9 does not exist');
 });
@@ -50,14 +50,15 @@ it('carillon drain succeeds even if it drains the server that it is connected to
   api.harness.members = [own, nodeName('n1')].map((name) => ({ name, ...alive }));
   api.intercept = ({ request: { method } }) =>
     method === 'GET' && api.requests.some((request) => request.startsWith('POST'));
-  expect(await api.cli(['drain', own])).toMatchObject({
+  expect(await api.cli(['nodes', 'drain', own])).toMatchObject({
     exitCode: 0,
     out: expect.stringContaining(`${own} has left the cluster. Its process exits when`),
   });
   api.requests.length = 0;
-  expect((await api.cli(['drain', 'n1'])).exitCode, 'the connected server fails, but it is not the drained one').toBe(
-    4,
-  );
+  expect(
+    (await api.cli(['nodes', 'drain', 'n1'])).exitCode,
+    'the connected server fails, but it is not the drained one',
+  ).toBe(4);
 });
 
 it('carillon drain and raft remove-peer refuse to remove a server that is needed for a majority', async () => {
@@ -67,7 +68,7 @@ it('carillon drain and raft remove-peer refuse to remove a server that is needed
   for (const isLast of [false, true]) {
     if (isLast) api.harness.servers = { ...api.harness.servers, servers: [only] };
     for (const args of [
-      ['drain', 'n1'],
+      ['nodes', 'drain', 'n1'],
       ['raft', 'remove-peer', '--peer-id', 'n1'],
     ]) {
       const { exitCode, error } = await api.cli(args);

@@ -59,7 +59,7 @@ it.each([
   finish(world, names);
   expect((await cli('status', paused)).out.match(new RegExp(`^${paused} .* skipped `, 'gm'))).toHaveLength(2);
   for (let times = 0; times < 2; times += 1) {
-    await cli('jobs', 'rerun', '--state', states, '--from', from, '--run');
+    await cli('rerun', '--state', states, '--from', from, '--run');
     finish(world, names);
   }
   expect(names.map((name) => doneFor(world, name))).toEqual(names.map(() => dueTimes));
@@ -81,10 +81,10 @@ it.each(['a', 'b'])('if a user has done a skipped run of %s by hand, only the ne
   expect((await cli('jobs', 'dismiss', '--job', paused, '--only', firstListed, '--yes')).error).toContain('--job c');
   resume();
   finish(world, names);
-  await cli('jobs', 'rerun', '--job', paused, '--state', 'skipped', '--from', first, '--run');
+  await cli('rerun', '--job', paused, '--state', 'skipped', '--from', first, '--run');
   finish(world, names);
   expect(world.notDone('c')).toEqual(['blocked']);
-  await cli('jobs', 'rerun', '--job', 'c', '--only', first, '--run');
+  await cli('rerun', '--job', 'c', '--only', first, '--run');
   finish(world, names);
   expect([doneFor(world, paused), doneFor(world, 'c')]).toEqual([dueTimes.slice(1), dueTimes]);
 });

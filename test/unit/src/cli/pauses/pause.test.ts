@@ -83,7 +83,7 @@ it('carillon jobs skip skips exactly the next run, even if the schedule changes'
   );
   expect((await api.cli(['pause', 'list', '--json'])).out).toBe('[]\n');
   for (const hour of ['07', '08']) state.launch('sync', Date.parse(`2026-11-21T${hour}:30:00Z`) - state.nowMs);
-  expect((await api.cli(['launches', 'sync'])).out).toMatch(
+  expect((await api.cli(['runs', 'sync', '--starts', 'skipped'])).out).toMatch(
     /skipped +2026-11-21T07:30:00Z +1 +a user skipped this run/,
   );
   expect(state.running('sync').map(({ scheduledAtMs }) => scheduledAtMs)).toEqual([Date.parse('2026-11-21T08:30:00Z')]);

@@ -74,7 +74,7 @@ describe('a paused step in the middle of a chain', () => {
 
   it('runs only once, with the result of its parent, if a rerun starts it during the pause', async () => {
     const { world, cli, resume, finish, dueMs } = await pausedChain();
-    await cli('jobs', 'rerun', '--job', 'b', '--state', 'skipped', '--from', new Date(dueMs).toISOString(), '--run');
+    await cli('rerun', '--job', 'b', '--state', 'skipped', '--from', new Date(dueMs).toISOString(), '--run');
     expect(finish()).toEqual([[dueMs], [dueMs]]);
     expect(world.state.reader.runs(jobName('b'))).toMatchObject([{ startedBy: { parents: [{ job: 'a' }] } }]);
     resume();
@@ -90,17 +90,7 @@ describe('a paused step in the middle of a chain', () => {
       resume();
       finish();
       for (let times = 0; times < 2; times += 1) {
-        await cli(
-          'jobs',
-          'rerun',
-          '--job',
-          'b',
-          '--state',
-          'skipped',
-          '--from',
-          new Date(dueMs).toISOString(),
-          '--run',
-        );
+        await cli('rerun', '--job', 'b', '--state', 'skipped', '--from', new Date(dueMs).toISOString(), '--run');
         expect(finish()[1]).toEqual([laterMs, dueMs]);
       }
     },
@@ -136,7 +126,7 @@ describe('a paused step in the middle of a chain', () => {
     await cli('jobs', 'skip', 'b', '--after-pause');
     expect((await cli('why', 'b')).out).toContain('A user has also skipped the run after the pause');
     const laterMs = runParent();
-    await cli('jobs', 'rerun', '--job', 'b', '--state', 'skipped', '--from', new Date(dueMs).toISOString(), '--run');
+    await cli('rerun', '--job', 'b', '--state', 'skipped', '--from', new Date(dueMs).toISOString(), '--run');
     expect(finish()).toEqual([[laterMs], [laterMs]]);
   });
 
@@ -176,7 +166,7 @@ it('a rerun leaves out a scheduled run that a user has skipped during its pause'
   world.pause();
   world.tick();
   await cli('jobs', 'skip', 'a', '--after-pause');
-  const { out } = await cli('jobs', 'rerun', '--state', 'skipped', '--from', from, '--run');
+  const { out } = await cli('rerun', '--state', 'skipped', '--from', from, '--run');
   expect(out).toContain('is no longer needed');
   expect(world.drain()).toEqual([]);
 });
@@ -202,7 +192,7 @@ it('skipped runs start only once if their pause ends during their rerun', async 
   const from = new Date(world.state.nowMs).toISOString();
   const resume = world.pause();
   for (const name of ['a', 'b']) world.tick(name);
-  await cli('jobs', 'rerun', '--state', 'skipped', '--from', from, '--at-once', '1', '--run');
+  await cli('rerun', '--state', 'skipped', '--from', from, '--at-once', '1', '--run');
   expect([world.running('a').length, world.running('b').length]).toEqual([1, 0]);
   resume();
   expect([world.drain('a').length, world.drain('b').length]).toEqual([1, 1]);

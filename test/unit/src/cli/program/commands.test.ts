@@ -69,7 +69,7 @@ describe('carillon doc', () => {
     );
     expect((await cli(['doc', `--dir=${dir}`])).out).not.toContain('does not exist');
     expect(readdirSync(dir)).toContain('carillon_nodes_raft_list-peers.md');
-    for (const former of ['raft_list-peers', 'members_add', 'executions_logs', 'jobs_rerun', 'keygen'])
+    for (const former of ['raft_list-peers', 'keygen'])
       expect(readFileSync(join(dir, `carillon_${former}.md`), 'utf8')).toContain(`slug: carillon_${former}\n`);
     expect(readFileSync(join(dir, 'carillon.md'), 'utf8')).not.toContain('carillon_keygen');
     const page = readFileSync(join(dir, 'carillon_agent.md'), 'utf8');

@@ -58,7 +58,6 @@ describe('commands', () => {
     'vars add region eu',
     'tokens ls',
     'why backup',
-    'members',
     'ls',
     'nodes',
     'export jobs',
@@ -110,7 +109,6 @@ describe('commands', () => {
     ['jobs logs backup', 'carillon logs'],
     ['jobs pause backup', 'carillon pause'],
     ['jobs status backup', 'carillon status'],
-    ['executions run backup', 'carillon run'],
   ])('carillon %s names the right command', async (line, advice) => {
     const { exitCode, error } = await type(line);
     expect([exitCode, error]).toEqual([1, `Error: there is no such command. Use '${advice}'\n`]);
@@ -215,7 +213,7 @@ describe('keys of a job', () => {
       '',
     );
     expect((await type('run one')).exitCode).toBe(0);
-    const [run] = JSON.parse((await type('executions list one --json')).out);
+    const [run] = JSON.parse((await type('runs --attempts one --json')).out);
     expect(run.input.params).toEqual({ day: date });
   });
 

@@ -15,15 +15,9 @@ afterEach(() => api.close());
 const cli = (line: string) => api.cli(line.split(' '));
 
 it.each([
-  ['nodes', 'members'],
   ['nodes raft list-peers', 'raft list-peers'],
-  ['nodes cordon n0', 'cordon n0'],
-  ['nodes uncordon n0', 'uncordon n0'],
-  ['rerun load', 'jobs rerun --not-done --job load'],
-  ['rerun load --from 07:00', 'jobs rerun --from 07:00 --job load'],
-  ['runs load --attempts', 'executions list load'],
-  ['runs --attempts --since 1h', 'executions list --since 1h'],
-  ['runs --starts late', 'launches --state late'],
+  ['rerun load', 'rerun --not-done --job load'],
+  ['rerun load --from 07:00', 'rerun --from 07:00 --job load'],
 ])('`%s` does the same as `%s`', async (taught, former) => {
   for (const flag of ['', ' --json']) {
     const result = await cli(taught + flag);
@@ -32,13 +26,23 @@ it.each([
   }
 });
 
+it.each([
+  ['members', 'carillon nodes'],
+  ['cordon n0', 'carillon nodes cordon'],
+  ['executions list', 'carillon runs --attempts'],
+  ['launches', 'carillon runs'],
+  ['jobs rerun', 'carillon rerun'],
+])('`%s` names `%s`', async (typed, meant) => {
+  expect(await cli(typed)).toMatchObject({ exitCode: 1, error: expect.stringContaining(`'${meant}'`) });
+});
+
 it('a subcommand of `nodes` gets the options that `nodes` has too', async () => {
   expect((await cli('nodes cordon --node-tag rack=9')).error).toContain('no node has the tag rack=9');
 });
 
 it('`runs --id` shows one run', async () => {
   const [{ run }] = JSON.parse((await cli('runs load --attempts --json')).out);
-  expect(await cli(`runs --id ${run}`)).toEqual({ ...(await cli(`executions show ${run}`)), exitCode: 0 });
+  expect(await cli(`runs --id ${run}`)).toMatchObject({ exitCode: 0, out: expect.stringMatching(/^load, .*\nFailed on n0/) });
 });
 
 it('`rerun JOB` only starts its plan with --run, and only repeats this job', async () => {

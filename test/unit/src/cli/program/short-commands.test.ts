@@ -203,11 +203,11 @@ it.each([
   ['status tokyo', '+09:00'],
   ['why tokyo', '+09:00'],
   ['runs tokyo --before 2026-11-22T00:00:00Z', '+09:00'],
-  ['executions list tokyo', '+09:00'],
+  ['runs --attempts tokyo', '+09:00'],
   ['jobs get tokyo', '+09:00'],
   ['jobs list', 'Z'],
   ['jobs planned', 'Z'],
-  ['executions list', 'Z'],
+  ['runs --attempts', 'Z'],
 ])('carillon %s shows all times with the offset %s, and has one word for success', async (command, offset) => {
   const settings = { schedule: '0 0 3 * * *', executor_config: { command: 'echo done' } };
   api.create({ name: 'tokyo', timezone: 'Asia/Tokyo', ...settings });

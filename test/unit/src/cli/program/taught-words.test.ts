@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { allCommands, commandTable, formerCommandTables } from '../../../../../src/cli/program/command-table.ts';
+import { allCommands, commandTable, tablesOfDkron } from '../../../../../src/cli/program/command-table.ts';
 import { cli } from '../../../../support/cli/cli.ts';
 import { documentedProgram } from '../../../../support/repository/references.ts';
 import { listFiles, readSources, readText } from '../../../../support/repository/source-tree.ts';
@@ -31,9 +31,10 @@ const matchesIn = (texts: readonly Text[], pattern: RegExp): readonly string[] =
   texts.flatMap(({ path, text }) => (text.match(pattern) ?? []).map((found) => `${path}: ${found}`));
 
 describe('former spellings of commands', () => {
-  const names = formerCommandTables(program)
-    .map(({ path }) => path.slice(1).join(' '))
-    .join('|');
+  const names = [
+    ...tablesOfDkron(program).map(({ path }) => path.slice(1).join(' ')),
+    ...['members', 'cordon', 'uncordon', 'drain', 'undrain', 'launches', 'executions', 'jobs rerun'],
+  ].join('|');
   const options = [
     /(?:jobs )?run [^`'\n]*--(?:again|failed-nodes)/.source,
     /nodes --(?:remove|timezone|untagged-jobs|clock-change|catchup-window)/.source,

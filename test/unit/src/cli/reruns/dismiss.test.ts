@@ -26,7 +26,7 @@ it('status shows the rerun of a child whose failed parent was dismissed', async 
   world.end('failed');
   world.pass(60_000);
   await cli('jobs', 'dismiss', '--job', 'a', '--yes');
-  await cli('jobs', 'rerun', '--job', 'b', '--only', due, '--run');
+  await cli('rerun', '--job', 'b', '--only', due, '--run');
   expect(world.drain('b')).toHaveLength(1);
   expect((await cli('status', 'b')).out).toMatch(/Latest run: .*Rerun .*succeeded/);
 });

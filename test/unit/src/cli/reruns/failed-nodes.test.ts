@@ -54,7 +54,18 @@ async function start(settings: object = {}) {
   const stop = (runs: readonly Pick<ExecutionRecord, 'job' | 'runStamp'>[]): void => {
     for (const { job, runStamp } of runs) state.apply({ type: 'stopRun', job, runStamp, nowNs: wallNsOf(state.nowMs) });
   };
-  return { api, state, cli, post, assign, finish, run, runOnAll, stop, again: () => run('--failed-nodes') };
+  return {
+    api,
+    state,
+    cli,
+    post,
+    assign,
+    finish,
+    run,
+    runOnAll,
+    stop,
+    again: () => cli('rerun', 'purge', '--failed-nodes', '--run'),
+  };
 }
 
 describe.each([{}, { per_node: true }, { retention: { count: 1 } }])('--failed-nodes with %j', (settings) => {
@@ -99,7 +110,6 @@ describe.each([{}, { per_node: true }, { retention: { count: 1 } }])('--failed-n
   it('`rerun` shows the nodes and parameters, and only starts them with --run', async () => {
     const { cli, run, runOnAll, finish } = await start(settings);
     const rerun = (...flags: readonly string[]) => cli('rerun', 'purge', '--failed-nodes', ...flags);
-    expect(await rerun()).toEqual(await run('--failed-nodes'));
     await runOnAll('no');
     finish('db-1', 'db-3');
     expect(JSON.parse((await rerun('--json')).out)).toEqual({
@@ -153,7 +163,7 @@ it("--failed-nodes doesn't repeat a rollout where it had succeeded before a reru
   const { cli, runOnAll, finish, again } = await start({ rollout: { at_once: 3 } });
   await runOnAll('no');
   finish('db-2', 'db-3');
-  await cli('jobs', 'rerun', '--not-done', '--run');
+  await cli('rerun', '--not-done', '--run');
   finish('db-3');
   await again();
   expect(finish()).toEqual(['db-3 dry=no']);
@@ -183,9 +193,9 @@ describe('a job with per_node', () => {
     post('/v1/jobs', { name: 'upload', after: 'purge', per_node: true, placement: 'parent', command: 'work' });
     runInstances(state, 'purge', hosts, DAY_MS, (node) => (node === 'db-3' ? null : 'Permission denied'));
     finish('db-3');
-    const { error } = await cli('run', 'upload', '--failed-nodes', '--detach');
+    const { error } = await cli('rerun', 'upload', '--failed-nodes', '--run');
     expect(error).toMatch(
-      /^Warning: the run of upload on db-\[1–2\] starts when purge has succeeded\nupload: started on db-3/,
+      /^Will run upload on db-3\nWarning: the run of upload on db-\[1–2\] starts when purge has succeeded\nupload: started on db-3/,
     );
     expect(assign()).toMatchObject([{ job: 'upload@db-3', startedBy: { parents: [{ job: 'purge@db-3' }] } }]);
   });

@@ -34,7 +34,7 @@ it.each([[[]], [['--with-blocked']]])(
 it('the child no longer waits when a user has started its blocked run', async () => {
   const { world, cli, due } = await runParentLate();
   await cli('jobs', 'dismiss', '--job', 'a', '--yes');
-  await cli('jobs', 'rerun', '--job', 'report', '--only', due, '--run');
+  await cli('rerun', '--job', 'report', '--only', due, '--run');
   expect(world.drain('report')).toHaveLength(1);
   expect((await cli('jobs', 'list')).out).not.toContain('waits for');
   await cli('run', 'b', '--detach');

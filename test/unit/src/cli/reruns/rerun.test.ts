@@ -9,9 +9,9 @@ beforeEach(async () => {
 });
 afterEach(() => api.close());
 
-it('jobs rerun lists failed runs, repeats them with --run, shows the progress, and stops', async () => {
+it('rerun lists failed runs, repeats them with --run, shows the progress, and stops', async () => {
   const { harness } = api;
-  const rerun = (...more: string[]) => api.cli(['jobs', 'rerun', ...more]);
+  const rerun = (...more: string[]) => api.cli(['rerun', ...more]);
   const params = [{ name: 'day', default: 'today' }];
   api.create({ name: 'load', schedule: '@every 1h', owner: 'billing', executor_config: { command: 'false' }, params });
   expect((await rerun()).error).toBe('There are no reruns. To plan one, use --not-done or --from\n');
@@ -56,9 +56,9 @@ it('jobs rerun lists failed runs, repeats them with --run, shows the progress, a
   });
 });
 
-it('jobs rerun also lists the runs after a pause, and cancels those that wait for a node', async () => {
+it('rerun also lists the runs after a pause, and cancels those that wait for a node', async () => {
   const { state } = api.harness;
-  const rerun = (...more: string[]) => api.cli(['jobs', 'rerun', ...more]);
+  const rerun = (...more: string[]) => api.cli(['rerun', ...more]);
   state.adoptRules();
   for (const name of ['load', 'report']) api.create({ name, schedule: '@every 1h' });
   const [fromMs, untilMs] = [state.nowMs, wallMs(state.nowMs + 60_000)];
@@ -70,10 +70,10 @@ it('jobs rerun also lists the runs after a pause, and cancels those that wait fo
   expect((await rerun()).out).toMatch(/\n +1 +pause .* ann +running +2 +0 +0 +0 +2 +0\n$/);
   expect((await rerun('1', '--stop')).exitCode).toBe(0);
   expect((await rerun('1')).out).toMatch(/load +cancelled +the rerun was stopped\n.* report +cancelled +the rerun/);
-  expect((await api.cli(['jobs', 'rerun', '--json'])).out).toBe('[]\n');
+  expect((await api.cli(['rerun', '--json'])).out).toBe('[]\n');
 });
 
-it('jobs rerun shows on how many nodes a run has ended', async () => {
+it('rerun shows on how many nodes a run has ended', async () => {
   const { state } = api.harness;
   state.adoptRules();
   api.create({ name: 'deploy' });
@@ -84,7 +84,7 @@ it('jobs rerun shows on how many nodes a run has ended', async () => {
     succeeded: [],
   });
   for (const record of state.running('deploy').slice(1)) state.finish(record, 'success');
-  const rerun = await api.cli(['jobs', 'rerun', '1']);
+  const rerun = await api.cli(['rerun', '1']);
   expect(rerun.out).toMatch(/ failed_nodes .*\n\n.*\n.* deploy +running, ended on 1 of 2 nodes +-\n$/);
 });
 
@@ -104,5 +104,5 @@ it('jobs dismiss shows the runs, and only removes them after a confirmation', as
   expect((await dismiss('--job', '', '--yes')).exitCode).toBe(1);
   expect((await dismiss('--job', 'load', '--yes')).out).toMatch(/\nDismissed 1 run\n$/);
   expect((await dismiss('--job', 'load', '--yes')).error).toBe('There is nothing to dismiss\n');
-  expect((await api.cli(['jobs', 'rerun', '--not-repeated'])).out).toMatch(/^SCHEDULED .*\n.* other +failed\n$/);
+  expect((await api.cli(['rerun', '--not-done'])).out).toMatch(/^SCHEDULED .*\n.* other +failed\n$/);
 });

@@ -27,7 +27,7 @@ it('jobs done shows its plan, and only continues the chain with --run', async ()
   expect(world.pass(5)).toEqual([]);
   await cli(...words, '--run');
   expect(world.pass(5)).toEqual(['c 03-01 23:00 rows=7']);
-  expect((await cli('executions', 'list', 'b')).out).toContain('marked as done');
+  expect((await cli('runs', '--attempts', 'b')).out).toContain('marked as done');
 });
 
 it('a manual run names the commands for the night that is not done, and the steps that are paused', async () => {
@@ -40,10 +40,10 @@ it('a manual run names the commands for the night that is not done, and the step
     'c is paused',
   );
   world.pass(5);
-  expect((await cli('jobs', 'rerun', '--job', 'b', '--for', '2027-03-01 23:00:00')).error).toMatch(/c.*paused/);
+  expect((await cli('rerun', '--job', 'b', '--for', '2027-03-01 23:00:00')).error).toMatch(/c.*paused/);
   world.resume(pause.id);
   world.pass(180);
-  await cli('jobs', 'rerun', '--job', 'b', '--for', '2027-03-01 23:00:00', '--run');
+  await cli('rerun', '--job', 'b', '--for', '2027-03-01 23:00:00', '--run');
   expect(world.pass(5)).toEqual(['b 03-01 23:00 a=03-01 23:00', 'c 03-01 23:00 b=03-01 23:00']);
 });
 
@@ -139,5 +139,5 @@ it('lists a backfilled step with its date', async () => {
   world.pass(10);
   expect((await cli('status', 'b')).out).toMatch(new RegExp(`^b +${due} +failed`, 'm'));
   expect((await cli('runs', 'b')).out).toMatch(new RegExp(`^b +${due} +failed +\\w{12}`, 'm'));
-  expect((await cli('jobs', 'rerun', '--not-done', '--job', 'b', '--only', due)).out).toContain(due);
+  expect((await cli('rerun', '--not-done', '--job', 'b', '--only', due)).out).toContain(due);
 });

@@ -36,7 +36,7 @@ afterEach(() => api.close());
 const run = (): Promise<unknown> => api.cli(['jobs', 'run', 'a']);
 
 async function ids(): Promise<readonly string[]> {
-  const { out } = await api.cli(['executions', 'list', 'a', '--json']);
+  const { out } = await api.cli(['runs', '--attempts', 'a', '--json']);
   return JSON.parse(out).map(({ id }: { id: string }) => id);
 }
 
@@ -47,80 +47,71 @@ function endWith(stream: AnswerStream, text: string): void {
   stream.end();
 }
 
-it('carillon executions list says why an execution waits', async () => {
+it('carillon runs --attempts says why an execution waits', async () => {
   const body = JSON.stringify([{ id: '1-n0', job_name: 'a', state: 'running', waiting_for: 'Unschedulable' }]);
   const served = api.harness.api.handle;
   api.harness.api.handle = (exchange) =>
     exchange.request.target.includes('/executions')
       ? exchange.answer({ status: 200, headers: [], body })
       : served(exchange);
-  expect((await api.cli(['executions', 'list'])).out).toContain('waiting: Unschedulable');
-  expect((await api.cli(['executions', 'list', 'a'])).out).toContain('waiting: Unschedulable');
+  expect((await api.cli(['runs', '--attempts'])).out).toContain('waiting: Unschedulable');
+  expect((await api.cli(['runs', '--attempts', 'a'])).out).toContain('waiting: Unschedulable');
 });
 
-describe('carillon executions search', () => {
-  it('executions search finds a text in the outputs of all jobs', async () => {
+describe('carillon runs --search', () => {
+  it('runs --search finds a text in the outputs of all jobs', async () => {
     api.create({ name: 'b', executor_config: { command: 'echo two' } });
     await run();
     await api.cli(['jobs', 'run', 'b']);
     api.harness.runToEnd();
-    const { out, error } = await api.cli(['executions', 'search', 'ONE', '--since', '1h']);
+    const { out, error } = await api.cli(['runs', '--search', 'ONE', '--since', '1h']);
     expect(out).toMatch(/^JOB +ID +STARTED +STATUS +LINE +TEXT\na +\d+-n0 +2026-\S+ +succeeded +1 +one\n$/);
     expect(error).toBe(
       '1 match in 2 outputs (of long outputs, only the stored end is searched; logs --full shows the rest). This covers the last 1h. To look further back, change --since\n',
     );
-    expect((await api.cli(['executions', 'search', 'ONE', '--match-case'])).error).toBe(
+    expect((await api.cli(['runs', '--search', 'ONE', '--match-case'])).error).toBe(
       'No matches in 2 outputs (of long outputs, only the stored end is searched; logs --full shows the rest). This covers the last 24h. To look further back, add --since 30d\n',
     );
   });
 
-  it('executions search rejects an invalid time', async () => {
-    const { exitCode, error } = await api.cli(['executions', 'search', 'one', '--since', 'yesterday']);
+  it('runs --search rejects an invalid time', async () => {
+    const { exitCode, error } = await api.cli(['runs', '--search', 'one', '--since', 'yesterday']);
     expect([exitCode, error]).toEqual([3, expect.stringContaining('from must be a time')]);
   });
 });
 
-describe('carillon executions show', () => {
-  it('executions show prints what started a run, its result and its attempts', async () => {
+describe('carillon runs --id', () => {
+  it('runs --id prints what started a run, its result and its attempts', async () => {
     await run();
     api.harness.runToEnd();
-    const [{ id, run: runId }] = JSON.parse((await api.cli(['executions', 'list', '--json'])).out);
-    const { out } = await api.cli(['executions', 'show', runId]);
+    const [{ id, run: runId }] = JSON.parse((await api.cli(['runs', '--attempts', '--json'])).out);
+    const { out } = await api.cli(['runs', '--id', runId]);
     expect(out).toMatch(
       /^a, 2026-\S+Z, manually\nSucceeded on n0 after \S+ ms\.\n\nATTEMPT +STATUS +STARTED +DURATION +ID +WHY\n/,
     );
     expect(out).toMatch(new RegExp(`\\n +1 +succeeded +2026-\\S+ +\\S+ ms +${id} +-\\n$`));
-    expect((await api.cli(['executions', 'logs', 'a', runId])).out).toBe('one\n');
+    expect((await api.cli(['logs', 'a', runId])).out).toBe('one\n');
   });
 
-  it('executions show reports that a run is not stored', async () => {
-    const { exitCode, error } = await api.cli(['executions', 'show', 'none']);
+  it('runs --id reports that a run is not stored', async () => {
+    const { exitCode, error } = await api.cli(['runs', '--id', 'none']);
     expect([exitCode, error]).toEqual([2, expect.stringContaining('The run does not exist, or is no longer stored')]);
   });
 });
 
-describe('carillon executions list', () => {
-  it('executions list shows the executions of all jobs, newest first, and failed ones first with --failed', async () => {
+describe('carillon runs --attempts', () => {
+  it('runs --attempts shows the executions of all jobs, newest first', async () => {
     api.create({ name: 'breaks', executor_config: { command: 'false' } });
     await api.cli(['jobs', 'run', 'breaks']);
     api.harness.runToEnd();
     api.harness.state.nowMs = wallMs(api.harness.state.nowMs + 60_000);
     await run();
     api.harness.runToEnd();
-    const names = async (...flags: string[]): Promise<string[]> => {
-      const { out } = await api.cli(['executions', 'list', ...flags]);
-      return out
-        .split('\n')
-        .slice(1, -1)
-        .map((line) => line.split(' ')[0] ?? '');
-    };
-    expect(await names()).toEqual(['a', 'breaks']);
-    expect(await names('--failed')).toEqual(['breaks', 'a']);
-    const { out } = await api.cli(['executions', 'list', '--failed', '--json']);
-    expect(JSON.parse(out).map(({ job_name }: { job_name: string }) => job_name)).toEqual(['breaks', 'a']);
+    const names = (await api.cli(['runs', '--attempts'])).out.match(/^\S+/gm)?.slice(1);
+    expect(names).toEqual(['a', 'breaks']);
   });
 
-  it('executions list shows the executions that ended in a period', async () => {
+  it('runs --attempts shows the executions that ended in a period', async () => {
     api.create({ name: 'breaks', executor_config: { command: 'false' } });
     await api.cli(['jobs', 'run', 'breaks']);
     api.harness.runToEnd();
@@ -128,28 +119,28 @@ describe('carillon executions list', () => {
     await run();
     api.harness.runToEnd();
     const jobsIn = async (...flags: string[]): Promise<string[]> => {
-      const { out } = await api.cli(['executions', 'list', '--json', ...flags]);
+      const { out } = await api.cli(['runs', '--attempts', '--json', ...flags]);
       return JSON.parse(out).map(({ job_name }: { job_name: string }) => job_name);
     };
     expect(await jobsIn('--since', '30m')).toEqual(['a']);
     expect(await jobsIn('--before', '30m')).toEqual(['breaks']);
-    expect(await jobsIn('--since', '2h', '--failed')).toEqual(['breaks', 'a']);
+    expect(await jobsIn('--since', '2h')).toEqual(['a', 'breaks']);
     expect(await jobsIn('breaks', '--since', '2h')).toEqual(['breaks']);
-    const { exitCode, error } = await api.cli(['executions', 'list', 'a', '--before', '30m']);
+    const { exitCode, error } = await api.cli(['runs', '--attempts', 'a', '--before', '30m']);
     expect([exitCode, error]).toEqual([0, 'No attempt ended in this period\n']);
   });
 
-  it('executions list shows the next attempt of a failed execution', async () => {
+  it('runs --attempts shows the next attempt of a failed execution', async () => {
     api.create({ name: 'breaks', executor_config: { command: 'false' }, retries: 2 });
     await api.cli(['jobs', 'run', 'breaks']);
     const [execution] = api.harness.state.running('breaks');
     if (execution === undefined) throw new Error('the job is not running');
     api.harness.state.finish(execution, 'failed');
-    expect((await api.cli(['executions', 'list'])).out).toMatch(/ failed; attempt 2 of 3 starts at \d\d:\d\d/);
+    expect((await api.cli(['runs', '--attempts'])).out).toMatch(/ failed; attempt 2 of 3 starts at \d\d:\d\d/);
   });
 
-  it('executions list reports that no job has run yet', async () => {
-    expect(await api.cli(['executions', 'list'])).toMatchObject({
+  it('runs --attempts reports that no job has run yet', async () => {
+    expect(await api.cli(['runs', '--attempts'])).toMatchObject({
       exitCode: 0,
       out: '',
       error: 'No job has run yet\n',
@@ -157,19 +148,19 @@ describe('carillon executions list', () => {
   });
 });
 
-it('carillon executions logs prints the exact bytes of the output, even if they are not UTF-8', async () => {
+it('carillon logs prints the exact bytes of the output, even if they are not UTF-8', async () => {
   await run();
   const output = new Uint8Array([0x66, 0xfc, 0xff, 0x00, 0x0a]);
   for (const record of api.harness.state.running('a')) api.harness.state.finish(record, 'success', output);
-  const { exitCode, bytes } = await api.cli(['executions', 'logs', 'a']);
+  const { exitCode, bytes } = await api.cli(['logs', 'a']);
   expect([exitCode, [...bytes]]).toEqual([0, [...output]]);
 });
 
-it('carillon executions logs prints the HTTP status to stderr, and only the body to stdout', async () => {
+it('carillon logs prints the HTTP status to stderr, and only the body to stdout', async () => {
   await run();
   const { state } = api.harness;
   for (const record of state.running('a')) state.finish(record, 'success', 'busy\n', { http_status: '503' });
-  expect(await api.cli(['executions', 'logs', 'a'])).toMatchObject({ out: 'busy\n', error: 'HTTP status 503\n' });
+  expect(await api.cli(['logs', 'a'])).toMatchObject({ out: 'busy\n', error: 'HTTP status 503\n' });
 });
 
 it('the HTTP status begins a new line after a followed body, which stays unchanged', async () => {
@@ -195,14 +186,14 @@ it('carillon jobs run --wait prints the HTTP status', async () => {
   expect(await api.cli(['jobs', 'run', 'a', '--wait'])).toMatchObject({ exitCode: 0, error: 'HTTP status 204\n' });
 });
 
-describe('carillon executions logs for an output that was too long', () => {
+describe('carillon logs for an output that was too long', () => {
   const logs = async (processors: object) => {
     api.create({ name: 'a', executor_config: { command: 'true' }, processors });
     await run();
     const { state } = api.harness;
     for (const record of state.running('a'))
       state.finish(record, 'success', 'the end\n', undefined, undefined, 9_744_000);
-    return await api.cli(['executions', 'logs', 'a']);
+    return await api.cli(['logs', 'a']);
   };
 
   it.each([
@@ -279,11 +270,11 @@ describe('carillon executions logs for an output that was too long', () => {
   });
 });
 
-describe('carillon executions logs -f', () => {
+describe('carillon logs -f', () => {
   it('logs -f prints the output of the running execution, and exits when the execution ends', async () => {
     await run();
     follow = (stream) => endWith(stream, 'one\ntwo');
-    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    const { exitCode, out, error } = await api.cli(['logs', '-f', 'a']);
     expect([exitCode, out, error]).toEqual([0, 'one\ntwo', '']);
   });
 
@@ -296,7 +287,7 @@ describe('carillon executions logs -f', () => {
       stream.write(encode('the end\n'));
       stream.end();
     };
-    const { out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    const { out, error } = await api.cli(['logs', '-f', 'a']);
     expect([out, error]).toEqual([
       'the end\n',
       expect.stringMatching(/^9,744 bytes of the output are missing. The node n0/),
@@ -308,7 +299,7 @@ describe('carillon executions logs -f', () => {
     await run();
     follow = (stream) => endWith(stream, '');
     const [id] = await ids();
-    const { exitCode, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    const { exitCode, error } = await api.cli(['logs', '-f', 'a']);
     expect([exitCode, error]).toEqual([5, `Error: attempt ${id} failed\n`]);
   });
 
@@ -323,7 +314,7 @@ describe('carillon executions logs -f', () => {
       if (lists === 3) api.harness.send('POST', '/v1/jobs/a/run');
       return false;
     };
-    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    const { exitCode, out, error } = await api.cli(['logs', '-f', 'a']);
     expect([exitCode, out]).toEqual([0, 'next\n']);
     expect(error).toBe('a is not running; waiting for the next run (Ctrl-C to exit)\n');
   });
@@ -343,11 +334,11 @@ describe('carillon executions logs -f', () => {
       if (lists === 1 || lists > lost + 1) served(exchange);
       else exchange.stream({ status: 200, headers: [] }).cut();
     };
-    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    const { exitCode, out, error } = await api.cli(['logs', '-f', 'a']);
     expect([exitCode, out]).toEqual([0, 'next\n']);
     expect(error).toMatch(/^a is not running; .*\nConnection lost; reconnecting\n$/);
     [lists, lost] = [0, Number.POSITIVE_INFINITY];
-    expect((await api.cli(['executions', 'logs', '-f', 'a'])).exitCode).toBe(4);
+    expect((await api.cli(['logs', '-f', 'a'])).exitCode).toBe(4);
     expect(lists).toBe(1 + 61);
   });
 
@@ -361,7 +352,7 @@ describe('carillon executions logs -f', () => {
         setImmediate(() => stream.cut());
       } else endWith(stream, 'two\n');
     };
-    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    const { exitCode, out, error } = await api.cli(['logs', '-f', 'a']);
     expect([exitCode, out]).toEqual([0, 'one\n[carillon: 1000 bytes were skipped]\ntwo\n']);
     expect(error).toMatch(/^Connection lost; reconnecting\n1,000 bytes of the output are missing. To get all of it: /);
     expect(asked).toEqual([0, 1004]);
@@ -373,7 +364,7 @@ describe('carillon executions logs -f', () => {
       if (tries < 3) setImmediate(() => stream.cut());
       else endWith(stream, `from ${from}\n`);
     };
-    const { exitCode, out, error } = await api.cli(['executions', 'logs', '-f', 'a']);
+    const { exitCode, out, error } = await api.cli(['logs', '-f', 'a']);
     expect([exitCode, out]).toEqual([0, 'from 0\n']);
     expect(error).toBe('Connection lost; reconnecting\n');
   });
@@ -384,7 +375,7 @@ describe('carillon executions logs -f', () => {
       if (tries < 3) stream.end();
       else endWith(stream, `from ${from}\n`);
     };
-    expect(await api.cli(['executions', 'logs', '-f', 'a'])).toMatchObject({ exitCode: 0, out: 'from 0\n' });
+    expect(await api.cli(['logs', '-f', 'a'])).toMatchObject({ exitCode: 0, out: 'from 0\n' });
   });
 
   it('logs -f exits with code 130 on Ctrl-C', async () => {
@@ -401,52 +392,52 @@ describe('carillon executions logs -f', () => {
       stream.write(encode('one\n'));
       setImmediate(() => interrupt());
     };
-    const { exitCode, error } = await api.cli(['executions', 'logs', '-f', 'a'], terminal);
+    const { exitCode, error } = await api.cli(['logs', '-f', 'a'], terminal);
     expect([exitCode, error]).toEqual([130, '']);
   });
 
   it('logs -f refuses --json, unknown jobs and unknown executions', async () => {
     follow = (stream) => stream.end();
-    expect((await api.cli(['executions', 'logs', '-f', 'a', '--json'])).exitCode).toBe(1);
-    expect((await api.cli(['executions', 'logs', '-f', 'nobody'])).exitCode).toBe(2);
-    expect((await api.cli(['executions', 'logs', '-f', 'a', '1-x'])).exitCode).toBe(2);
+    expect((await api.cli(['logs', '-f', 'a', '--json'])).exitCode).toBe(1);
+    expect((await api.cli(['logs', '-f', 'nobody'])).exitCode).toBe(2);
+    expect((await api.cli(['logs', '-f', 'a', '1-x'])).exitCode).toBe(2);
   });
 });
 
-describe('carillon executions stop', () => {
+describe('carillon stop', () => {
   beforeEach(() => {
     stops = (id, waits) => [waits ? 200 : 202, JSON.stringify({ id }), ''];
   });
 
-  it('executions stop ends the only running execution, or the given one', async () => {
+  it('stop ends the only running execution, or the given one', async () => {
     await run();
     const [id = ''] = await ids();
-    expect(await api.cli(['executions', 'stop', 'a'])).toMatchObject({ exitCode: 0, out: `Stopping ${id}\n` });
-    const waited = await api.cli(['executions', 'stop', 'a', id, '--wait']);
+    expect(await api.cli(['stop', 'a'])).toMatchObject({ exitCode: 0, out: `Stopping ${id}\n` });
+    const waited = await api.cli(['stop', 'a', id, '--wait']);
     expect([waited.exitCode, waited.out]).toEqual([0, `${id} was stopped\n`]);
-    expect((await api.cli(['executions', 'stop', 'a', id, '--json'])).out).toBe(`{"id":"${id}"}\n`);
+    expect((await api.cli(['stop', 'a', id, '--json'])).out).toBe(`{"id":"${id}"}\n`);
     expect(api.requests.filter((request) => request.includes('/stop'))).toHaveLength(3);
   });
 
-  it('carillon executions stop requires --all if several executions are running', async () => {
+  it('carillon stop requires --all if several executions are running', async () => {
     await run();
     await run();
     const [newer, older] = await ids();
-    const unclear = await api.cli(['executions', 'stop', 'a']);
+    const unclear = await api.cli(['stop', 'a']);
     expect([unclear.exitCode, unclear.out]).toEqual([1, '']);
     expect(unclear.error).toContain(`use --all to stop all of them\n  ${newer}\n  ${older}\n`);
-    const all = await api.cli(['executions', 'stop', 'a', '--all']);
+    const all = await api.cli(['stop', 'a', '--all']);
     expect([all.exitCode, all.out]).toEqual([0, `Stopping ${newer}\nStopping ${older}\n`]);
   });
 
-  it('executions stop reports if no execution is running', async () => {
-    const none = await api.cli(['executions', 'stop', 'a']);
+  it('stop reports if no execution is running', async () => {
+    const none = await api.cli(['stop', 'a']);
     expect([none.exitCode, none.error]).toEqual([2, 'Error: job a has no running attempts\n']);
     stops = () => [409, '', 'execution_ended; the execution has ended'];
-    const [ended] = [await api.cli(['executions', 'stop', 'a', '1-n0'])];
+    const [ended] = [await api.cli(['stop', 'a', '1-n0'])];
     expect([ended.exitCode, ended.error]).toEqual([3, expect.stringContaining('the execution has ended')]);
-    expect((await api.cli(['executions', 'stop', 'nobody'])).exitCode).toBe(2);
-    expect((await api.cli(['executions', 'stop', 'a', '1-n0', '--all'])).exitCode).toBe(1);
+    expect((await api.cli(['stop', 'nobody'])).exitCode).toBe(2);
+    expect((await api.cli(['stop', 'a', '1-n0', '--all'])).exitCode).toBe(1);
   });
 });
 

@@ -149,7 +149,7 @@ describe.each([
       /^backup: missed on 2 of 20 nodes\n.* Missed .*--failed-nodes/s,
     );
     expect(get('/v1/members/h-0019/work').states).toContainEqual({ job: 'backup', state: 'missed', title: 'Missed' });
-    await cli('run', 'backup', '--failed-nodes', '--detach');
+    await cli('rerun', 'backup', '--failed-nodes', '--run');
     assignWaiting(state, true);
     for (const name of state.reader.allNamesAfter('', 100)) state.finishAll(name);
     expect(get('/v1/jobs/backup/nodes').totals.fine).toBe(20);
@@ -160,9 +160,9 @@ describe.each([
     const cli = await commandLineOf(api);
     launchWithout(api.state, isPerNode, ['h-0018']);
     run(() => null);
-    expect((await cli('run', 'backup', '--failed-nodes')).error).toContain('rerun --not-done --job backup');
+    expect((await cli('rerun', 'backup', '--failed-nodes', '--run')).error).toContain('rerun --not-done --job backup');
     api.members = hosts.map((name) => memberOf(name, name === 'h-0018' ? 'failed' : 'alive'));
-    expect((await cli('members', '--remove', 'h-0018')).error).toContain('h-0018 had 1 run not done');
+    expect((await cli('nodes', 'remove', 'h-0018')).error).toContain('h-0018 had 1 run not done');
   });
 
   it('get a warning if they run with other parameters than in their failed run', async () => {
@@ -294,7 +294,7 @@ it('a rerun counts as done if its lost attempt on one node turns out to have suc
   const { api } = fleetWith(false);
   const { state } = api;
   const cli = await commandLineOf(api);
-  const rerun = ['jobs', 'rerun', '--from', new Date(state.nowMs - HOUR_MS).toISOString()];
+  const rerun = ['rerun', '--from', new Date(state.nowMs - HOUR_MS).toISOString()];
   await cli(...rerun, '--run');
   const items = state.reader.list('work').map(({ job, stamp, node }) => ({
     job,
@@ -311,7 +311,7 @@ it('a rerun counts as done if its lost attempt on one node turns out to have suc
 
 it('a rerun says if a named job does not exist', async () => {
   const cli = await commandLineOf(fleetWith(false).api);
-  const { error } = await cli('jobs', 'rerun', '--not-done', '--job', 'backup@h-0019');
+  const { error } = await cli('rerun', '--not-done', '--job', 'backup@h-0019');
   expect(error).toContain('job backup@h-0019 does not exist');
 });
 
@@ -338,7 +338,7 @@ it('a node that a manual run has left out is judged by its latest due time', asy
     endAttempts(state, state.running('backup'), () => (node === chosen[0] ? null : 'No space left on device'));
   }
   expect(get('/v1/jobs/backup/nodes').totals.fine).toBe(18);
-  await cli('run', 'backup', '--failed-nodes', '--detach');
+  await cli('rerun', 'backup', '--failed-nodes', '--run');
   for (const _ of chosen) {
     assignWaiting(state, true);
     state.finishAll('backup');
@@ -347,7 +347,7 @@ it('a node that a manual run has left out is judged by its latest due time', asy
   runByHand(state, hosts.slice(1));
   state.finishAll('backup');
   expect(get('/v1/jobs/backup/nodes').totals).toMatchObject({ missed: 0, fine: 20 });
-  await cli('cordon', 'h-0000');
+  await cli('nodes', 'cordon', 'h-0000');
   const [cordon] = state.reader.list('cordons');
   api.members = api.members.map((member) => (member.name === cordon?.node ? { ...member, cordon } : member));
   expect((await cli('run', 'backup', '--detach')).error).toContain('cordoned nodes: h-0000');

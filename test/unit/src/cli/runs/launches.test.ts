@@ -12,11 +12,11 @@ const pass = (ms: number): void => {
   api.harness.state.nowMs = wallMs(api.harness.state.nowMs + ms);
 };
 
-it('carillon launches lists runs that were skipped or held back, with the reason', async () => {
-  expect(await api.cli(['launches'])).toMatchObject({
+it('runs --starts lists runs that were skipped or held back, with the reason', async () => {
+  expect(await api.cli(['runs', '--starts', 'held'])).toMatchObject({
     exitCode: 0,
     out: '',
-    error: 'No runs were missed, skipped or held\n',
+    error: 'No runs in this state\n',
   });
   const { state } = api.harness;
   state.setJob('pinned', { schedule: '@manually' });
@@ -26,22 +26,26 @@ it('carillon launches lists runs that were skipped or held back, with the reason
   expect(api.harness.send('POST', '/v1/jobs', { body: JSON.stringify(job) }).status).toBe(201);
   pass(62_000);
   api.harness.leader = null;
-  const { out, error } = await api.cli(['launches']);
+  const { out, error } = await api.cli(['runs', '--starts', 'held']);
   expect(out).toBe(
-    'JOB     STATE   DUE                   TIMES  WHY\n' +
-      'often   held    2026-11-21T07:06:10Z      1  there has been no leader since 2026-11-21T07:06:12Z\n' +
-      'pinned  missed  2026-11-21T07:05:10Z      1  no running node had the tags of the job\n',
+    'JOB    STATE  DUE                   TIMES  WHY\n' +
+      'often  held   2026-11-21T07:06:10Z      1  there has been no leader since 2026-11-21T07:06:12Z\n',
+  );
+  expect((await api.cli(['runs', '--starts', 'missed'])).out).toMatch(
+    /\npinned +missed .* no running node had the tags/,
   );
   expect(error).toContain('no leader since 2026-11-21T07:06:12Z');
-  expect((await api.cli(['launches', 'often', '--state', 'skipped'])).out).toBe('');
-  expect(JSON.parse((await api.cli(['launches', 'pinned', '--json'])).out)).toMatchObject([{ state: 'missed' }]);
+  expect((await api.cli(['runs', 'often', '--starts', 'skipped'])).out).toBe('');
+  expect(JSON.parse((await api.cli(['runs', 'pinned', '--starts=missed', '--json'])).out)).toMatchObject([
+    { state: 'missed' },
+  ]);
 });
 
 it('a manual run that could not start has the same reason as in the web interface', async () => {
   api.create({ name: 'gpu', schedule: '@manually', tags: { role: 'gpu' } });
   expect((await api.cli(['jobs', 'run', 'gpu'])).exitCode).not.toBe(0);
   const reason = 'started manually: no running node had the tags of the job';
-  for (const command of ['launches', 'jobs list']) {
+  for (const command of ['runs --starts missed', 'jobs list']) {
     const { out } = await api.cli(command.split(' '));
     expect(out).toContain(reason);
     expect(out).not.toContain('by hand');
@@ -49,10 +53,8 @@ it('a manual run that could not start has the same reason as in the web interfac
   expect((await api.cli(['why', 'gpu'])).out).toContain('Missed: no running node had the tags of the job');
 });
 
-it('carillon launches reports invalid options and unknown jobs', async () => {
-  expect(await api.cli(['launches', '--state', 'x'])).toMatchObject({ exitCode: 1 });
-  expect(await api.cli(['launches', 'none'])).toMatchObject({ exitCode: 2 });
-  expect((await api.cli(['launches', '--count', 'x'])).error).toContain(
-    '--count: "x" must be a whole number, at least 1',
-  );
+it('runs --starts reports invalid options and unknown jobs', async () => {
+  expect(await api.cli(['runs', '--starts', 'x'])).toMatchObject({ exitCode: 1 });
+  expect(await api.cli(['runs', 'none', '--starts=held'])).toMatchObject({ exitCode: 2 });
+  expect((await api.cli(['runs', '--count', 'x'])).error).toContain('--count: "x" must be a whole number, at least 1');
 });

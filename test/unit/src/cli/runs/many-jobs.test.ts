@@ -39,7 +39,7 @@ describe('after more jobs have failed for the same reason than a list shows', ()
 
   it('a rerun has a short plan, shows its progress with an estimate, and its runs are left out by reason', async () => {
     const { state } = api.harness;
-    const rerun = (...more: string[]) => api.cli(['jobs', 'rerun', ...more]);
+    const rerun = (...more: string[]) => api.cli(['rerun', ...more]);
     expect(linesOf((await rerun('--not-done', '--run', '--at-once', '10')).out)).toEqual([
       expect.stringMatching(/^OUTCOME/),
       expect.stringMatching(/^failed +520 .* customer-000, customer-001, customer-002 and 517 more$/),

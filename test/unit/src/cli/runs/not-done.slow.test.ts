@@ -68,13 +68,13 @@ describe('status of a job that has succeeded after a failure', () => {
   });
 });
 
-it('run --again names the command that repeats a delivery with its body', async () => {
+it('rerun --again names the command that repeats a delivery with its body', async () => {
   const world = new FateWorld();
   const cli = await commandLineOf(world);
   world.deliver(1);
   world.end('failed');
   const [{ id }] = world.ask('GET', '/v1/jobs/a/executions');
-  const planned = await cli('run', 'a', '--again', id, '--at', '2026-11-22T00:00:00Z');
+  const planned = await cli('rerun', 'a', '--again', id);
   const [, rerun = ''] = /doesn't get the webhook's body.*: carillon (.*)/.exec(planned.error) ?? [];
   expect((await cli(...rerun.split(' '), '--run')).error).toContain('Started rerun');
   world.drain();
@@ -89,14 +89,13 @@ it('the repair of a child by hand names what it lacks, and what a rerun would do
   await cli('run', 'p', '--detach');
   world.drain('p');
   world.end('failed', 'child');
-  const [{ id }] = world.ask('GET', '/v1/jobs/child/executions');
-  const planned = await cli('run', 'child', '--again', id, '--at', '2026-11-22T00:00:00Z');
+  const planned = await cli('run', 'child', '--at', '2026-11-22T00:00:00Z');
   const [, rerun = ''] = /doesn't get the values of p\..*: carillon (.*)/.exec(planned.error) ?? [];
   expect((await cli(...rerun.split(' '))).error).toMatch(/^To repeat this run/);
   await cli('run', 'p', '--detach');
   world.drain('p');
   world.drain('child');
-  expect((await cli('jobs', 'rerun', '--not-done')).error).toContain('child: a manual run succeeded');
+  expect((await cli('rerun', '--not-done')).error).toContain('child: a manual run succeeded');
 });
 
 it.each([
@@ -116,7 +115,7 @@ it.each([
     for (const attempt of world.state.running('a')) world.state.finish(attempt, 'success', '', valuesOf(order));
     world.end('failed', 'receipt');
   }
-  const { out } = await cli('jobs', 'rerun', '--not-done');
+  const { out } = await cli('rerun', '--not-done');
   expect(out.match(/(?<=receipt +failed +)\S+/g)).toEqual(expected);
 });
 
@@ -152,7 +151,7 @@ describe('four deliveries that got no run', () => {
     const world = dropDeliveries();
     const cli = await commandLineOf(world);
     world.end();
-    const only = ['jobs', 'rerun', '--only', '2026-11-21T07:05:02Z', '--run'];
+    const only = ['rerun', '--only', '2026-11-21T07:05:02Z', '--run'];
     expect((await cli(...only)).error).toContain('--only requires a run and one --job');
     expect((await cli(...only, '--job', 'a')).error).toContain('Started rerun');
     world.drain();
@@ -192,7 +191,7 @@ describe('after a node has missed its parts of two runs', () => {
     const { out } = await cli('runs', 'p');
     expect(out).toMatch(/^3 succeeded\nOf the successful runs, 2 are not done on all nodes\n/);
     expect(out.match(/ partly done .* not done on b\n/g)).toHaveLength(2);
-    expect((await cli('jobs', 'rerun', '--not-done')).out).toMatch(/ NOT DONE ON\n(?:.* missed +b\n){2}$/);
+    expect((await cli('rerun', '--not-done')).out).toMatch(/ NOT DONE ON\n(?:.* missed +b\n){2}$/);
     fleet.rerun('p');
     for (let runs = 0; runs < 2; runs += 1) {
       fleet.assign('a', 'b');
@@ -295,9 +294,9 @@ describe('a chain whose second job has failed for two payments', () => {
 
   it('has a note in the plan of a run that lacks the results of its parent, and only there', async () => {
     const { cli, id, dismiss } = await failTwice();
-    expect((await cli('jobs', 'rerun', '--job', 'book', '--only', id)).error).not.toContain('without');
+    expect((await cli('rerun', '--job', 'book', '--only', id)).error).not.toContain('without');
     await dismiss();
-    const { error } = await cli('jobs', 'rerun', '--not-done', '--job', 'mail', '--only', id);
+    const { error } = await cli('rerun', '--not-done', '--job', 'mail', '--only', id);
     expect(error).toContain('mail: the job runs without the results of book');
   });
 
@@ -312,9 +311,7 @@ describe('a chain whose second job has failed for two payments', () => {
     const { notes } = world.ask('POST', '/v1/reruns/plan', { runs: [], new_runs: ['a', 'mail'] });
     expect(notes).toEqual([{ job: 'mail', message: warning }]);
     world.end('failed', 'mail');
-    expect((await cli('jobs', 'rerun', '--not-done')).error).toContain(
-      'mail: the job runs without the results of book',
-    );
+    expect((await cli('rerun', '--not-done')).error).toContain('mail: the job runs without the results of book');
   });
 
   it('suggests commands that only dismiss the blocked runs of the dismissed payment', async () => {
@@ -372,7 +369,7 @@ it('run warns that the latest due run stays listed, and status then names the ma
   expect(world.notDone('sync')).toEqual([]);
 });
 
-it("jobs rerun says how to select a blocked run, whose plan shows the dates in its parent's parameters", async () => {
+it("rerun says how to select a blocked run, whose plan shows the dates in its parent's parameters", async () => {
   const world = new FateWorld();
   const cli = await commandLineOf(world);
   world.save('extract', { schedule: '@every 1m', params: [{ name: 'day', default: `\${run.date}` }] });
@@ -380,7 +377,7 @@ it("jobs rerun says how to select a blocked run, whose plan shows the dates in i
   world.tick('extract');
   world.end('failed', 'extract');
   await cli('jobs', 'dismiss', '--job', 'extract', '--yes');
-  const { error } = await cli('jobs', 'rerun', '--not-done');
+  const { error } = await cli('rerun', '--not-done');
   const [suggested = ''] = /rerun --job load --only \S+/.exec(error) ?? [];
   expect((await cli(...suggested.split(' '))).out).toContain('day=2026-11-21');
 });

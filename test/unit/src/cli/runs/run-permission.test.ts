@@ -91,7 +91,7 @@ it('a rerun says that it waits for the hours, unless it has --anyway', async () 
   harness.state.run('a', ['n0']);
   for (const attempt of harness.state.running('a')) harness.state.finish(attempt, 'failed');
   expect((await run(['rerun', 'a'])).error).toContain('a waits for its hours, until 2027-01-08T22:00:00Z');
-  expect((await run(['jobs', 'rerun', 'a', '--anyway', '--run'])).error).not.toContain('waits for');
+  expect((await run(['rerun', 'a', '--anyway', '--run'])).error).not.toContain('waits for');
   expect(harness.state.reader.list('reruns')).toMatchObject([{ permission: 'anyway' }]);
 });
 

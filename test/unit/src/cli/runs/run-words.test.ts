@@ -24,7 +24,7 @@ it.each<[string, (world: Fleet) => unknown]>([
   world.due(['a', 'b'], []);
   end(world);
   world.pass(1_000);
-  for (const line of ['runs p', 'chain p', 'jobs rerun --not-done', 'status p']) {
+  for (const line of ['runs p', 'chain p', 'rerun --not-done', 'status p']) {
     const { out } = await cli(...line.split(' '));
     const rows = out
       .split('\n')

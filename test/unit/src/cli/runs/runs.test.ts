@@ -44,7 +44,7 @@ it('carillon runs distinguishes blocked runs from missed ones', async () => {
 });
 
 it('carillon runs counts failed, missed and blocked runs as repeated after a rerun', async () => {
-  expect((await api.cli(['jobs', 'rerun', '--not-done', '--run'])).exitCode).toBe(0);
+  expect((await api.cli(['rerun', '--not-done', '--run'])).exitCode).toBe(0);
   const { state } = api.harness;
   for (const job of ['orders', 'report', 'orders', 'report']) {
     state.nowMs = wallMs(state.nowMs + 1_000);
@@ -61,12 +61,12 @@ it('carillon runs counts failed, missed and blocked runs as repeated after a rer
 });
 
 it('the list of runs that were not repeated, the plan and the progress of a rerun show the dates of parameters', async () => {
-  for (const line of ['runs', 'status orders', 'jobs rerun --not-done']) {
+  for (const line of ['runs', 'status orders', 'rerun --not-done']) {
     const { out } = await api.cli(line.split(' '));
     expect(out, line).toContain('day=2026-11-20');
     expect(out, line).not.toContain('${');
   }
-  await api.cli(['jobs', 'rerun', '--not-done', '--run']);
+  await api.cli(['rerun', '--not-done', '--run']);
   const { steps } = JSON.parse(textOf(api.harness.send('GET', '/v1/reruns/1')));
   expect(steps[0].params).toEqual({ day: '2026-11-20' });
 });
@@ -116,7 +116,7 @@ function runBeyondRetention(): void {
   }
 }
 
-it.each(['runs brief --search', 'executions search', 'executions search --json'])(
+it.each(['runs brief --search', 'runs --search', 'runs --json --search'])(
   '%s says if retention has deleted outputs of the period',
   async (line) => {
     runBeyondRetention();
