@@ -9,7 +9,7 @@ import { Admin, Consumer, stringDeserializers } from '@platformatic/kafka';
 import { connect as connectToRabbit } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClientExecutors } from '../../src/executors/brokers/executor.ts';
-import { brokerDefaults } from '../../src/state/jobs/definition/broker-config.ts';
+import { withBrokerDefaults } from '../../src/state/jobs/definition/broker-config.ts';
 import type { ClientKind, ExecutionResult } from '../../src/state/jobs/executors.ts';
 import { record } from '../support/api/client-calls.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
@@ -45,7 +45,7 @@ async function runBundled(kind: ClientKind, config: Record<string, string>, vari
 
 /** Runs an execution with the settings that a server would send. */
 const recordWithDefaults = (executor: ClientKind, executorConfig: Record<string, string>): Promise<string> =>
-  record(executor, { ...executorConfig, ...brokerDefaults({ executor, executorConfig }) });
+  record(executor, withBrokerDefaults({ executor, executorConfig }).executorConfig);
 
 const success = { success: true, error: '' };
 

@@ -13,6 +13,7 @@ import {
 } from '../../../src/encoding/json-schema.ts';
 import { withProperties } from '../../../src/encoding/json-writer.ts';
 import { refuseParent } from '../../../src/state/jobs/apply-job.ts';
+import { withStoredPartitioner } from '../../../src/state/jobs/definition/broker-config.ts';
 import {
   draftJson,
   explain,
@@ -432,9 +433,7 @@ const saving = {
     const { value: sent, unknownKeys } = decoded;
     checkOutcome(refuseDraft(services, caller, sent, path.job));
     const edited = query.version === undefined ? undefined : findJobOfVersion(services, sent.name, query.version);
-    const draft = lacksPlaceholderMode(sent)
-      ? withPlaceholderMode(sent, inheritedPlaceholderMode(services.state.job(jobName(sent.name))))
-      : sent;
+    const draft = withInheritedSettings(sent, () => services.state.job(jobName(sent.name)));
     const whole =
       query.secrets_from === undefined
         ? withStoredSecrets(services, draft)
@@ -462,7 +461,7 @@ const saving = {
           saved(outcome.ok ? outcome : { ok: false, failure: namingParent(outcome.failure) });
         const source = { isApplied: query.applied };
         if (edited === undefined) writeDraft(services, draft, done, whole, source);
-        else services.writes.setJob(job, computeNextRun(services, job), done, edited, source);
+        else services.writes.setJob(job, timesOfSave(services, job), done, edited, source);
       };
     };
     if (findMailRecipients(job).length === 0) return save();
@@ -512,7 +511,12 @@ export function dependsOnStoredState({ body }: Pick<HttpRequest, 'body'>, query:
   return query.isOn('check') || query.has('version') || !isPlain || storedParts.some((part) => text.includes(part));
 }
 
-const storedParts = [HIDDEN, '@every', '"calendars"', '${'];
+const storedParts = [HIDDEN, '@every', '"calendars"', '${', '"kafka"'];
+
+function withInheritedSettings(sent: JobDraft, stored: () => JobRecord | undefined): JobDraft {
+  const draft = withStoredPartitioner(sent, stored);
+  return lacksPlaceholderMode(draft) ? withPlaceholderMode(draft, inheritedPlaceholderMode(stored())) : draft;
+}
 
 interface WholeJob {
   readonly job: SubmittedJob;

@@ -3,6 +3,7 @@ import { formatInstant } from '../../../encoding/json-time.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { unusedName } from '../../../importers/crontab/crontab-jobs.ts';
 import { shortSchedule } from '../../../schedule/foreign-schedules.ts';
+import { withStoredPartitioner } from '../../../state/jobs/definition/broker-config.ts';
 import { isComputedKey } from '../../../state/jobs/definition/defined-part.ts';
 import { decodeJob, explain, type JobDraft, submittedJob } from '../../../state/jobs/definition/job-json.ts';
 import { type JobRules, validateJob } from '../../../state/jobs/definition/job-rules.ts';
@@ -681,10 +682,9 @@ function readDefinition(job: JsonObject, rules: JobRules | null, stored?: JsonOb
   const error = rules === null ? null : validateJob(decoded.value, rules, 'plain');
   if (error !== null) return { ok: false, error };
   const known = stored === undefined ? null : decode(stored);
-  const kept: SecretRestoreResult<JobDraft> =
-    rules === null
-      ? { ok: true, job: decoded.value }
-      : secrets.keep(decoded.value, known?.ok ? known.value : undefined);
+  const before = known?.ok ? known.value : undefined;
+  const draft = withStoredPartitioner(decoded.value, () => before);
+  const kept: SecretRestoreResult<JobDraft> = rules === null ? { ok: true, job: draft } : secrets.keep(draft, before);
   if (!kept.ok) return { ok: false, error: describeLostSecret(kept.key) };
   const shown = () => definitionOf({ ...secrets.hide(kept.job), schedule: shortSchedule(kept.job.schedule) });
   return { ok: true, definition: definitionOf(kept.job), shown };

@@ -19,8 +19,14 @@ const PERSISTENT = '2';
 
 const lacks = (config: StringMap | null, key: string): boolean => !config?.[key] && !config?.[`${key}.file`];
 
-/** Returns the defaults that apply to a job, which servers send to its node as settings. */
-export function brokerDefaults({ executor, executorConfig: config }: BrokerJob): StringMap {
+/** Servers send the defaults to the node as settings, so that nodes of all releases apply the same ones. */
+export function withBrokerDefaults<Start extends BrokerJob>(start: Start): Start {
+  const defaults = brokerDefaults(start);
+  if (Object.keys(defaults).length === 0) return start;
+  return { ...start, executorConfig: { ...start.executorConfig, ...defaults } };
+}
+
+function brokerDefaults({ executor, executorConfig: config }: BrokerJob): StringMap {
   if (executor === 'kafka') return lacks(config, 'partitioner') ? { partitioner: 'dkron' } : {};
   if (executor !== 'rabbitmq') return {};
   return {
@@ -35,6 +41,12 @@ export function keepPartitioner({ executor, executorConfig }: BrokerJob): Pick<B
   const config: StringMap = { ...executorConfig, partitioner: 'default' };
   // A cached job must equal its decoded record, whose maps are sorted.
   return { executorConfig: Object.fromEntries(sortedKeys(config).map((key) => [key, config[key] ?? ''])) };
+}
+
+/** Files and programs that were written before 0.14 name no partitioner, and saving them again must not move the keys. */
+export function withStoredPartitioner<Job extends BrokerJob>(job: Job, stored: () => BrokerJob | undefined): Job {
+  const kept = keepPartitioner(job);
+  return kept !== null && stored()?.executorConfig?.partitioner === 'default' ? { ...job, ...kept } : job;
 }
 
 export function* partitionerWarnings({ executor, executorConfig }: BrokerJob) {

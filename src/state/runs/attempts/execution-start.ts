@@ -1,8 +1,10 @@
 import { executionId, wallMsOf } from '../../../common/units.ts';
+import { withBrokerDefaults } from '../../jobs/definition/broker-config.ts';
 import { interpreterFor } from '../../jobs/definition/script-config.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { ExecutionStart } from '../../machine/changes.ts';
 import { demandOfJob, type PlacedJob, withOverrides } from '../../nodes/targets.ts';
+import { isUpgradingFrom013, type RuleSource } from '../../machine/command-levels.ts';
 import { isExclusive, isLimited, retryPauses } from '../launch/launch-rules.ts';
 import type { ExecutionRecord, RunInput } from '../records.ts';
 import { deadlineOf, withTimeLeft } from './run-timeout.ts';
@@ -49,6 +51,7 @@ export function executionStart(
   record: ExecutionRecord,
   pool: Parameters<typeof isLimited>[1],
   attempts: Parameters<typeof deadlineOf>[0],
+  rules: RuleSource,
 ): ExecutionStart {
   const start: ExecutionStart = {
     id: executionId(record.stamp, record.node),
@@ -77,7 +80,9 @@ export function executionStart(
   };
   const demand = demandOfJob(withOverrides(job, record.input));
   if (demand !== undefined) Object.assign(start, { demand }, job.savedByOperator === true && { savedByOperator: true });
-  return record.input === undefined ? start : addInput(start, record.input);
+  const complete = record.input === undefined ? start : addInput(start, record.input);
+  // This is decided together with reading the job, which the upgrade changes when it adopts the defaults.
+  return isUpgradingFrom013(rules) ? complete : withBrokerDefaults(complete);
 }
 
 function addInput(start: ExecutionStart, { params, command, env, delivery, isData }: RunInput): ExecutionStart {
