@@ -64,7 +64,7 @@ const acknowledged = { 200: ['The acknowledgement.', objectOf({ acknowledged: ac
 /** Upgrading from 0.13: its command line calls the two routes under `/v1/causes`. */
 const acknowledgeCause = route('PUT /v1/causes/:cause/acknowledgement', {
   id: 'acknowledgeCause',
-  summary: 'Only for the command line of release 0.13.',
+  summary: 'Only for the command line of the previous release.',
   ...acknowledging,
   answers: acknowledged,
   handle: (input, services: AcknowledgingServices) => acknowledge(services, input.path.cause, input),
@@ -140,7 +140,7 @@ const unacknowledgeProblem = route('DELETE /v1/problems/:problem/acknowledgement
 
 const unacknowledgeCause = route('DELETE /v1/causes/:cause/acknowledgement', {
   id: 'unacknowledgeCause',
-  summary: 'Only for the command line of release 0.13.',
+  summary: 'Only for the command line of the previous release.',
   ...removing,
   handle: (input, services: AcknowledgingServices) => unacknowledge(services, input.path.cause, input),
 });

@@ -419,7 +419,7 @@ describe('carillon jobs next', () => {
   });
 });
 
-describe('carillon executions', () => {
+describe('the commands for attempts', () => {
   it('runs --attempts prints a table, newest execution first', async () => {
     api.create({ name: 'a', executor_config: { command: 'echo one' } });
     await api.cli(['jobs', 'run', 'a']);

@@ -8,7 +8,7 @@ beforeEach(async () => {
 });
 afterEach(() => api.close());
 
-it('carillon cordon and uncordon change which nodes start new jobs, and name who did it', async () => {
+it('carillon nodes cordon and uncordon change which nodes start new jobs, and name who did it', async () => {
   const [member] = api.harness.members;
   const node = member?.name ?? '';
   const cordoned = await api.cli(['nodes', 'cordon', node]);

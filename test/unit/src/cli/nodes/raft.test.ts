@@ -33,7 +33,7 @@ it('carillon raft remove-peer accepts a name or an ID, and lists the servers if 
   expect(error).toContain('id "n9" was not found in the Raft configuration, which contains n1 (d1)');
 });
 
-it('carillon drain drains a node, and refuses an unknown one', async () => {
+it('carillon nodes drain drains a node, and refuses an unknown one', async () => {
   const { exitCode, out } = await api.cli(['nodes', 'drain', 'n1', '--no-wait']);
   expect([exitCode, out]).toEqual([
     0,
@@ -44,7 +44,7 @@ it('carillon drain drains a node, and refuses an unknown one', async () => {
   expect(refused.error).toContain('the node n9 does not exist');
 });
 
-it('carillon drain succeeds even if it drains the server that it is connected to', async () => {
+it('carillon nodes drain succeeds even if it drains the server that it is connected to', async () => {
   const own = api.harness.services.node.name;
   const alive = { address: '10.0.0.1', port: 8946, status: 'alive', tags: { server: 'true' } } as const;
   api.harness.members = [own, nodeName('n1')].map((name) => ({ name, ...alive }));
@@ -61,7 +61,7 @@ it('carillon drain succeeds even if it drains the server that it is connected to
   ).toBe(4);
 });
 
-it('carillon drain and raft remove-peer refuse to remove a server that is needed for a majority', async () => {
+it('carillon nodes drain and raft remove-peer refuse to remove a server that is needed for a majority', async () => {
   api.harness.isServerNeeded = true;
   const [only] = api.harness.servers.servers;
   if (only === undefined) throw new Error('there are no servers');
