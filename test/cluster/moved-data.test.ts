@@ -100,6 +100,7 @@ it('a server that was restarted with a different TZ uses the time zone of its cl
   await withNode({ dataArchive, flags: [fewThreads], env: { TZ: 'Europe/Berlin' } }, async (node) => {
     expect(await members(node)).toContain('use Asia/Tokyo');
     expect(node.log).toContain('the time zone of this server differs from that of the cluster');
-    expect(await members(node, '--timezone', 'Europe/Berlin')).toContain('use Europe/Berlin');
+    await cli(['settings', '--api', node.url, '--timezone', 'Europe/Berlin']);
+    expect(await members(node)).toContain('use Europe/Berlin');
   });
 });

@@ -46,7 +46,7 @@ export const reads: readonly Probe[] = [
   'GET /v1/isleader',
   'GET /v1/servers',
   'GET /v1/load',
-  'GET /v1/nodes?recent=10',
+  'GET /v1/nodes?recent=true',
   'GET /v1/jobs',
   'GET /v1/jobs?_end=6&runs=10&health',
   'GET /v1/jobs?_end=6&not_repeated=true',

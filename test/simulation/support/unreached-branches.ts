@@ -9,6 +9,8 @@ export const unreachedBranches: Readonly<Record<string, string>> = {
     'Decides which messages the leader sends, not what it applies.',
   'actors/api/nodes/node-records.ts: if (members === this.#agreeing || isUpgradingFrom013(state)) return;':
     'The leader decides whether it proposes `recordNodes`, which the previous release lacks.',
+  'actors/api/problems/problem-watch.ts: if (isUpgradingFrom013(state)) return [];':
+    'The leader decides whether it reports a kind of problem that the previous release lacks.',
   'actors/api/pauses/schedule-pauses.ts: ...(holdsPlanned === undefined && !isUpgradingFrom013(state) && usualHold),':
     'Decides which pause is proposed.',
   "actors/api/runs/permission.ts: if (isUpgradingFrom013(state)) reject('anyway', 'until all servers are upgraded, send only one of queue and anyway');":

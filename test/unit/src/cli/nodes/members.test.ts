@@ -99,7 +99,7 @@ it('carillon nodes shows how far a server has copied the state', async () => {
   expect(out).toContain('n1 is copying the state of the leader: 42 %');
 });
 
-describe('carillon nodes --remove', () => {
+describe('carillon nodes remove', () => {
   beforeEach(() => {
     api.harness.members = [
       memberOf('n0', '10.0.0.1', 'alive', { server: 'true' }),
