@@ -12,9 +12,10 @@ export async function describeRest(
   execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>,
 ): Promise<string> {
   const id = idOf(execution);
-  const found = objectIn(
-    await client.ask({ method: 'GET', path: executionPath(job, id, '/whole-output'), about: 'output' }),
-  );
+  const checked = await client.send({ method: 'GET', path: executionPath(job, id, '/whole-output'), about: 'output' });
+  // This is only a hint, so it doesn't fail, for example if the job was deleted.
+  const found =
+    checked.status === 200 ? objectIn(checked) : { problem: 'To store more, set --output-limit on the nodes' };
   const command = `carillon logs --full ${visible(job)} ${visible(id)}`;
   if (textOf(found, 'problem') === '') return `To get all of it: ${command}`;
   const problem = textOf(found, 'problem') + (found.partial_bytes === undefined ? '' : `. To get them: ${command}`);

@@ -35,8 +35,11 @@ export async function planRun(
   );
 }
 
-export const countPlannedRuns = async (client: ApiClient, name: string) =>
-  objectIn(await client.ask({ method: 'GET', path: jobPath(name, '/planned-counts'), about: 'planned runs' }));
+/** A deleted job has none, but its attempts may still be running. */
+export async function countPlannedRuns(client: ApiClient, name: string) {
+  const answer = await client.send({ method: 'GET', path: jobPath(name, '/planned-counts'), about: 'planned runs' });
+  return answer.status === 200 ? objectIn(answer) : { waiting: 0, later: 0, retrying: 0, held: false };
+}
 
 /** Returns a sentence about the planned runs of a job, if it has any. */
 export async function readPlanLines(client: ApiClient, name: string): Promise<readonly string[]> {
