@@ -3,6 +3,7 @@ import { jobName } from '../../src/common/units.ts';
 import { secondOf } from '../../src/encoding/json-time.ts';
 import { isJobName } from '../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../src/state/jobs/former-names.ts';
+import { describeFullDisk, findFullDisk } from '../../src/state/nodes/full-disks.ts';
 import { accessRules, admit, type Caller, isCrossSite, mayAccessJob, secretIn } from './access/authentication.ts';
 import { limitOfRequester } from './reruns/passed-pauses.ts';
 import { routes } from './routes.ts';
@@ -16,7 +17,7 @@ import {
   textError,
 } from './server/answers.ts';
 import { Call, messageOf } from './server/call.ts';
-import { sentenceOf } from './server/errors.ts';
+import { headerText, sentenceOf } from './server/errors.ts';
 import type {
   BodyRefusal,
   Exchange,
@@ -321,9 +322,7 @@ export class Api implements HttpHandler {
         this.#describe(failure, parameters[0] ?? '', caller),
       );
       const serve = (): void => route.serve(call, parameters, this.#servicesFor(exchange, route, caller));
-      const { dropped } = call.query;
-      if (route.isQueryStrict && dropped !== null) call.refuse({ code: 'query_invalid', message: unreadable(dropped) });
-      else this.#withDeadline(route, call, serve);
+      this.#withDeadline(route, call, serve);
     }
   }
 
@@ -407,10 +406,15 @@ export class Api implements HttpHandler {
   }
 
   #groupHeaders(): Header[] {
-    const headers: Header[] = [['X-Whom', this.#services.node.name]];
+    const headers: Header[] = [
+      ['X-Whom', this.#services.node.name],
+      ['Carillon-Version', this.#services.node.version],
+    ];
     // Without a leader, the response may be outdated, and changes are impossible.
     const sinceMs = this.#services.cluster.leaderlessSince();
     if (sinceMs !== null) headers.push(['Carillon-No-Leader', 'true'], ['Carillon-No-Leader-Since', secondOf(sinceMs)]);
+    const disk = findFullDisk(this.#services.cluster);
+    if (disk !== null) headers.push(['Carillon-Disk-Full', headerText(describeFullDisk(disk, secondOf))]);
     return headers;
   }
 }
@@ -437,11 +441,6 @@ function splitTarget(target: string): { readonly path: string; readonly query: s
   const at = target.indexOf('?');
   return at < 0 ? { path: target, query: '' } : { path: target.slice(0, at), query: target.slice(at + 1) };
 }
-
-const shownPairCharacters = 60;
-
-const unreadable = (pair: string): string =>
-  `can't decode ${pair.slice(0, shownPairCharacters)}: write % as %25 and ; as %3B`;
 
 /** Like Go, rejects control characters and spaces in the path and the query. */
 const isClean = (target: string): boolean => !/[\p{Cc} ]/u.test(target);

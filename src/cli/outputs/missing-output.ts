@@ -13,7 +13,7 @@ export async function describeRest(
 ): Promise<string> {
   const id = idOf(execution);
   const checked = await client.send({ method: 'GET', path: executionPath(job, id, '/whole-output'), about: 'output' });
-  // Servers of earlier releases don't have this route.
+  // This is only a hint, so it doesn't fail, for example if the job was deleted.
   const found =
     checked.status === 200 ? objectIn(checked) : { problem: 'To store more, set --output-limit on the nodes' };
   const command = `carillon logs --full ${visible(job)} ${visible(id)}`;

@@ -39,7 +39,7 @@ const guesses: Readonly<Record<string, readonly string[]>> = {
   'stop JOB': ['kill', 'cancel', 'abort', 'terminate'],
   'logs JOB': ['log', 'output', 'tail', 'journal'],
   status: ['ps', 'info', 'health', 'state', 'dashboard'],
-  runs: ['report', 'summary', 'night'],
+  runs: ['launches', 'report', 'summary', 'night'],
   'problems list': ['failed', 'failures', 'errors', 'incidents'],
   'alerts list': ['alert', 'notify', 'notifications', 'channels'],
   'runs --search TEXT': ['search', 'grep', 'find'],
@@ -53,7 +53,8 @@ const guesses: Readonly<Record<string, readonly string[]>> = {
   'pause JOB --until TIME': ['suspend', 'hold', 'freeze', 'mute', 'silence'],
   'resume JOB': ['unpause', 'unsuspend', 'continue', 'release', 'unfreeze'],
   'jobs import --machine': ['crontab', 'cron', 'migrate', 'convert'],
-  nodes: ['node', 'agents', 'workers', 'cluster'],
+  'runs --attempts': ['executions', 'attempts'],
+  nodes: ['members', 'node', 'agents', 'workers', 'cluster'],
   'nodes raft list-peers': ['leader', 'peers', 'servers'],
   'agent --server': ['server', 'serve', 'daemon', 'standalone', 'up', 'standalone-server'],
   'nodes cordon NODE': ['maintenance'],
@@ -100,12 +101,11 @@ function adviseCommand(program: Command, args: readonly string[]): string | null
   const [group, word] = findCommand(program, args);
   if (word === undefined || word.startsWith('-') || group.commands.length === 0) return null;
   if (group.registeredArguments.length > 0 || word === 'help') return null;
-  if (group.name() === 'alerts' && ['add', 'create', 'new'].includes(word))
-    return 'carillon alerts default --add RECIPIENT';
+  if (group.name() === 'alerts' && ['create', 'new'].includes(word)) return 'carillon alerts add SERVICE';
   if (group.name() === 'alerts' && ['set', 'remove', 'rm', 'delete'].includes(word))
     return 'carillon alerts default RECIPIENTS';
   // In a group, the same name means something else, such as `secrets update`.
-  const isAboutJobs = group === program || ['jobs', 'executions'].includes(group.name());
+  const isAboutJobs = group === program || group.name() === 'jobs';
   const known = isAboutJobs ? byGuess.get(word) : undefined;
   if (known !== undefined) return `carillon ${known}`;
   const groups = taughtCommands(program).filter((one) => one.commands.some((command) => command.name() === word));
@@ -129,12 +129,7 @@ const guessedOptions: ReadonlyMap<string, readonly string[]> = new Map([
 /** Says what to write instead of a command or option that doesn't exist. Null if nothing is known about it. */
 export function adviseUsage(program: Command, args: readonly string[]): string | null {
   const meant = adviseCommand(program, args);
-  if (meant !== null) {
-    const aboutChannels = meant.includes('alerts default --add')
-      ? '. To add a chat, open Settings in the web interface'
-      : '';
-    return `there is no such command. Use '${meant}'${aboutChannels}`;
-  }
+  if (meant !== null) return `there is no such command. Use '${meant}'`;
   const [{ options }] = findCommand(program, args);
   const optionOf = (flag = '') => options.find(({ long, short }) => flag === long || flag === short);
   for (const [at, word] of args.entries()) {

@@ -35,7 +35,7 @@ export async function planRun(
   );
 }
 
-/** Servers before release 0.12 don't count them. */
+/** A deleted job has none, but its attempts may still be running. */
 export async function countPlannedRuns(client: ApiClient, name: string) {
   const answer = await client.send({ method: 'GET', path: jobPath(name, '/planned-counts'), about: 'planned runs' });
   return answer.status === 200 ? objectIn(answer) : { waiting: 0, later: 0, retrying: 0, held: false };
@@ -172,11 +172,7 @@ async function showFirstPage(
   });
   const isFiltered = (filter.prefix ?? filter.phase) !== undefined;
   const time = await timeFormatFor(client, name);
-  const stateOf = (run: (typeof runs)[number]) =>
-    // Servers before release 0.13 report no phase.
-    isFiltered
-      ? [run.last_error ?? '', textOf(run, 'phase') === '' ? (run.result ?? run.state) : describePhase(run)]
-      : [];
+  const stateOf = (run: (typeof runs)[number]) => (isFiltered ? [run.last_error ?? '', describePhase(run)] : []);
   const rows = runs.slice(0, ROWS_PER_PAGE).map((run) => [...rowOf(run, time), ...stateOf(run)]);
   host.output.out(renderTable(isFiltered ? [...columns, 'LAST ERROR', 'STATE'] : columns, rows, painter(host)));
   const notes = [

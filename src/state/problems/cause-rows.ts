@@ -67,6 +67,8 @@ export const causeRows = {
   not_started: { kind: 'late', values: ['explanation'] },
   /** An outage that still lasts. It is never stored. */
   no_leader: { kind: 'late', values: [] },
+  /** The same while the disk of the leader is full. */
+  no_space: { kind: 'late', values: ['node'] },
   earlier_runs: { kind: 'late', values: ['job'] },
   runs_twice: { kind: 'crontab', values: [] },
   runs_nowhere: { kind: 'crontab', values: [] },
@@ -84,6 +86,8 @@ export const causeRows = {
   undelivered: { kind: 'channel', values: ['channel', 'error', 'job'] },
   /** A calendar, a certificate or a token runs out. */
   end_date: { kind: 'expiry', values: ['thing', 'date', 'advice'] },
+  /** The time zone files of `server` have no version, and disagree with the rules in force about `zones`. */
+  disputed_zones: { kind: 'expiry', values: ['zones', 'server'] },
   /** Runs have waited for long, because a host answers with `Retry-After`. `job` is one of theirs. */
   refusing_host: { kind: 'refusal', values: ['host', 'job'] },
   /** `pid` is that of a keeper on `node`, the first of the `nodes` that have one which doesn't respond. */
