@@ -435,10 +435,16 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         const job = this.#reader.job(record.job);
         const pool = job === undefined || job.pool === null ? undefined : this.#reader.get('pools', job.pool);
         open.push(
-          executionStart(job ?? deletedJob, record, pool ?? null, {
-            execution: (name, stamp, node) => this.#reader.execution(name, executionId(stamp, node)),
-            get: (run) => this.#reader.get('runs', keyOfRun(run.job, run.runStamp)),
-          }),
+          executionStart(
+            job ?? deletedJob,
+            record,
+            pool ?? null,
+            {
+              execution: (name, stamp, node) => this.#reader.execution(name, executionId(stamp, node)),
+              get: (run) => this.#reader.get('runs', keyOfRun(run.job, run.runStamp)),
+            },
+            this.#reader,
+          ),
         );
       }
       return damaged === null;

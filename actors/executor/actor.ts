@@ -20,6 +20,7 @@ import {
   type Ref,
   type ReplyToken,
 } from '../../src/runtime/types.ts';
+import { settingsOfStart } from '../../src/state/conversion/previous-settings.ts';
 import { hasStrictPlaceholders } from '../../src/state/jobs/definition/placeholder-modes.ts';
 import type { ExecutionEvents, ExecutionHandle, ExecutionRequest, Executor } from '../../src/state/jobs/executors.ts';
 import { fillEnvironment, fillPlaceholders, findPlaceholders, hasPlaceholders } from '../../src/state/jobs/params.ts';
@@ -600,6 +601,7 @@ function workOf(start: ExecutionStart, storedBytes: number): Work {
     priority: start.priority,
     mayReturn: start.mayReturn,
     ...inputOf(start),
+    hasFormerDefaults: start.jobSettings === undefined,
     outputLimitBytes: getRetainedBytes(start.processors, storedBytes),
     ...(params === undefined ? {} : { params }),
     ...(parents === undefined ? {} : { parents }),
@@ -620,7 +622,7 @@ function workOf(start: ExecutionStart, storedBytes: number): Work {
  */
 function inputOf(start: ExecutionStart): Pick<ExecutionRequest, 'config' | 'variables'> {
   const { executor, envSecrets } = start;
-  const given = start.executorConfig ?? {};
+  const given = settingsOfStart(start) ?? {};
   const isFilled = findPlaceholders(given).some(({ key }) => hasPlaceholders(executor, key));
   if (!isFilled && envSecrets === undefined) return { config: given };
   const lookup = placeholderLookupOf(start);

@@ -9,7 +9,7 @@ export const limits = {
 
 export interface EnvFile {
   readonly variables: ReadonlyMap<string, string>;
-  /** The lines whose values refer to a variable that has neither a value nor a default. */
+  /** The lines with a `$NAME` that isn't set. That is usually a part of a password, unlike an optional `${NAME}`. */
   readonly linesWithUnsetVariables: readonly number[];
 }
 
@@ -19,7 +19,7 @@ export type ParsedEnvFile =
 
 interface Lookup {
   find(name: string): string | undefined;
-  /** For a variable without a default. If it isn't set, this notes the line and returns an empty string. */
+  /** For a variable without braces. If it isn't set, this notes the line and returns an empty string. */
   expand(name: string): string;
 }
 
@@ -164,8 +164,8 @@ function braced(inner: string, lookup: Lookup, depth: number): string {
   const [, name, operator = '', argument = ''] = /^([A-Za-z_]\w*)(?:(:?[-+?])(.*))?$/s.exec(inner) ?? [];
   if (name === undefined)
     throw new InvalidLine('the braces contain no name. For a literal $, put the value in single quotes');
-  if (operator === '') return lookup.expand(name);
   const value = lookup.find(name);
+  if (operator === '') return value ?? '';
   const isSet = value !== undefined && (value !== '' || !operator.startsWith(':'));
   if (operator.endsWith('+')) return isSet ? interpolate(argument, lookup, depth + 1) : '';
   if (isSet) return value;

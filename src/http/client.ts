@@ -128,6 +128,8 @@ interface ClientSettings {
   readonly proxy: string;
   /** Warnings about invalid settings, which are added to the job's output. */
   readonly warnings: readonly string[];
+  /** Why certificate files can't be used. */
+  readonly fileErrors: readonly string[];
 }
 
 /** Returns a key for these settings. Jobs with the same key share a client and its connections. */
@@ -139,13 +141,26 @@ function readClientSettings(config: Config, files: PemFiles): ClientSettings {
   const warn = (text: string): void => {
     warnings.push(`Warning: ${text}.\n`);
   };
+  const fileErrors: string[] = [];
+  const failed =
+    (key: string, effect: string): Warn =>
+    (error) => {
+      fileErrors.push(`${key} can't be used: ${error}`);
+      // Upgrading from 0.13: with its defaults, the request is sent without the file.
+      warn(`${effect}: ${error}`);
+    };
   return {
     timeoutMs: readTimeout(config.timeout ?? '', warn),
     verifyPeer: !readNoVerify(config.tlsNoVerifyPeer ?? '', warn),
-    clientCertificate: readCertificate(config, files, warn),
-    rootCertificates: readRoots(config.tlsRootCAsFile ?? '', files, warn),
+    clientCertificate: readCertificate(config, files, failed('tlsCertificateFile', 'not using client certificate')),
+    rootCertificates: readRoots(
+      config.tlsRootCAsFile ?? '',
+      files,
+      failed('tlsRootCAsFile', 'using system root CAs instead of configured CAs'),
+    ),
     proxy: config.proxy ?? '',
     warnings,
+    fileErrors,
   };
 }
 
@@ -174,7 +189,7 @@ function readCertificate(config: Config, files: PemFiles, warn: Warn): ClientSet
     createSecureContext({ cert: pair.certificate, key: pair.key });
     return pair;
   } catch (error) {
-    warn(`not using client certificate: ${messageOf(error)}`);
+    warn(messageOf(error));
     return null;
   }
 }
@@ -187,7 +202,7 @@ function readRoots(file: string, files: PemFiles, warn: Warn): Buffer | null {
     createSecureContext({ ca: roots });
     return roots;
   } catch (error) {
-    warn(`using system root CAs instead of configured CAs: ${messageOf(error)}`);
+    warn(messageOf(error));
     return null;
   }
 }
@@ -237,6 +252,7 @@ export function sharedLookup(ask: LookupFunction = systemLookup): LookupFunction
 interface HttpClient {
   readonly agent: Dispatcher & { readonly closed?: boolean };
   readonly timeoutMs: number | null;
+  readonly fileErrors: readonly string[];
 }
 
 /**
@@ -249,7 +265,6 @@ interface HeldClient extends HttpClient {
   /** The certificate files with which the client was created, and when they were last read. */
   readonly files: PemFiles;
   readAtMs: number;
-  readonly warningCount: number;
 }
 
 /** How long a client is used before its certificate files are read again. */
@@ -308,7 +323,8 @@ export class HttpClients {
    */
   has(config: Readonly<Record<string, string>>): boolean {
     const known = this.#clients.get(clientKey(config));
-    return known !== undefined && (known.files.size === 0 || this.#nowMs() - known.readAtMs < MAX_FILE_AGE_MS);
+    if (known === undefined || known.fileErrors.length > 0) return false;
+    return known.files.size === 0 || this.#nowMs() - known.readAtMs < MAX_FILE_AGE_MS;
   }
 
   /**
@@ -336,7 +352,7 @@ export class HttpClients {
     }
     const settings = readClientSettings(config, files);
     const agent = createAgent(settings, this.#lookup, this.#connectionsPerHost);
-    const created = { files, readAtMs: this.#nowMs(), warningCount: settings.warnings.length };
+    const created = { files, readAtMs: this.#nowMs(), fileErrors: settings.fileErrors };
     const client = { agent, timeoutMs: settings.timeoutMs, users: 0, isEvicted: false, ...created };
     if (known !== undefined) this.#remove(key, known);
     this.#clients.set(key, client);
@@ -347,14 +363,15 @@ export class HttpClients {
 
   /**
    * Whether the certificate files have changed since the client was created. `files` is empty if they were not read
-   * again. If the new files cause additional warnings, the client remains in use, because a new certificate may have
+   * again. If the new files cause additional errors, the client remains in use, because a new certificate may have
    * been written before its key.
    */
   #isOutdated(client: HeldClient, config: Config, files: PemFiles): boolean {
     if (files.size === 0) return false;
     client.readAtMs = this.#nowMs();
     return (
-      !hasSameContent(files, client.files) && readClientSettings(config, files).warnings.length <= client.warningCount
+      !hasSameContent(files, client.files) &&
+      readClientSettings(config, files).fileErrors.length <= client.fileErrors.length
     );
   }
 

@@ -436,7 +436,7 @@ interface ExchangeOptions {
   /** Called when the request is written to a connection. */
   readonly sent?: () => void;
   /** Whether to follow a redirect of this request. If not, it is the final response. By default, all are followed. */
-  readonly follows?: (status: number, request: HttpRequest) => boolean;
+  readonly follows?: (head: ResponseHead, request: HttpRequest) => boolean;
   /** True if the URL is a secret, which the target of a redirect must not get as `Referer`. */
   readonly isUrlSecret?: boolean;
   /** Called with the target of each redirect that is followed, without its password. */
@@ -491,7 +491,7 @@ export async function exchange(first: HttpRequest, options: ExchangeOptions): Pr
     const head = await new Promise<ResponseHead>((resolve, reject) => {
       new Call(request, first.method, options, resolve, reject).send();
     });
-    if (!isRedirect(head) || options.follows?.(head.status, request) === false) return head;
+    if (!isRedirect(head) || options.follows?.(head, request) === false) return head;
     const { status, location } = head;
     const keepsBody = withBody.has(status);
     const next = redirected(request, first, keepsBody, location);
@@ -516,6 +516,15 @@ export async function exchange(first: HttpRequest, options: ExchangeOptions): Pr
 
 export const isRedirect = ({ status, location }: Pick<ResponseHead, 'status' | 'location'>): boolean =>
   location !== '' && (withBody.has(status) || withoutBody.has(status));
+
+/** Whether a redirect keeps the method, the body, the query and the path, apart from a final slash. */
+export function keepsRequest({ status, location }: ResponseHead, { method, body, url }: HttpRequest): boolean {
+  const onlyReads = (method === 'GET' || method === 'HEAD') && body.length === 0;
+  const parsed = parseGoUrl(location);
+  if (!parsed.ok || (dropsBody(status) && !onlyReads)) return false;
+  const target = resolveGoUrl(url, parsed.url);
+  return target.path.replace(/\/$/, '') === url.path.replace(/\/$/, '') && target.query === url.query;
+}
 
 type Redirected = Omit<HttpRequest, 'headers' | 'wire'>;
 

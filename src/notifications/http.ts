@@ -115,7 +115,7 @@ export async function sendHttp({
       interruption,
       body: answer,
       methodChanged: (change) => checkRedirect(new URL(url), change),
-      follows: (status) => !(isChat && dropsBody(status)),
+      follows: ({ status }) => !(isChat && dropsBody(status)),
       isUrlSecret: true,
     }).catch(headOfBroken);
     if (isChat && dropsBody(head.status))

@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { scriptStart } from '../../src/web/pages/jobs/edit/script.ts';
 import { call } from '../cluster/support/outbound.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
@@ -30,7 +29,7 @@ describe('jobs whose node cannot run them', needsBrowser, () => {
       const body = JSON.stringify({ name: 'dump', schedule: '@manually', tags: { kind: 'alpine' }, command });
       expect((await node().request({ method: 'POST', path: '/v1/jobs', body })).status).toBe(201);
     };
-    await save(`${scriptStart}echo dumped`);
+    await save('echo dumped');
     expect(await call(node(), 'POST', '/v1/jobs/dump/runs?wait=60')).toMatchObject({ state: 'failed' });
     await visit('/ui/jobs/dump', async (page) => {
       await page

@@ -17,7 +17,7 @@ export function startOfLost(stored: StoredRuns, name: JobName, id: ExecutionId):
     execution: (of: JobName, ...key: Parameters<typeof executionId>) => stored.execution(of, executionId(...key)),
     get: (run: RunRef) => stored.get('runs', keyOfRun(run.job, run.runStamp)),
   };
-  const { keepsSlot, ...start } = executionStart(job, record, null, attempts);
+  const { keepsSlot, ...start } = executionStart(job, record, null, attempts, stored);
   // Its slot was released, so the next run may already be on its way.
   return keepsSlot === true ? { ...start, stop: start.stop ?? 'replaced' } : start;
 }

@@ -1,6 +1,6 @@
 import type { ExecutionResult } from '../../../src/state/jobs/executors.ts';
 
-/* Failures that a script can have because it begins with `#!/usr/bin/env bash` and `set -eo pipefail`. */
+/* Failures that a script can have because of `pipefail`, or of the line `#!/usr/bin/env bash`. */
 
 /** A shell reports 128 plus the number of SIGPIPE. */
 const BROKEN_PIPE = 141;
@@ -20,5 +20,5 @@ export function pipefailNote({ exitCode, output }: Pick<ExecutionResult, 'exitCo
     return 'exit code 141 usually means that a command wrote to a pipe whose reader had ended, as head and grep -q do. If that is intended, write { COMMAND || true; } | head';
   if (exitCode !== PROGRAM_NOT_FOUND || output.length > MAX_MESSAGE_BYTES) return '';
   if (!missingBash.test(decoder.decode(output))) return '';
-  return 'bash was not found where this job runs. Install it, or begin the script with #!/bin/sh -e and remove the line with pipefail';
+  return 'bash was not found where this job runs. Install it, or remove the #! line';
 }

@@ -13,6 +13,7 @@ import {
   Interruption,
   isRedirect,
   isUnreadable,
+  keepsRequest,
   type ResponseHead,
 } from '../../http/exchange.ts';
 import { formatGoUrl, parseGoUrl } from '../../http/go-url.ts';
@@ -22,7 +23,7 @@ import { requestedRetryDelayMs } from '../../http/retry-after.ts';
 import { FileWork } from '../../platform/file-work.ts';
 import { systemTimers } from '../../platform/timers.ts';
 import { durationMsOf } from '../../schedule/spelled-durations.ts';
-import { type RedirectMode, redirectModeError, redirectModeOf } from '../../state/jobs/definition/http-config.ts';
+import { defaultExpectCode, redirectModeError, redirectModeOf } from '../../state/jobs/definition/http-config.ts';
 import type {
   ExecutionEvents,
   ExecutionHandle,
@@ -179,7 +180,7 @@ class HttpRun {
   readonly #connections: HostConnections;
   readonly #refusing: RefusingHosts;
   readonly #caller: Caller;
-  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs' | 'mayReturn' | 'run'>;
+  readonly #turn: Pick<ExecutionRequest, 'priority' | 'scheduledAtMs' | 'mayReturn' | 'run' | 'hasFormerDefaults'>;
   #connectionWaitMs = 0;
   #retryDelayMs: number | null = null;
   readonly #interruption = new Interruption();
@@ -227,8 +228,7 @@ class HttpRun {
       const returned = this.#turn.mayReturn ? this.#refusing.returnOf(origin, this.#caller, performance.now()) : null;
       if (returned !== null) return returned;
       const files = this.#clients.has(this.#config) ? noFiles : await this.#readFiles(request);
-      const { client, release, warnings } = this.#clients.lease(this.#config, files);
-      this.#preamble += warnings.join('');
+      const { client, release } = this.#leaseClient(files);
       this.#timeoutMs = client.timeoutMs;
       const timer = client.timeoutMs === null ? null : setTimeout(() => this.#end('timeout'), client.timeoutMs);
       const body = new LongBody(this.#bodyLimitBytes(outputLimitBytes), outputLimitBytes, {
@@ -244,7 +244,7 @@ class HttpRun {
           methodChanged: ({ status: of, from, to, url }) => {
             this.#preamble += `Redirected with status ${of}: ${from} became ${to} ${url}, without the body\n`;
           },
-          follows: (status, redirected) => this.#follows(status, redirected),
+          follows: (head, redirected) => this.#follows(head, redirected),
           redirected: (url) => {
             this.#finalUrl = url;
           },
@@ -275,6 +275,18 @@ class HttpRun {
         this.#refusing.answered(takenOrigin, this.#caller, this.#retryDelayMs ?? undefined, performance.now());
       if (takenOrigin !== null) this.#connections.release(takenOrigin);
     }
+  }
+
+  /** Throws if a certificate file is unusable, because the server may treat a request without it as that of a guest. */
+  #leaseClient(files: PemFiles): ReturnType<HttpClients['lease']> {
+    const leased = this.#clients.lease(this.#config, files);
+    const [fileError] = leased.client.fileErrors;
+    if (fileError !== undefined && !this.#turn.hasFormerDefaults) {
+      leased.release();
+      throw new RunFailed(fileError);
+    }
+    this.#preamble += leased.warnings.join('');
+    return leased;
   }
 
   /** Rejects if the execution is stopped first. */
@@ -314,13 +326,14 @@ class HttpRun {
     return { lateHeaders: () => signed.headers(body), sent };
   }
 
-  #follows(status: number, { method, body }: HttpRequest): boolean {
+  #follows(head: ResponseHead, request: HttpRequest): boolean {
     const mode = redirectModeOf(this.#config);
     // Whoever receives a redirected signed call could pass it on to the application.
     if (this.#signed !== null || mode === 'off') return false;
-    // After the status 302 or 303, the handler may have done its work. With 301, it has never run.
-    const losesBody = status === 301 && body.length > 0 && method !== 'GET' && method !== 'HEAD';
-    return mode !== 'keep_body' || !losesBody;
+    // Upgrading from 0.13: only `keep_body` stopped at a redirect, and only at a 301 that dropped the body.
+    if (this.#turn.hasFormerDefaults)
+      return this.#config.redirects !== 'keep_body' || head.status !== 301 || request.body.length === 0;
+    return mode === 'follow' || keepsRequest(head, request);
   }
 
   /** Returns how long the result may take if the application reports it later. Otherwise null. */
@@ -405,11 +418,16 @@ class HttpRun {
         ? `the server redirected the call to ${target}, but signed calls follow no redirects`
         : `the server responded with ${status}, but signed calls need 2xx`;
     }
-    const { expectCode = '', expectBody = '' } = this.#config;
-    if (isRedirect({ status, location }) && !isExpected(expectCode, status))
-      throw redirectFailure(redirectModeOf(this.#config), status, hidden(location, 'addresses'));
-    if (expectCode !== '' && !isExpected(expectCode, status))
-      return 'received response code does not match the expected code';
+    const { expectBody = '' } = this.#config;
+    const expectCode = this.#config.expectCode || (this.#turn.hasFormerDefaults ? String(status) : defaultExpectCode);
+    if (isRedirect({ status, location })) {
+      const found = `the server redirected the request to ${hidden(location, 'addresses')} with status ${status}`;
+      // A retry would get the same redirect, and the server may have done the work before it.
+      if (redirectModeOf(this.#config) !== 'off')
+        throw new ExchangeError(`${found}, which changes the request: use the new URL, or set redirects: follow`, true);
+      if (!isExpected(this.#config.expectCode ?? '', status)) return `${found}, but redirects are off`;
+    }
+    if (!isExpected(expectCode, status)) return 'received response code does not match the expected code';
     if (expectBody !== '' && !matchesAnywhere(expectBody, this.#body?.bytes() ?? new Uint8Array(0)))
       return 'received response body did not match the expected body';
     return null;
@@ -424,13 +442,6 @@ class HttpRun {
   #describeEnd(ofTimeout: string): string {
     return this.#endedBy === 'timeout' ? `context deadline exceeded${ofTimeout}` : 'context canceled';
   }
-}
-
-/** Explains a redirect that wasn't followed. A request that would lose its body isn't retried, because its URL is wrong. */
-function redirectFailure(mode: RedirectMode | null, status: number, target: string): Error {
-  const found = `the server redirected the request to ${target} with status ${status}`;
-  if (mode === 'keep_body') return new ExchangeError(`${found}, which would drop its body: use the new URL`, true);
-  return new RunFailed(`${found}, but redirects are off`);
 }
 
 /** Accepts lists such as `200,204`, and classes such as `2xx`. Spaces are ignored, as in Dkron. */

@@ -8,10 +8,8 @@ import { detailsOf } from '../../state/runs/attempts/execution-result.ts';
 import { secretLimits } from '../../state/secrets/limits.ts';
 import { findPasswordsInVariable } from '../../state/secrets/masked-command.ts';
 
-const limits = {
-  /** Maximum number of lines that a warning names, because each attempt stores it. */
-  namedLines: 10,
-} as const;
+/** Unlike Compose, this doesn't name the variable, because its name is often the rest of a password. */
+export const unsetVariableText = `the variable after $ isn't set. For a literal $, put the value in single quotes. For an optional variable, write \${NAME}`;
 
 /** Adds what only the node knows about a job's `env_file`: its doubtful lines, and its passwords in the output. */
 export function withEnvFileDetails(result: ExecutionResult, file: EnvFile): ExecutionResult {
@@ -21,13 +19,9 @@ export function withEnvFileDetails(result: ExecutionResult, file: EnvFile): Exec
   return { ...result, ...detailsOf({ warning: warningOf(file), printedPasswords }) };
 }
 
-/** Unlike Compose, this doesn't name the variable, because its name is often the rest of a password. */
-function warningOf({ linesWithUnsetVariables: lines }: EnvFile): string | undefined {
-  if (lines.length === 0) return undefined;
-  const more = lines.length > limits.namedLines ? ` and ${lines.length - limits.namedLines} more` : '';
-  const place = `${lines.length === 1 ? 'line' : 'lines'} ${lines.slice(0, limits.namedLines).join(', ')}${more}`;
-  return `env_file, ${place}: the variable after $ isn't set, so it was left out. For a literal $, put the value in single quotes`;
-}
+/** Upgrading from 0.13: with its defaults, the job runs without the variable. */
+const warningOf = ({ linesWithUnsetVariables: [line] }: EnvFile): string | undefined =>
+  line === undefined ? undefined : `env_file, line ${line}: ${unsetVariableText}`;
 
 /** Values of settings such as `AUTH_ENABLED=true` and `REDIS_PASSWORD=null`, which are common words in errors. */
 const keywords = /^(?:true|false|null|none)$/i;

@@ -8,7 +8,7 @@ import { parseGoDuration, quoteAsGo } from '../../encoding/go-text.ts';
 import { Accounts } from '../../platform/processes/accounts.ts';
 import { jobSystem } from '../../platform/processes/job-system.ts';
 import type { Account, LaunchPlan, ProcessEnd } from '../../platform/processes/launcher.ts';
-import { interpreterOf, scriptOf } from '../../state/jobs/definition/script-config.ts';
+import { interpreterOf, type Script, scriptOf } from '../../state/jobs/definition/script-config.ts';
 import {
   isInHome,
   largestExitCodes,
@@ -18,7 +18,9 @@ import {
   shellWordsOf,
   splitCommand,
 } from '../../state/jobs/definition/shell-config.ts';
+import { isStrictBash, withShellFallback } from '../../state/jobs/definition/shell-fallbacks.ts';
 import type { ExecutionRequest } from '../../state/jobs/executors.ts';
+import { unsetVariableText } from './env-file-details.ts';
 import { jobEnvironment, variablesOf } from './environment.ts';
 import { findDirectoryError, findExecutionError, findInPath } from './programs.ts';
 
@@ -214,7 +216,8 @@ function readJob(
   const asFile = scriptOf(config);
   const native = jobSystem.readCommand(config, interpreter === null ? null : asFile, inherited);
   if (native?.ok === false) throw new BadJob(native.error);
-  const words = native === null ? (asFile?.words ?? wordsOf(config)) : [native.argumentZero, ...native.args];
+  const searchPath = inherited.get('PATH') ?? '';
+  const words = native === null ? wordsOf(config, asFile, searchPath) : [native.argumentZero, ...native.args];
   const script = (native === null ? asFile?.text : native.script) ?? null;
   const user = accountOf(config.su ?? '');
   const account = isAgentsOwn(user) ? null : user;
@@ -223,12 +226,12 @@ function readJob(
   const memoryLimitBytes = memoryLimitOf(config.mem_limit ?? '');
   const successCodes = successCodesOf(config.success_codes ?? '');
   const ofUser = user === null ? [] : variablesOf(user.name, user.home);
-  const envFile = envFileOf(envFileText, new Map([...inherited, ...ofUser]), config);
+  const envFile = envFileOf(envFileText, new Map([...inherited, ...ofUser]), request);
   const environment = jobEnvironment(new Map([...inherited, ...envFile.variables, ...ofUser]), request, nodeKey);
   const [name = '', ...args] = words;
   const directory = config.cwd ?? '';
   const workingDirectory = directory === '' ? null : resolve(directory);
-  const program = native?.program ?? programOf(name, inherited.get('PATH') ?? '', environment.get('PATH') ?? '');
+  const program = native?.program ?? programOf(name, searchPath, environment.get('PATH') ?? '');
   if (program === null) throw notFound(name, interpreter);
   if ([...environment].some((entry) => entry.join('').includes('\0'))) {
     throw new BadJob('exec: environment variable contains NUL');
@@ -281,22 +284,31 @@ export function withFullDirectory(
   return { ...config, cwd: join(home, cwd.slice(1)) };
 }
 
-function wordsOf(config: ExecutionRequest['config']): readonly string[] {
+function wordsOf(config: StringMap, asFile: Script | null, searchPath: string): readonly string[] {
   const command = config.command ?? '';
-  const shell = shellWordsOf(config);
-  if (shell !== null) return [...shell, command];
+  const shell = asFile?.words ?? shellWordsOf(config);
+  if (shell !== null) {
+    // The fallback would cost another start of a shell, which also drops variables with names such as `a.b`.
+    const hasBash = isStrictBash(shell) && findInPath('bash', absoluteOnly(searchPath)) !== null;
+    const words = hasBash ? shell : withShellFallback(shell, command);
+    return asFile === null ? [...words, command] : words;
+  }
   const split = splitCommand(command);
   if (!split.ok) throw new BadJob(split.error);
   if (split.words.length === 0) throw new BadJob('shell: Command missing');
   return split.words;
 }
 
-function envFileOf(text: string, inherited: ReadonlyMap<string, string>, config: StringMap): EnvFile {
+function envFileOf(text: string, inherited: ReadonlyMap<string, string>, request: ExecutionRequest): EnvFile {
+  const { config } = request;
   if (text === '') return { variables: new Map(), linesWithUnsetVariables: [] };
   // Compose is started in the folder of the file. Without this variable, `${PWD}/data` would be `/data`.
   const folder = dirname(envFilePathOf(config, inherited));
   const parsed = parseEnvFile(text, new Map([...inherited, ['PWD', folder]]));
   if (!parsed.ok) throw new BadJob(`env_file ${config.env_file}, line ${parsed.line}: ${parsed.error}`);
+  const [line] = parsed.linesWithUnsetVariables;
+  if (line !== undefined && !request.hasFormerDefaults)
+    throw new BadJob(`env_file ${config.env_file}, line ${line}: ${unsetVariableText}`);
   return parsed;
 }
 

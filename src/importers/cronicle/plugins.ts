@@ -133,8 +133,6 @@ function requestOf(event: TrackedValue, param: Param, eventSeconds: number): Jso
   param('error_match').refuse(
     'it fails if the response matches an expression, which Carillon can not check: write a success match for all other responses instead',
   );
-  if (!param('follow').flag())
-    event.note('Carillon follows redirects. In Cronicle, this event does not, and a redirect counts as a success');
   for (const key of ['idle_timeout', 'connect_timeout'])
     param(key).harmless('the timeout applies to the whole request');
   const lines = headers.split(/\r?\n/).filter((line) => /^[^:]+:\s*\S/.test(line));
@@ -145,7 +143,8 @@ function requestOf(event: TrackedValue, param: Param, eventSeconds: number): Jso
     headers: lines.length === 0 ? null : JSON.stringify(lines),
     body,
     timeout: `${limits.length === 0 ? 0 : Math.min(...limits)}`,
-    expectCode: '2xx,3xx',
+    // Without this option, Cronicle takes a redirect for a success, although the work may not be done.
+    redirects: param('follow').flag() ? 'follow' : null,
     expectBody: param('success_match').text(),
     tlsNoVerifyPeer: param('ssl_cert_bypass').flag() ? 'true' : null,
   });

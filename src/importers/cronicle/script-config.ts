@@ -1,3 +1,4 @@
+import { withNeededPipefail } from '../../state/jobs/definition/script-failures.ts';
 import { hasBashSyntax } from '../../state/jobs/spelling/shell-idioms.ts';
 import { shellQuoted } from '../crontab/foreign-bytes.ts';
 
@@ -14,10 +15,10 @@ export function scriptConfig(script: string): Readonly<Record<string, string>> {
     .replace(/^\S*\/env\s+(?:-S\s+)?/, '')
     .split(/\s+/);
   if (shells.test(program))
-    return {
+    return withNeededPipefail({
       command: script,
       shell: /^(?:\/bin\/)?sh$/.test(program) && options.length === 0 ? 'true' : [program, ...options].join(' '),
-    };
+    });
   // Other interpreters read the script from the standard input. Except for PHP, they need the argument `-` for this.
   const standardInput = /(?:^|\/)php[\d.]*$/.test(program) ? [] : ['-'];
   const words = [program, ...options, ...standardInput].map((word) =>

@@ -1,5 +1,5 @@
+import { conditionKeywords, pipelinesOf } from '../../encoding/shell-commands.ts';
 import { maskPasswords } from '../../state/secrets/masked-command.ts';
-import { simpleCommandsIn } from './simple-commands.ts';
 
 /** The parts of a crontab line that its job is named after. */
 export interface NamedLine {
@@ -253,7 +253,9 @@ const isPath = (word: string): boolean => /^(?:~|\.{1,2}|\$\w+)?\/[^A-Z+=@]*$/.t
 /** Yields the commands of a script. `folder`: the folder or the container in which they run. */
 function* tasksIn(script: string, folder: string): Generator<Task> {
   let current = folder;
-  for (const { words: command, isCondition } of simpleCommandsIn(script)) {
+  const commands = pipelinesOf(script).flatMap((pipeline) => (pipeline.isSubstituted ? [] : pipeline.commands));
+  for (const { words: command, prefix } of commands.filter(({ words }) => words.length > 0)) {
+    const isCondition = prefix.some((word) => conditionKeywords.has(word));
     const [program = '', operand = ''] = command;
     if (program === 'cd') current = operand;
     else for (const task of tasksOf(command, current)) yield isCondition ? { ...task, weight: weights.helper } : task;

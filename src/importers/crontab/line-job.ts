@@ -1,14 +1,16 @@
 import { createHash } from 'node:crypto';
 import type { JsonObject } from '../../encoding/json-object.ts';
+import { pipelinesOf } from '../../encoding/shell-commands.ts';
+import { readShellTokens } from '../../encoding/shell-tokens.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { hasUnknownSunday, sixFieldsOfBusybox } from '../../schedule/busybox.ts';
 import { descriptors, sixFields } from '../../schedule/parse.ts';
 import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { hashKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
 import { conditionStart, falseConditionCode, guardedCondition } from '../../state/crontabs/line-conditions.ts';
+import { addPipefail, findUncheckedPipe } from '../../state/jobs/definition/script-failures.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import { copiedCommandNotes } from '../../state/jobs/spelling/command-notes.ts';
-import { hiddenFailureOf } from '../../state/jobs/spelling/pipe-notes.ts';
 import { hasSetE } from '../../state/jobs/spelling/script-lists.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import { DEFAULT } from '../../state/notifications/job-recipients.ts';
@@ -23,7 +25,6 @@ import { carriageReturn, opensSession, splitAtPercent } from './crontab.ts';
 import { bytesOf, hasForeignBytes, readable, shellWord } from './foreign-bytes.ts';
 import { defaultOwner, type OwnerRule, ownerByRules } from './job-owners.ts';
 import { withAnacronLock, withLock } from './machine-lock.ts';
-import { andListOf } from './simple-commands.ts';
 
 /** Home directories of the machine's accounts, by account name. */
 export type Homes = ReadonlyMap<string, string>;
@@ -85,6 +86,25 @@ export const translateSchedule = (schedule: readonly string[], kind: CronKind): 
   kind === 'busybox' ? sixFieldsOfBusybox(schedule) : sixFields(schedule);
 
 /**
+ * Splits a line at each `&&` outside of groups and quotes. It stays whole if it has other operators than pipes there,
+ * because then it doesn't end when one of the parts fails.
+ */
+function andListOf(line: string): readonly string[] {
+  const outer = pipelinesOf(line).filter(({ isSubstituted, isGrouped }) => !isSubstituted && !isGrouped);
+  const inner = outer.filter(({ end, endAt }) => end !== '' && (end !== ';' || line.slice(endAt + 1).trim() !== ''));
+  if (inner.some(({ end }) => end !== '&&')) return [line];
+  const starts = [0, ...inner.map(({ endAt }) => endAt + '&&'.length)];
+  return starts.map((start, at) => line.slice(start, inner[at]?.endAt));
+}
+
+/** Unlike in cron, a failed dump in a pipe lets the job fail. */
+function shellOf(path: string, command: string): string | boolean | undefined {
+  const config = { command, shell: path === '/bin/sh' ? 'true' : path };
+  if (findUncheckedPipe(config) !== undefined) return addPipefail(config).shell;
+  return path === '/bin/sh' || path;
+}
+
+/**
  * Lets a line such as `[ -x /srv/report ] && /srv/report` end with `falseConditionCode` if its condition is false. A test
  * after other work, as in `dump && [ -s file ] && upload`, checks that work, so it still fails the job.
  */
@@ -129,7 +149,7 @@ export function jobOf(
   // Anacron and BusyBox give `%` no special meaning.
   const work =
     isAnacron(line) || cron.kind === 'busybox' ? { command: written, input: null } : splitAtPercent(written, cron.kind);
-  const notes = [...percentNotes(work), ...copiedCommandNotes(work.command), ...pipeNotes(work.command)];
+  const notes = [...percentNotes(work), ...copiedCommandNotes(work.command)];
   for (const note of notes) line.note(`${source}, line ${place.number}: ${note}`);
   const comments = textsIn(line.at('comments'));
   const what = line.at('anacron', 'name').text() || cronJobName({ command: readable(work.command), source, comments });
@@ -163,18 +183,9 @@ export function jobOf(
 function percentNotes({ command, input }: ReturnType<typeof splitAtPercent>): readonly string[] {
   if (input === null) return [];
   const isInArgument = /(?:\s\+|:\/\/)\S*$|\$[({][^)}]*$/.test(command.slice(-200));
-  const isInQuotes = /["'`]/.test(command.replace(/\\.|"[^"]*"|'[^']*'|`[^`]*`/g, ''));
-  if (!isInArgument && !isInQuotes) return [];
+  if (!isInArgument && readShellTokens(command).isComplete) return [];
   return [
     'cron ends the command at its first %, and so does the job. If the rest belongs to the command, write \\% in the crontab, and import it again',
-  ];
-}
-
-function pipeNotes(command: string): readonly string[] {
-  const fault = hiddenFailureOf({ command, shell: 'true' });
-  if (fault === null) return [];
-  return [
-    `${fault}, as in cron. To let the job fail, set SHELL=/bin/bash, and begin the command with set -o pipefail;`,
   ];
 }
 
@@ -354,7 +365,7 @@ function configOf(
   const ofCron = cron.kind === 'busybox' && !isCsh ? withLock(prepared, user, id) : prepared;
   return {
     command: isAnacron(line) ? withAnacronLock(prepared) : ofCron,
-    shell: shell === '/bin/sh' ? true : shell,
+    shell: shellOf(shell, written),
     su: user,
     cwd: folderOf(line, user, home, origin),
     env: env.join(','),

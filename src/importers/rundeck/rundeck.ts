@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject } from '../../encoding/json-object.ts';
 import { YamlFault, YamlText } from '../../encoding/yaml.ts';
+import { withNeededPipefail } from '../../state/jobs/definition/script-failures.ts';
 import { DEFAULT } from '../../state/notifications/job-recipients.ts';
 import {
   type Converted,
@@ -129,7 +130,7 @@ function convert(job: TrackedValue, { id, title }: Identity, defaults: RundeckDe
       env_secrets: secretsOf(options),
       metadata: withoutEmpty({ group, description: job.at('description').text(), step: description }),
       executor: 'shell',
-      executor_config: withoutEmpty({ command, shell: 'true', su: defaults.user, timeout }),
+      executor_config: withoutEmpty({ ...withNeededPipefail({ command, shell: 'true' }), su: defaults.user, timeout }),
     });
   const [settings = {}, ...laterSteps] = links.map(settingsOf);
   const isStopped = !job.at('executionEnabled').flag(true);

@@ -1,3 +1,5 @@
+import { interpreterFor } from '../../state/jobs/definition/script-config.ts';
+import { findUncheckedPipe } from '../../state/jobs/definition/script-failures.ts';
 import { hasBashSyntax } from '../../state/jobs/spelling/shell-idioms.ts';
 import { shellQuoted } from '../crontab/foreign-bytes.ts';
 import { manually, Refusal, type TrackedValue } from '../tracked-value.ts';
@@ -132,6 +134,16 @@ function findObstacle(script: string, interpreter: string): string | null {
   return firstLine === undefined || shell.test(firstLine) ? null : 'in a script that is not for a shell';
 }
 
+/** Returns what runs a script whose step names no interpreter. Empty if the file can be started itself. */
+function usualInterpreter(script: string): string {
+  const named = interpreterFor(script);
+  const hidesFailure = findUncheckedPipe({ command: script, interpreter: named ?? 'sh' }) !== undefined;
+  // Not each `sh` has this option.
+  if (hidesFailure)
+    return `${(named ?? 'sh').replace(/^\S*\b(?:env )?(?:a|da)?sh\b/, 'bash').replace(/ --?$/, '')} -o pipefail`;
+  return named === null && hasBashSyntax(script) ? 'bash' : '';
+}
+
 /** Like Rundeck, this writes an inline script to a file, and puts the interpreter before its path. */
 function scriptCommand(step: TrackedValue, script: string, file: string, variables: Variables): string {
   const written = step.either('scriptInterpreter', 'scriptinterpreter');
@@ -182,6 +194,6 @@ function scriptCommand(step: TrackedValue, script: string, file: string, variabl
     `trap 'exit 143' TERM`,
     `cat > ${path} <<'${end}'\n${text}\n${end}`,
     `chmod 755 "$folder" ${path}`,
-    call(path, !text.startsWith('#!') && hasBashSyntax(text) ? 'bash' : ''),
+    call(path, usualInterpreter(text)),
   ].join('\n');
 }

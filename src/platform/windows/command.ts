@@ -1,5 +1,6 @@
 import { win32 } from 'node:path';
 import { languageFlagOf } from '../../common/language-flags.ts';
+import { defaultShell, shellWithPipefail } from '../../common/shells.ts';
 import type { StringMap } from '../../common/string-map.ts';
 import { parseGoBool } from '../../encoding/go-text.ts';
 import type { JobCommand, JobScript } from '../processes/launcher.ts';
@@ -52,7 +53,7 @@ function commandOf(config: StringMap, systemRoot: string, script: JobScript | nu
   if (command === '') return refuse('Command missing');
   if (`${shell}${command}`.includes('\0')) return refuse('the command contains a zero byte');
   if (script !== null) return withInterpreter(script, systemRoot);
-  const isWanted = parseGoBool(shell === '' ? 'true' : shell);
+  const isWanted = parseGoBool(['', defaultShell, shellWithPipefail].includes(shell) ? 'true' : shell);
   if (isWanted.ok && !isWanted.value) return withoutShell(command);
   const { program, rest } = splitProgram(isWanted.ok ? 'cmd' : shell);
   const name = nameOf(program);

@@ -7,6 +7,7 @@ import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { type SchedulePause, usualHold } from '../pauses/records.ts';
 import { defaultWindow } from '../schedules/limits.ts';
+import { dropKeepBody, keepCommands } from './former-commands.ts';
 
 /** Returns the keys with which a job of a release before 0.14 keeps its behaviour. Null if it needs none. */
 type JobUpgrade = (job: JobDefinition) => Partial<JobDefinition> | null;
@@ -23,7 +24,13 @@ const countEachRun: JobUpgrade = (job) => (impliesEachRun(job) ? { latestOnly: f
 const dropUnusedWindow: JobUpgrade = ({ catchup }) =>
   catchup?.policy === 'skip' && catchup.window === '60s' ? { catchup: { ...catchup, window: defaultWindow } } : null;
 
-const upgrades: readonly JobUpgrade[] = [dropRecoveryForPeople, countEachRun, dropUnusedWindow];
+const upgrades: readonly JobUpgrade[] = [
+  dropRecoveryForPeople,
+  countEachRun,
+  dropUnusedWindow,
+  keepCommands,
+  dropKeepBody,
+];
 
 /** Converts a job that was saved under the defaults of a release before 0.14. Returns the job itself if nothing changes. */
 export function upgradeJob<Job extends JobDefinition>(job: Job): Job {

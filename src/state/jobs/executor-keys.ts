@@ -96,6 +96,7 @@ const declared: Readonly<Record<ExecutorName, Readonly<Record<string, ConfigKey>
   kubernetes: {
     image: text,
     command,
+    shell: text,
     interpreter,
     template: { isLiteral: true },
     ...environment,

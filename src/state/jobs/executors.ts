@@ -31,6 +31,8 @@ export interface ExecutionRequest {
   /** Whether the leader takes the call back if its host refuses everybody. */
   readonly mayReturn?: boolean | undefined;
   readonly config: Readonly<Record<string, string>>;
+  /** Upgrading from 0.13: true if the cluster hadn't adopted the defaults of 0.14 when it assigned the attempt. */
+  readonly hasFormerDefaults?: boolean;
   /**
    * Values of the job's parameters. Programs get them as environment variables (`createParamVariables`). The
    * placeholders in `config` have already been replaced with these values.

@@ -1,3 +1,4 @@
+import { settingsFor013 } from '../conversion/previous-settings.ts';
 import { oldestLevel } from '../machine/command-levels.ts';
 import { definitionFields, hoursSeparator } from './job-fields.ts';
 import type { JobDefinition } from './records.ts';
@@ -36,7 +37,8 @@ export const hasNewerFeatures = (job: JobDefinition): boolean =>
 export const removedSettingsKey = 'removed_for_downgrade';
 
 /** Without its newer features, a job would run at other times or in other places. So it is disabled. */
-export function jobForPreviousRelease<Job extends JobDefinition>(job: Job): Job {
+export function jobForPreviousRelease<Job extends JobDefinition>(given: Job): Job {
+  const job = { ...given, executorConfig: settingsFor013(given) };
   const used = newerFeatures.filter((feature) => feature.settingOf(job) !== null);
   if (used.length === 0) return job;
   const removed = used.map((feature) => feature.settingOf(job)).join('\n');

@@ -181,6 +181,11 @@ export const startFields = record({
   mayReturn: optional(flag),
   /** See `planKeyOf`. The dispatcher adds it when it sends the start message. */
   planKey: optional(text()),
+  /**
+   * Upgrading from 0.13: the job's own values for the keys of `executorConfig` that were changed for agents of that
+   * release. Undefined if the attempt has the defaults of 0.13.
+   */
+  jobSettings: optional(stringMap),
 });
 
 export interface ExecutionStart extends Static<typeof startFields> {

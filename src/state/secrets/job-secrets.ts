@@ -288,14 +288,16 @@ const inCommand = (value: string): readonly Span[] => labelled(value, findPasswo
 
 /** Finds the passwords in a list such as `HOME=/root,PGPASSWORD=…`. */
 const inVariables = (value: string): readonly Span[] =>
-  [...value.matchAll(/(?<![^,])([^,=]+)=([^,]*)/g)].flatMap(({ index, 1: name = '', 2: text = '' }) => {
-    const offset = index + name.length + 1;
-    return findPasswordsInVariable(name, text).map(({ start, end }) => ({
-      start: offset + start,
-      end: offset + end,
-      label: name,
-    }));
-  });
+  [...value.matchAll(/(?<![^,])([^,=]+)=([^,]*(?:,+[^,=]+(?![^,]))*)/g)].flatMap(
+    ({ index, 1: name = '', 2: text = '' }) => {
+      const offset = index + name.length + 1;
+      return findPasswordsInVariable(name, text).map(({ start, end }) => ({
+        start: offset + start,
+        end: offset + end,
+        label: name,
+      }));
+    },
+  );
 
 /**
  * Returns the marks in an edited command that follow the same option as a stored password. If the program was replaced,

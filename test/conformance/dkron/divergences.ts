@@ -40,7 +40,6 @@ const responseStatuses = [
   ['http-8.3', 200],
   ['http-12.3', 201],
   ['http-16.3', 200],
-  ['http-18.3', 404],
   ['http-20.3', 200],
 ] as const;
 
@@ -54,6 +53,7 @@ export const divergencesOf = (recordings: readonly Recording[]): Divergence[] =>
     const values = `,"values":{"http_status":"${status}"}}]`;
     return { id, reason: 'by design', answer: { response: withLeader(response).replace(/}]$/, values) } };
   }),
+  { id: 'http-18.3', reason: 'corrected', answer: { response: failedWith404(recorded(recordings, 'http-18.3')) } },
   {
     id: 'routing-2.0',
     reason: 'by design',
@@ -105,6 +105,15 @@ export const divergencesOf = (recordings: readonly Recording[]): Divergence[] =>
 /** Adds the key that `/health` has since Dkron 4.1, also where this response is the output of a job. */
 const withLeader = (response: string): string =>
   response.replace(/\{(\\?")status\1:\1healthy/, '{$1leader$1:true,$1status$1:$1healthy');
+
+/** The job has no `expectCode`, and gets the status 404. That is a success in Dkron, and a failure in Carillon. */
+const failedWith404 = ({ response }: Answer): string =>
+  response
+    .replace(
+      '"success":true,"output":"',
+      '"success":false,"output":"received response code does not match the expected code\\n',
+    )
+    .replace(/}]$/, ',"values":{"http_status":"404"}}]');
 
 /**
  * The update removes `starts_at`. In Dkron, `next` still contains this time. In Carillon, it contains the next time in

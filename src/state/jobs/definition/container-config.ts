@@ -2,6 +2,7 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { scriptOf } from './script-config.ts';
 import { parseMemoryLimit, parseSuccessCodes, shellWordsOf, splitCommand } from './shell-config.ts';
+import { withShellFallback } from './shell-fallbacks.ts';
 
 const pullPolicies = ['missing', 'always', 'never'] as const;
 
@@ -77,14 +78,15 @@ function pullOf(text: string): ContainerConfig['pull'] {
   return policy;
 }
 
-/** Handles `command` and `shell` like the `shell` executor, but the default shell is the container's /bin/sh. */
+/** Handles `command` and `shell` like the `shell` executor. */
 function commandOf(written: StringMap): Pick<ContainerConfig, 'command' | 'script'> {
   const { command = '' } = written;
   if (command.trim() === '') return { command: null, script: null };
   const script = scriptOf(written);
-  if (script !== null) return { command: script.words, script: script.text };
-  const shell = shellWordsOf(written, ['/bin/sh', '-c']);
-  return { command: shell === null ? wordsOf('command', command) : [...shell, command], script: null };
+  if (script !== null) return { command: withShellFallback(script.words, command), script: script.text };
+  const shell = shellWordsOf(written);
+  if (shell === null) return { command: wordsOf('command', command), script: null };
+  return { command: [...withShellFallback(shell, command), command], script: null };
 }
 
 function wordsOf(key: string, text: string): readonly string[] {

@@ -2,8 +2,8 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { isJsonObject } from '../../../encoding/json-object.ts';
 
 /*
- * Dkron's `env` separates variables with commas, and has no way to escape one. So variables that contain a comma are
- * stored in `env_json`, as a JSON object. If both keys have the same variable, `env` wins.
+ * In Dkron's `env`, a comma before `NAME=` begins the next variable, and there is no way to escape it. So variables that
+ * contain a comma are stored in `env_json`, as a JSON object. If both keys have the same variable, `env` wins.
  */
 
 export type Variable = readonly [name: string, value: string];
@@ -22,13 +22,25 @@ export function writeEnvironment(variables: Iterable<Variable>): StringMap {
   };
 }
 
-/** Returns the variables that a job sets. Entries of `env` without a name are ignored, and so is an invalid `env_json`. */
-export function readEnvironment({ env = '', env_json: json = '' }: StringMap): ReadonlyMap<string, string> {
-  const variables = new Map<string, string>();
-  for (const entry of env.split(',')) {
+/** Splits `env` into its variables. Text without a name continues the value before it, as in `HOSTS=a,b,c`. */
+export function splitEnvironment(env: string): readonly Variable[] {
+  const variables: [string, string][] = [];
+  const entries = env.split(',');
+  while (entries.at(-1)?.trim() === '') entries.pop();
+  let commas = ',';
+  for (const entry of entries) {
     const equals = entry.indexOf('=');
-    if (equals > 0) variables.set(entry.slice(0, equals), entry.slice(equals + 1));
+    const previous = variables.at(-1);
+    if (equals > 0) variables.push([entry.slice(0, equals), entry.slice(equals + 1)]);
+    else if (previous !== undefined && entry !== '') previous[1] += commas + entry;
+    commas = entry === '' ? `${commas},` : ',';
   }
+  return variables;
+}
+
+/** Returns the variables that a job sets. An invalid `env_json` is ignored. */
+export function readEnvironment({ env = '', env_json: json = '' }: StringMap): ReadonlyMap<string, string> {
+  const variables = new Map(splitEnvironment(env));
   for (const [name, value] of parseEnvironmentJson(json) ?? []) {
     if (!variables.has(name)) variables.set(name, value);
   }

@@ -1,23 +1,20 @@
 import type { StringMap } from '../../../common/string-map.ts';
 
-/**
- * The values of `redirects`. `follow` is the default. `keep_body` also follows redirects, but fails the run if the
- * status 301 would drop the body of the request. With `off`, a redirect is the final response.
- */
-export const redirectModes = ['follow', 'keep_body', 'off'] as const;
+/** The statuses that count as success if a job has no `expectCode`. */
+export const defaultExpectCode = '2xx';
 
-export type RedirectMode = (typeof redirectModes)[number];
+/**
+ * Which redirects an HTTP job follows. `same_request` is the default: only those that lead to the same request at
+ * another address. Any other may lead to a login page, whose status says nothing about the work.
+ */
+export type RedirectMode = 'same_request' | 'follow' | 'off';
 
 /** Null if the value is invalid. */
 export function redirectModeOf({ redirects = '' }: StringMap): RedirectMode | null {
-  if (redirects === '') return 'follow';
-  return redirectModes.find((mode) => mode === redirects) ?? null;
+  // Upgrading from 0.13: its command line writes `keep_body`, which asks for a part of the default.
+  if (redirects === '' || redirects === 'keep_body') return 'same_request';
+  return redirects === 'follow' || redirects === 'off' ? redirects : null;
 }
 
 export const redirectModeError = ({ redirects = '' }: StringMap): string =>
-  `executor_config.redirects must be one of ${redirectModes.join(', ')}, but is ${JSON.stringify(redirects.slice(0, 60))}`;
-
-/** Whether `keep_body` makes a difference for this request. Signed calls follow no redirects anyway. */
-export function canLoseBody({ method = '', body = '', sign = '' }: StringMap): boolean {
-  return body !== '' && sign === '' && !['GET', 'HEAD'].includes(method.toUpperCase());
-}
+  `executor_config.redirects must be follow or off, but is ${JSON.stringify(redirects.slice(0, 60))}`;

@@ -37,16 +37,15 @@ import { partitionerWarnings } from './kafka-config.ts';
 import { unknownPlaceholderNotes } from './placeholder-notes.ts';
 import { placeholderWarnings } from './placeholder-warnings.ts';
 import { findScheduleMistakes } from './schedule-warnings.ts';
-import { interpreterOf } from './script-config.ts';
+import { interpreterOf, shellLineOf } from './script-config.ts';
+import { hasUrlInBackground } from './script-failures.ts';
 import {
   detectShellOperators,
   findExpansion,
   isForWindows,
-  isLanguageName,
   isUnknownShell,
   shellWordsOf,
   splitCommand,
-  withoutQuotedText,
 } from './shell-config.ts';
 import { exclusionNotes, unknownValueNotes } from './tag-notes.ts';
 import { timeNotes } from './time-notes.ts';
@@ -468,15 +467,10 @@ function* commandWarnings(config: StringMap, isWindows: boolean): Generator<stri
   if (isUnknownShell(shell)) {
     yield `executor_config.shell ${JSON.stringify(shell)} is not a known shell, so the command runs without a shell: use "true", the name of a shell such as bash, or a path`;
   }
-  if (shellWordsOf(config) === null && !isWindows) {
+  if ((interpreterOf(config) ?? shellWordsOf(config)) === null && !isWindows) {
     if (signs.test(command)) yield* splitWarnings(command);
     if (shell === '') yield* expansionWarnings(command);
-  } else if (
-    isShellText(config) &&
-    withoutQuotedText(command)
-      .split(/\s+/)
-      .some((word) => word.includes('?') && /[^&]&[\w-]+=/.test(word))
-  ) {
+  } else if (shellLineOf(config) !== null && hasUrlInBackground(command)) {
     yield 'the & in the URL makes the shell run the command in the background, so every run succeeds: put quotes around the URL';
   }
 }
@@ -489,12 +483,6 @@ function* maskWarnings({ executorConfig, metadata }: CheckedJob): Generator<stri
   if (hasHiddenPassword(command) || [...env.split(','), json].some(hasHiddenPassword)) {
     yield `executor_config contains ${HIDDEN} in place of a password. If this is a copy of another job, enter the password, or use env_secrets`;
   }
-}
-
-/** Whether the rules of shells apply to the command, which may also be a program in another language. */
-function isShellText(config: StringMap): boolean {
-  const interpreter = interpreterOf(config);
-  return interpreter === null ? !isLanguageName(config.shell ?? '') : /sh(?:\s|$)/.test(interpreter);
 }
 
 /** Warnings for a command that runs without a shell. */
@@ -531,10 +519,7 @@ function* requestWarnings(config: StringMap): Generator<string> {
   }
   if (redirectModeOf(config) === null) yield `${redirectModeError(config)}; every run will fail`;
   const codes = expectCode.replace(/,$/, '').split(',');
-  if (expectCode === '') {
-    if (!config.sign)
-      yield 'all response statuses count as success, even 500. To fail unless the status is 2xx, set "expectCode": "2xx"';
-  } else if (!codes.every((code) => /^(?:[1-9]\d\d|[1-5]xx)$/i.test(code.trim()))) {
+  if (expectCode !== '' && !codes.every((code) => /^(?:[1-9]\d\d|[1-5]xx)$/i.test(code.trim()))) {
     yield `executor_config.expectCode must be a list of statuses such as 200,204 or 2xx, but is ${JSON.stringify(expectCode)}. Responses that match no entry count as failures`;
   }
 }
@@ -543,12 +528,6 @@ function* requestWarnings(config: StringMap): Generator<string> {
 type ValueWarning = (value: string, key: string, executor: string) => string | null;
 
 const valueWarnings: Readonly<Partial<Record<ValueType, ValueWarning>>> = {
-  variables(value) {
-    const cut = value.split(',').find((entry) => entry.trim() !== '' && !entry.includes('='));
-    return cut === undefined
-      ? null
-      : `is split at commas, so ${JSON.stringify(cut)} is ignored. If it is part of a value, write env as a map in a job file, or set the variable in the command`;
-  },
   seconds(value, _, executor) {
     if (value.includes('${') || parseGoInteger(value).ok) return null;
     const seconds = Math.ceil((durationMsOf(value) ?? 30_000) / 1_000);

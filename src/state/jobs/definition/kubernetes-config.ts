@@ -2,8 +2,9 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { parseKubernetesYaml } from '../../../encoding/kubernetes-yaml.ts';
 import { YamlFault } from '../../../encoding/yaml.ts';
-import { scriptOf } from './script-config.ts';
-import { parseMemoryLimit, parseSuccessCodes } from './shell-config.ts';
+import { interpreterOf, scriptOf, withShellOfPod } from './script-config.ts';
+import { parseMemoryLimit, parseSuccessCodes, SHELL, shellWordsOf } from './shell-config.ts';
+import { withShellFallback } from './shell-fallbacks.ts';
 
 /** A container in a pod template, with the fields that Carillon reads or changes. */
 export interface PodContainer {
@@ -102,10 +103,14 @@ function templateOf(written: StringMap, scriptName: string): PodTemplate {
 const scriptStarter =
   'file=$(mktemp -d)/$0 && printf %s "$1" >"$file" && chmod 700 "$file" && shift && exec "$@" "$file"';
 
-function commandOf({ command = '', interpreter = '' }: StringMap, scriptName: string): readonly string[] {
-  const script = interpreter === '' ? null : scriptOf({ command, interpreter });
-  if (script === null) return ['/bin/sh', '-c', command];
-  return ['/bin/sh', '-c', scriptStarter, scriptName, script.text, ...script.words];
+function commandOf(written: StringMap, scriptName: string): readonly string[] {
+  const config = withShellOfPod(written);
+  const { command = '' } = config;
+  const script = interpreterOf(config) === null ? null : scriptOf(config);
+  if (script !== null)
+    return [SHELL, '-c', scriptStarter, scriptName, script.text, ...withShellFallback(script.words, command)];
+  const shell = shellWordsOf(config) ?? [SHELL, '-c'];
+  return [...withShellFallback(shell, command), command];
 }
 
 /** Kubernetes replaces `$(NAME)` by the value of a variable, and `$$` by `$`. This returns the text that it leaves as it was. */

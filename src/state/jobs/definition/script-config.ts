@@ -1,18 +1,36 @@
+import { defaultShell } from '../../../common/shells.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
-import { shellWordsOf, withoutQuotedText } from './shell-config.ts';
+import { shellCodeOf } from '../../../encoding/shell-tokens.ts';
+import { needsShell, shellWordsOf } from './shell-config.ts';
 
 const firstLine = /^\uFEFF?#!(?<rest>[^\n]*)/;
 
 /** Returns the value of `interpreter` for a script: the rest of its `#!` line. Null if it has no such line. */
 export const interpreterFor = (script: string): string | null => firstLine.exec(script)?.groups?.rest?.trim() || null;
 
-/** Returns the job's `interpreter`. Null if it has none, or if `shell` overrides it. */
-export function interpreterOf({ interpreter = '', shell = '' }: StringMap): string | null {
-  if (interpreter.trim() === '') return null;
+/** Returns the job's `interpreter`, or else that of its `#!` line. Null if it has none, or if `shell` overrides it. */
+export function interpreterOf({ interpreter = '', shell = '', command = '' }: StringMap): string | null {
+  if (interpreter.trim() === '') return shell === '' ? interpreterFor(command) : null;
   const isWanted = parseGoBool(shell === '' ? 'true' : shell);
   return isWanted.ok && isWanted.value ? interpreter.trim() : null;
 }
+
+/** In a pod, a shell runs each command. This returns the settings with which the executor `shell` would do the same. */
+export function withShellOfPod(config: StringMap): StringMap {
+  if (config.shell || interpreterOf(config) !== null) return config;
+  return { ...config, shell: needsShell(config.command ?? '', 'kubernetes') ? defaultShell : 'true' };
+}
+
+/** Returns the shell that runs the command, with its options. Null if another program or none runs it. */
+export function shellLineOf(config: StringMap): string | null {
+  const line = interpreterOf(config) ?? shellWordsOf(config)?.join(' ') ?? '';
+  return /^(?:\S*\/)?(?:env (?:-S ?)?)?(?:\S*\/)?(?:a|ba|da|k|mk|z)?sh(?: |$)/.test(line) ? line : null;
+}
+
+/** Whether the command runs in the default shell, because the job names none. */
+export const hasDefaultShell = (config: StringMap): boolean =>
+  ['', defaultShell].includes(config.shell ?? '') && interpreterOf(config) === null && shellWordsOf(config) !== null;
 
 /** A command that is written to a file, whose path becomes the last argument of a program. */
 export interface Script {
@@ -64,5 +82,5 @@ export function printsFromPython(config: StringMap): boolean {
   const { command = '', shell = '' } = config;
   if (python.test(interpreterOf(config) ?? shell)) return true;
   if (!python.test(command) && !pythonFile.test(command)) return false;
-  return !/[>|]/.test(withoutQuotedText(command).replace(/2>&1|\|\|/g, ''));
+  return !/[>|]/.test(shellCodeOf(command).replace(/2>&1|\|\|/g, ''));
 }

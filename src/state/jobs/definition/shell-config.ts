@@ -1,6 +1,8 @@
 import { languageFlagOf } from '../../../common/language-flags.ts';
+import { defaultShell } from '../../../common/shells.ts';
 import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
+import { readShellTokens } from '../../../encoding/shell-tokens.ts';
 import { readCondition, type TagCondition } from '../../nodes/tag-conditions.ts';
 
 type CommandWords =
@@ -147,7 +149,9 @@ class Splitter {
 const invalid: CommandWords = { ok: false, error: 'invalid command line string' };
 
 export const SHELL = '/bin/sh';
-const systemShell: readonly string[] = [SHELL, '-c'];
+
+/** The default shell. If its standard input is a socket, bash would otherwise read `~/.bashrc`, as it does for rsh. */
+export const strictBash: readonly string[] = ['bash', '--norc', '-eo', 'pipefail'];
 
 /**
  * Shells that accept a command after `-c` and that jobs can specify by name. A list is needed because other values,
@@ -162,15 +166,13 @@ const commandFlag = /^-[a-z]*c[a-z]*$/;
 
 /**
  * Returns the program and arguments to which the job's command is added as the last argument. Null if the command runs
- * without a shell. `defaultShell` is used if the job doesn't specify one.
+ * without a shell.
  */
-export function shellWordsOf(
-  { shell = '', command = '' }: StringMap,
-  defaultShell = systemShell,
-): readonly string[] | null {
-  if (shell === '') return hasShellSyntax(command) ? defaultShell : null;
+export function shellWordsOf({ shell = '', command = '' }: StringMap): readonly string[] | null {
+  if (shell === '') return hasShellSyntax(command) ? [...strictBash, '-c'] : null;
+  if (shell === defaultShell || shell === 'bash -eo pipefail') return [...strictBash, '-c'];
   const isWanted = parseGoBool(shell);
-  if (isWanted.ok) return isWanted.value ? defaultShell : null;
+  if (isWanted.ok) return isWanted.value ? [SHELL, '-c'] : null;
   return namedShell(shell);
 }
 
@@ -188,9 +190,6 @@ function namedShell(text: string): readonly string[] | null {
   const hasFlag = commandFlag.test(last) || last === languageFlag;
   return [program, ...args, ...(hasFlag ? [] : [languageFlag ?? '-c'])];
 }
-
-/** Whether a job's `shell` setting begins with the name of a language, such as `python3 -u`. */
-export const isLanguageName = (shell: string): boolean => languageFlagOf(shell.trim().split(' ')[0] ?? '') !== null;
 
 /** Whether a `cwd` is relative to the home of the job's user. */
 export const isInHome = (cwd: string): boolean => cwd === '~' || cwd.startsWith('~/');
@@ -213,9 +212,8 @@ export const isForWindows = (job: {
 export const isUnknownShell = (shell: string): boolean =>
   shell !== '' && !parseGoBool(shell).ok && !isWindowsShell(shell) && namedShell(shell) === null;
 
-const quotedText = /\\.|'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`/gs;
-
-export const withoutQuotedText = (command: string): string => command.replace(quotedText, ' ');
+/** Quotes as `splitCommand` sees them, which knows no comments or here-documents. This decides how stored jobs run. */
+const withoutQuotedText = (command: string): string => command.replace(/\\.|'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`/gs, ' ');
 
 /**
  * Returns which unquoted operators the command contains. `shell`: operators such as `|`, `;`, `<`, `>` or `&&`, which
@@ -252,28 +250,38 @@ function isScript(command: string): boolean {
   return /[()]/.test(bare) && !/["'`]/.test(bare);
 }
 
-const variable = /\\.|(?<found>\$(?:\w+|\{[^}]*\}|\([^)]*\)?)|`[^`]*`)/s;
-const quoted = /'[^']*'|"(?<text>(?:\\.|[^"\\])*)"/s;
-/**
- * Matches unquoted file name patterns and `~`. The search for a star begins only at the start of each word, because
- * beginning at each letter would take seconds for a long word.
- */
-const unquoted = /(?<=^|\s)~[\w/.-]*|(?<=^|[\s"'`$]|\\.)[^\s"'`$]*\*[^\s"'`$]*/;
-const parts = new RegExp(`${quoted.source}|${variable.source}|(?<other>${unquoted.source})`, 'gs');
-
 /**
  * Returns the first part of the command that a shell would expand: a variable, a command substitution, a file name
  * pattern or `~`.
  */
 export function findExpansion(command: string): string | null {
-  for (const { groups } of command.matchAll(parts)) {
-    const inText = groups?.text?.matchAll(new RegExp(variable, 'gs')) ?? [];
-    const found = [...inText].find((match) => match.groups?.found !== undefined)?.groups?.found;
-    const first = groups?.found ?? groups?.other ?? found;
-    if (first !== undefined) return first;
+  if (!/[$`*~]/.test(command)) return null;
+  for (const { kind, text, at } of readShellTokens(command).tokens) {
+    const isVariable = (kind === 'plain' || kind === 'double') && text.startsWith('$');
+    const [variable] = isVariable || kind === 'open' ? (expansionStart.exec(command.slice(at, at + 200)) ?? []) : [];
+    if (variable !== undefined) return variable;
+    const isHome = text.startsWith('~') && command.charAt(at - 1).trim() === '';
+    if (kind === 'plain' && !isVariable && (isHome || text.includes('*'))) return text;
   }
   return null;
 }
+
+const expansionStart = /^(?:\$(?:\w+|\{[^}]*\}?|\([^)]*\)?)|`[^`]*`?)/;
+
+/** Matches commands that begin with an assignment, or with a command that only exists within a shell. */
+const shellStart =
+  /^\s*(?:[A-Za-z_]\w*=|(?:[.:!]|cd|command|eval|exec|exit|export|set|source|trap|type|ulimit|umask|unset|wait)(?:\s|$))/;
+
+/**
+ * Whether the command can't do what it says without a shell. The command of a container may consist of arguments for its
+ * entrypoint, so its first word means nothing.
+ */
+export const needsShell = (command: string, executor: string): boolean =>
+  !splitCommand(command).ok ||
+  hasShellSyntax(command) ||
+  detectShellOperators(command) !== 'none' ||
+  findExpansion(command) !== null ||
+  (executor !== 'container' && shellStart.test(command));
 
 type MemoryLimit =
   /** The limit in bytes. Null if the text is empty, which means that there is no limit. */

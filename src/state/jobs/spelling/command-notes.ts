@@ -1,4 +1,5 @@
-import { withoutQuotedText } from '../definition/shell-config.ts';
+import { pipelinesOf, programNameOf } from '../../../encoding/shell-commands.ts';
+import { shellCodeOf, withoutTokens } from '../../../encoding/shell-tokens.ts';
 
 /* Commands that were copied from a terminal, a web page or a crontab, and do something else in a job. */
 
@@ -7,16 +8,15 @@ const MAX_CHARACTERS = 4_000;
 
 export function copiedCommandNotes(command: string): readonly string[] {
   if (command.length > MAX_CHARACTERS) return [];
-  const joined = command.replace(/^[ \t]*#.*$/gm, '').replaceAll('\\\n', ' ');
-  const code = withoutQuotedText(joined);
+  const code = shellCodeOf(command);
   const notes: string[] = [];
   if (/[\u00a0\u2007\u202f]/.test(code))
     notes.push('the command contains a no-break space, which does not separate words. Replace it with a normal space');
-  if (hasCronEscape(joined))
+  if (hasCronEscape(withoutTokens(command, ['comment', 'blank'])))
     notes.push(
       'only a crontab needs \\%. Here, date prints the backslash too. Write a plain %; below "command: |" in a file, nothing needs escaping',
     );
-  if (ignoresHttpErrors(code))
+  if (ignoresHttpErrors(command))
     notes.push('curl also succeeds if the server responds with an error such as 500. To let the job fail, add -f');
   if (requestsTerminal.test(code))
     notes.push('a job has no terminal, so docker fails with "the input device is not a TTY". Remove -it');
@@ -28,9 +28,11 @@ const hasCronEscape = (command: string): boolean =>
   /\bdate\b[^\n;|&)`]{0,80}(?:\+["']|["']\+)[^"'\n]{0,40}\\%/.test(command);
 
 /** If the response is piped or its status is printed, the command probably checks it. */
-function ignoresHttpErrors(code: string): boolean {
-  const calls = code.split(/\n|;|&&|\|\|/).filter((part) => /^\s*(?:\S*\/)?curl\s[^|]*$/.test(part));
-  return calls.some((call) => !/\s(?:-[a-zA-Z]*[fwK]|--fail|--write-out|--config|--version)/.test(call));
+function ignoresHttpErrors(script: string): boolean {
+  const alone = pipelinesOf(script).filter(({ commands, isSubstituted }) => commands.length === 1 && !isSubstituted);
+  const calls = alone.flatMap(({ commands }) => commands).filter((command) => programNameOf(command) === 'curl');
+  const checksStatus = /^(?:-[a-zA-Z]*[fwK]|--fail|--write-out|--config|--version)/;
+  return calls.some(({ words }) => !words.some((word) => checksStatus.test(word)));
 }
 
 /** Only the options before the name of the container belong to docker. */

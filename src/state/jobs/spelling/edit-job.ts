@@ -38,7 +38,7 @@ export function withScript(job: JsonObject, command: string, shell: string): Pic
     executor: job.executor,
     executor_config: Object.fromEntries(Object.entries(stored).filter(([key]) => !replaced.includes(key))),
     ...(command === '' ? {} : { command }),
-    ...(shell === '' || job.executor === 'kubernetes' ? {} : { shell }),
+    ...(shell === '' ? {} : { shell }),
   });
   return { job: { ...job, executor_config: read.job.executor_config }, warnings: read.warnings };
 }

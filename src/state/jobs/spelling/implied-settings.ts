@@ -1,16 +1,10 @@
+import { defaultShell } from '../../../common/shells.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { readShellTokens } from '../../../encoding/shell-tokens.ts';
 import { partDefaultsOf } from '../definition/defined-part.ts';
-import { canLoseBody } from '../definition/http-config.ts';
 import { interpreterFor, withUnixLines } from '../definition/script-config.ts';
-import {
-  detectShellOperators,
-  findExpansion,
-  hasShellSyntax,
-  isForWindows,
-  splitCommand,
-  withoutQuotedText,
-} from '../definition/shell-config.ts';
+import { hasShellSyntax, isForWindows, needsShell } from '../definition/shell-config.ts';
 import { executorKeys } from '../executor-keys.ts';
 import { usualDuration, usualSeconds } from './usual-forms.ts';
 
@@ -20,7 +14,7 @@ interface Completed {
 }
 
 /** The settings that `withImpliedSettings` may add. Those of a group are added together. */
-export const impliedSettings = [['shell', 'interpreter'], ['method'], ['expectCode'], ['redirects']] as const;
+export const impliedSettings = [['shell', 'interpreter'], ['method']] as const;
 
 /** Whether the text begins with a line that names its interpreter. */
 export const hasInterpreterLine = (script: string): boolean => /^\uFEFF?#![ \t]*\S/.test(script);
@@ -49,11 +43,6 @@ export function withImpliedSettings(
         'the body is sent with GET, so most servers ignore it. To send it with POST, set "method": "POST"; if this is intended, set "method": "GET"',
       );
   }
-  if (executor === 'http' && has('url')) {
-    settings.expectCode ??= '2xx';
-    const request = { method: textOf(settings, 'method'), body: textOf(given, 'body'), sign: textOf(given, 'sign') };
-    if (canLoseBody(request)) settings.redirects ??= 'keep_body';
-  }
   // Tools for YAML 1.1 convert an unquoted `off` to false.
   if (executor === 'http' && has('redirects') && given.redirects === 'false') settings.redirects = 'off';
   for (const [key, { type }] of executorKeys.get(executor) ?? []) {
@@ -63,23 +52,23 @@ export function withImpliedSettings(
   }
   const isProgram = executor === 'shell' || (executor === 'container' && !('entrypoint' in given));
   const command = textOf(given, 'command');
+  const isWindows = isForWindows({
+    tags: { os: isJsonObject(job.tags) ? textOf(job.tags, 'os') : '' },
+    executorConfig: { shell: textOf(given, 'shell') },
+  });
   if (isProgram && has('command') && textOf(given, 'shell') === '') {
     if (hasInterpreterLine(command)) {
       settings.shell = 'true';
       const interpreter = interpreterFor(command);
       if (interpreter !== null) settings.interpreter ??= interpreter;
     } else if (!hasShellSyntax(command)) {
-      if (failsWithoutShell(command, executor)) settings.shell = 'true';
+      if (needsShell(command, executor)) settings.shell = isWindows ? 'true' : defaultShell;
       else warnings.push(...literalWarnings(command));
     }
   }
   const isInPod = executor === 'kubernetes' && has('command');
   if (isInPod && hasInterpreterLine(command)) settings.interpreter ??= interpreterFor(command);
   // The node only does this for a script with an interpreter.
-  const isWindows = isForWindows({
-    tags: { os: isJsonObject(job.tags) ? textOf(job.tags, 'os') : '' },
-    executorConfig: { shell: textOf(given, 'shell') },
-  });
   if (
     (isProgram || isInPod) &&
     has('command') &&
@@ -114,25 +103,10 @@ export function withImpliedParts(job: JsonObject): JsonObject {
   return Object.fromEntries(entries);
 }
 
-/** Matches commands that begin with an assignment, or with a command that only exists within a shell. */
-const shellStart =
-  /^\s*(?:[A-Za-z_]\w*=|(?:[.:!]|cd|command|eval|exec|exit|export|set|source|trap|type|ulimit|umask|unset|wait)(?:\s|$))/;
-
-/**
- * Whether the command can't do what it says without a shell. All other commands are stored without `shell`, so that
- * their files still match the jobs that were created from them. The command of a container may consist of arguments for
- * its entrypoint, so its first word means nothing.
- */
-const failsWithoutShell = (command: string, executor: string): boolean =>
-  !splitCommand(command).ok ||
-  detectShellOperators(command) !== 'none' ||
-  findExpansion(command) !== null ||
-  (executor === 'shell' && shellStart.test(command));
-
 /** Warns about words that may be meant for a shell or for the program, such as `a?.tmp`, `[ab].tmp` or `#`. */
 function literalWarnings(command: string): readonly string[] {
-  const word = withoutQuotedText(command)
-    .split(/\s+/)
+  const word = readShellTokens(command)
+    .tokens.flatMap(({ kind, text }) => (kind === 'plain' || kind === 'comment' ? text.split(' ', 1) : []))
     .find((one) => one.startsWith('#') || (/\?|\[.*\]/.test(one.slice(0, 1_000)) && !/:\/\/|=/.test(one)));
   return word === undefined
     ? []

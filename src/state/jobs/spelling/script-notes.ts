@@ -1,13 +1,18 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { readEnvironment } from '../definition/environment-config.ts';
-import { interpreterFor, interpreterOf } from '../definition/script-config.ts';
-import { isForWindows, SHELL, shellWordsOf, withoutQuotedText } from '../definition/shell-config.ts';
+import { interpreterFor, interpreterOf, shellLineOf, withShellOfPod } from '../definition/script-config.ts';
+import {
+  findOverruledPipe,
+  findUncheckedAnd,
+  findUncheckedInnerPipe,
+  findUncheckedPipe,
+  stopsAtErrors,
+  withoutPipefail,
+} from '../definition/script-failures.ts';
+import { isForWindows, SHELL, shellWordsOf } from '../definition/shell-config.ts';
 import { importKeys } from '../import-keys.ts';
 import { copiedCommandNotes } from './command-notes.ts';
-import { hasInterpreterLine } from './implied-settings.ts';
-import { pipeNote } from './pipe-notes.ts';
-import { hasSetE } from './script-lists.ts';
 import { findBashSyntax, usesOfOwnPath } from './shell-idioms.ts';
 
 /** Where a note is shown, which decides how its advice is worded. */
@@ -32,10 +37,9 @@ export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
   const isImported = Object.keys(textsIn(job.metadata)).some((key) => importKeys.has(key));
   const aboutCommand = [
     ignoredLineNote(job, place),
-    isWindows || isImported ? null : (misplacedLineNote(config) ?? errorNote(config)),
     ...(isWindows || isImported ? [] : [bashNote(config), ...ownPathNotes(config)]),
     remoteNote(job, config),
-    isWindows ? null : pipeNote(config),
+    ...(isWindows ? [] : [pipeNote(config), innerPipeNote(config), ignoredResultNote(config)]),
     ...(isWindows ? [] : copiedCommandNotes(config.command ?? '')),
   ];
   return [
@@ -44,11 +48,10 @@ export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
   ];
 }
 
-/** In a pod, a shell runs every command. */
-const configOf = (job: JsonObject): StringMap => ({
-  ...textsIn(job.executor_config),
-  ...(job.executor === 'kubernetes' ? { shell: 'true' } : {}),
-});
+function configOf(job: JsonObject): StringMap {
+  const config = textsIn(job.executor_config);
+  return job.executor === 'kubernetes' ? withShellOfPod(config) : config;
+}
 
 function textsIn(map: unknown): StringMap {
   const entries = Object.entries(isJsonObject(map) ? map : {});
@@ -60,31 +63,53 @@ export function ignoredLineNote(job: JsonObject, place: Place): string | null {
   const config = configOf(job);
   const { command = '', shell = '' } = config;
   const named = interpreterFor(command);
-  if (!hasScript(job) || named === null || named === interpreterOf(config)) return null;
-  const ignored = `the line #!${named.slice(0, 100)} is ignored`;
-  if (named === SHELL && interpreterOf(config) === null && shellWordsOf(config)?.[0] === SHELL) return null;
+  if (!hasScript(job) || named === null) return null;
+  const used = interpreterOf(config) ?? (shell === 'true' ? SHELL : shell);
   // Imported scripts often name the same program in both places.
-  if (interpreterOf(config) === null && named.endsWith(`/${shell}`)) return null;
-  if (named === shell || named.endsWith(`env ${shell}`)) return null;
-  if (shell !== '' && interpreterOf(config) === null && job.executor !== 'kubernetes') {
-    const advice = place === 'file' ? 'remove the key "shell"' : 'set "Shell" to "Automatic"';
-    return `${ignored}, because the job selects a shell. To use the line, ${advice}`;
-  }
-  if (place === 'form') return `${ignored}. To use it, edit the script, or apply a file that has it under "script"`;
-  return `${ignored} in executor_config. To use it, write the script under the key "script", without "shell" and "interpreter"`;
+  const isSame = [used, withoutPipefail(used)].some(
+    (line) => line === named || named.endsWith(`/${line}`) || named.endsWith(`env ${line}`),
+  );
+  if (isSame) return null;
+  const key = interpreterOf(config) === null ? 'shell' : 'interpreter';
+  const advice = place === 'form' && key === 'shell' ? 'set "Shell" to "Automatic"' : `remove the key "${key}"`;
+  return `the line #!${named.slice(0, 100)} is ignored, because the job selects a shell. To use the line, ${advice}`;
 }
 
-const misplacedLineNote = ({ command = '' }: StringMap): string | null =>
-  /^\uFEFF?[ \t\r\n]+#!/.test(command)
-    ? 'the #! line is ignored, because the script does not begin with it. Remove the empty lines and spaces before it'
-    : null;
-
 function bashNote(config: StringMap): string | null {
-  const { command = '', shell = '' } = config;
-  const program = interpreterOf(config) ?? (['', 'true'].includes(shell) ? SHELL : shell);
-  const found = /^(?:\S*\/)?(?:env )?(?:da)?sh(?: |$)/.test(program) ? findBashSyntax(command) : undefined;
+  const isPlainShell = /^(?:\S*\/)?(?:env )?(?:da)?sh(?: |$)/.test(shellLineOf(config) ?? '');
+  const found = isPlainShell ? findBashSyntax(config.command ?? '') : undefined;
   if (found === undefined) return null;
-  return `${JSON.stringify(found)} needs bash. Without it, the job may succeed without doing its work. Begin the script with the line #!/bin/bash`;
+  return `${JSON.stringify(found)} needs bash. Without it, the job may succeed without doing its work. Use bash instead of sh`;
+}
+
+const hiddenByPipe = (program: string): string =>
+  `if a command before "| ${program}" fails, the pipe still succeeds, with empty or incomplete data`;
+
+function pipeNote(config: StringMap): string | null {
+  const program = findUncheckedPipe(config);
+  if (program === undefined) return null;
+  return `${hiddenByPipe(program)}. To let the job fail, add -o pipefail to its shell, or use the default shell`;
+}
+
+function innerPipeNote(config: StringMap): string | null {
+  const isShellText = shellLineOf(config) !== null || (interpreterOf(config) ?? shellWordsOf(config)) === null;
+  const program = isShellText ? findUncheckedInnerPipe(config.command ?? '') : undefined;
+  if (program === undefined) return null;
+  return `${hiddenByPipe(program)}, because it runs in a further shell. Start that one with bash -o pipefail -c`;
+}
+
+function ignoredResultNote(config: StringMap): string | null {
+  const { command = '' } = config;
+  const shellLine = shellLineOf(config);
+  if (shellLine === null) return null;
+  if (stopsAtErrors(shellLine, command)) {
+    const program = findUncheckedAnd(command);
+    if (program === undefined) return null;
+    return `if ${program} fails before &&, the script goes on with its next line, and can succeed. To stop it, replace && with a line break`;
+  }
+  const program = shellLine.includes('pipefail') ? findOverruledPipe(command) : undefined;
+  if (program === undefined) return null;
+  return `if the pipe into ${program} fails, the script goes on, and its last command decides the result. To stop it, add || exit after the pipe`;
 }
 
 function ownPathNotes(config: StringMap): readonly string[] {
@@ -98,7 +123,7 @@ function ownPathNotes(config: StringMap): readonly string[] {
     notes.push(
       'the script seems to find its other runs by its own path or name, but an interpreter runs it from a new file each time. To prevent overlaps, set concurrency: forbid',
     );
-  const isArgument = interpreterOf(config) === null && hasSetE(config.shell ?? '') && shellWordsOf(config) !== null;
+  const isArgument = interpreterOf(config) === null && shellLineOf(config) !== null;
   const isFile = interpreterOf(config) !== null;
   if (name && isFile)
     notes.push(
@@ -113,22 +138,6 @@ function ownPathNotes(config: StringMap): readonly string[] {
       '$0 is the shell, not the script. To run it as a file, write it under "script", beginning with a line such as #!/bin/sh',
     );
   return notes;
-}
-
-export const stopsAtErrors = /\bset\s+(?:-[a-z]+\s+)*(?:-[a-z]*e|-o\s+errexit)/;
-
-function errorNote(config: StringMap): string | null {
-  const { command = '', shell = '' } = config;
-  if (!command.trim().includes('\n') || hasInterpreterLine(command) || !hasSetE(shell)) return null;
-  if (stopsAtErrors.test(command) || / -[a-z]*e/.test(shell) || shellWordsOf(config) === null) return null;
-  const code = withoutQuotedText(command.replace(/^[ \t]*#.*$/gm, '').replaceAll('\\\n', ' '));
-  const lines = code.split('\n').map((line) => line.trim());
-  const commands = lines.filter((line) => line !== '' && !/(?:&&|\|)$/.test(line));
-  if (commands.length < 2) return null;
-  const isDefaultShell = shell === '' || shell === 'true';
-  const firstLine = isDefaultShell ? '#!/bin/sh -e' : 'set -e';
-  const otherLanguage = isDefaultShell ? " (if it isn't a shell script, with the #! line of its interpreter)" : '';
-  return `the script continues after a command fails, and only the last one decides its result. To stop at the first error, begin it with the line ${firstLine}${otherLanguage}`;
 }
 
 /** Programs that only wait for a command that runs elsewhere. If they are killed, the command continues. */

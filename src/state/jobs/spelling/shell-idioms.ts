@@ -1,4 +1,4 @@
-import { withoutQuotedText } from '../definition/shell-config.ts';
+import { shellCodeOf, withoutTokens } from '../../../encoding/shell-tokens.ts';
 
 /* What scripts rely on that `/bin/sh`, or a temporary file, doesn't provide. */
 
@@ -7,11 +7,8 @@ const bashSyntax =
 
 export const hasBashSyntax = (script: string): boolean => bashSyntax.test(script);
 
-export const withoutComments = (script: string): string => script.replace(/(?<=^|\s)#.*$/gm, '');
-
 /** Returns the first piece of syntax that only bash knows. Quoted text is often meant for another program. */
-export const findBashSyntax = (script: string): string | undefined =>
-  bashSyntax.exec(withoutQuotedText(withoutComments(script)))?.[0].trim();
+export const findBashSyntax = (script: string): string | undefined => bashSyntax.exec(shellCodeOf(script))?.[0].trim();
 
 const ownPath = String.raw`\$\{?(?:0|BASH_SOURCE)\b`;
 /** The same in other languages. */
@@ -77,10 +74,7 @@ function needsStablePath(code: string): boolean {
 }
 
 /** In single quotes, `$0` usually belongs to awk, also within a command substitution in double quotes. */
-const withoutLiterals = (code: string): string =>
-  code.replace(/\\.|"(?:\\.|[^"\\]){0,2000}"|'[^']*'/g, (text) =>
-    text.startsWith('"') ? text.replace(/\\.|'[^']*'/g, '') : '',
-  );
+const withoutLiterals = (code: string): string => withoutTokens(code, ['single', 'escaped']);
 
 interface OwnPathUses {
   readonly any: boolean;
@@ -93,7 +87,7 @@ interface OwnPathUses {
 }
 
 export function usesOfOwnPath(script: string): OwnPathUses {
-  const code = withoutComments(script);
+  const code = withoutTokens(script, ['comment']);
   const paths = code.replace(ownName, '');
   const folder = ownFolder.test(paths);
   const searchesItself = (paths !== code && searchByName.test(code)) || searchForFormerName.test(code);

@@ -66,7 +66,7 @@ export const shortKeys = {
   expectCode: key('statuses that count as success. Default: `2xx`'),
   sign: key('name of the secret with which the call is signed'),
   result_within: key('how long a signed call may report its result after the status 202'),
-  redirects: key('`follow`, `off`, or `keep_body`, which fails if a 301 would drop the body. Default: `keep_body`'),
+  redirects: key('`follow` or `off`. By default, only redirects that keep the request are followed'),
   timeout: key('time limit of each attempt, such as `90s`', config('timeout', seconds)),
   mem_limit: key('memory limit, such as `512MB`'),
   success_codes: key('exit codes that count as success. Default: `0`'),

@@ -1,7 +1,9 @@
 import { executionId, wallMsOf } from '../../../common/units.ts';
+import { withCurrentDefaults } from '../../conversion/previous-settings.ts';
 import { interpreterFor } from '../../jobs/definition/script-config.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { ExecutionStart } from '../../machine/changes.ts';
+import { isUpgradingFrom013, type RuleSource } from '../../machine/command-levels.ts';
 import { isExclusive, isLimited, retryPauses } from '../launch/launch-rules.ts';
 import type { ExecutionRecord, RunInput } from '../records.ts';
 import { deadlineOf, withTimeLeft } from './run-timeout.ts';
@@ -47,6 +49,7 @@ export function executionStart(
   record: ExecutionRecord,
   pool: Parameters<typeof isLimited>[1],
   attempts: Parameters<typeof deadlineOf>[0],
+  rules: RuleSource,
 ): ExecutionStart {
   const start: ExecutionStart = {
     id: executionId(record.stamp, record.node),
@@ -73,7 +76,9 @@ export function executionStart(
     ...(job.priority === null ? {} : { priority: job.priority }),
     ...((job.dependentJobs?.length ?? 0) > 0 ? { hasChildren: true } : {}),
   };
-  return record.input === undefined ? start : addInput(start, record.input);
+  const complete = record.input === undefined ? start : addInput(start, record.input);
+  // This is decided together with reading the job, which the upgrade changes when it adopts the defaults.
+  return isUpgradingFrom013(rules) ? complete : withCurrentDefaults(complete);
 }
 
 function addInput(start: ExecutionStart, { params, command, env, delivery, isData }: RunInput): ExecutionStart {

@@ -99,7 +99,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
     hasSurplusExecutions({ name: job.name, executionsKept, executionsRunning, retention }) || isTurnToDrop(job);
   const dropped = drops && isTurnToSearch(ledger, job, run) ? dropSurplus(ledger, changedJob(job, counted)) : 0;
   ledger.changeProgress(job, { ...counted, executionsKept: executionsKept - dropped });
-  const start = executionStart(job, record, pool, ledger.runs);
+  const start = executionStart(job, record, pool, ledger.runs, ledger);
   if (run.plan !== undefined) Object.assign(start, { planKey: run.plan.id });
   const change = { type: 'executionOpened', start } as const;
   out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);

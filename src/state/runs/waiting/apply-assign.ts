@@ -321,7 +321,7 @@ function reassignOne(ledger: Ledger, item: ReassignItem, nowNs: WallNs, out: Cha
   ledger.runs.putExecution(moved);
   out.push({
     type: 'executionOpened',
-    start: executionStart(job, moved, ledger.pools.of(job), ledger.runs),
+    start: executionStart(job, moved, ledger.pools.of(job), ledger.runs, ledger),
     isMoved: true,
   });
 }

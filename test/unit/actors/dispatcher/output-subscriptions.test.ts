@@ -24,7 +24,13 @@ describe('output subscriptions', () => {
     state.launch('a', 10_000);
     const [running] = state.running('a');
     if (running === undefined) throw new Error('no execution is running');
-    start = executionStart(state.job('a'), running, null, { execution: () => undefined, get: () => undefined });
+    start = executionStart(
+      state.job('a'),
+      running,
+      null,
+      { execution: () => undefined, get: () => undefined },
+      { hasRules: () => true },
+    );
     open = new Map([[start.id, start]]);
     harness = new ActorHarness('dispatcher');
     watch = new OutputSubscriptions({

@@ -247,8 +247,8 @@ describe('the job form', () => {
 
   it.each([
     ['date', ''],
-    ['echo "$PARAM_X"', 'sh'],
-    ['tar cf backup-$(date +%F) .', 'sh'],
+    ['echo "$PARAM_X"', 'bash'],
+    ['tar cf backup-$(date +%F) .', 'bash'],
     ['#!/bin/bash -e\nfalse', 'bash'],
     ['#!/usr/bin/env python3\nprint(1)', 'python3'],
   ])('the script %j means the same as in a file, whatever stood there before', (script, program) => {

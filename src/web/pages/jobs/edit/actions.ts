@@ -1,7 +1,6 @@
 import { withPartDefaults } from '../../../../state/jobs/definition/defined-part.ts';
 import { readJob } from '../../../../state/jobs/spelling/read-job.ts';
 import { type Draft, isHeartbeat, textAt } from './draft.ts';
-import { scriptStart } from './script.ts';
 
 /** An answer to the first question of the form: what should happen? */
 export interface Action {
@@ -20,12 +19,11 @@ const hasExecutor =
 const other: Action = { id: 'other', label: 'Other', initial: {}, isFor: () => true };
 
 export const actions: readonly Action[] = [
-  { id: 'shell', label: 'Run a script', initial: readJob({ script: scriptStart }).job, isFor: hasExecutor('shell') },
+  { id: 'shell', label: 'Run a script', initial: { executor: 'shell' }, isFor: hasExecutor('shell') },
   {
     id: 'http',
     label: 'Call a URL',
-    // A redirect often leads to a login page, whose status would make the run succeed.
-    initial: readJob({ url: '', redirects: 'off' }).job,
+    initial: readJob({ url: '' }).job,
     isFor: hasExecutor('http'),
   },
   {

@@ -1,4 +1,5 @@
 import type { Job } from '../../../../../dist/api-types.d.ts';
+import { defaultExpectCode } from '../../../../state/jobs/definition/http-config.ts';
 import { endOfHours } from '../../../../state/jobs/job-fields.ts';
 import { headerRows, type Row, variableRows } from '../../../../state/jobs/spelling/rows.ts';
 import { catchupCap, executionsPerJob } from '../../../api/server-limits.ts';
@@ -356,7 +357,7 @@ const sections: readonly Section[] = [
         path: 'executor_config.expectCode',
         label: 'Expected status codes',
         width: 'half',
-        empty: 'any status, even an error',
+        empty: defaultExpectCode,
         example: '2xx or 200,404',
       },
     ],
@@ -545,11 +546,10 @@ const sections: readonly Section[] = [
         kind: 'choice',
         width: 'half',
         options: [
+          ['', 'Follow if the request stays the same'],
+          ['follow', 'Follow all, even to a login page'],
           ['off', "Don't follow"],
-          ['keep_body', 'Follow, but fail if a 301 drops the body'],
-          ['', 'Follow'],
         ],
-        hint: 'If followed, even a login page counts as a success',
       },
       {
         path: 'executor_config.sign',

@@ -7,7 +7,7 @@ import { FieldView } from './field.tsx';
 import { commandField, shellField } from './fields.ts';
 import { lineOfNote } from './note-lines.ts';
 import { FieldError } from './parts.tsx';
-import { describeScript, withoutSecondStart } from './script.ts';
+import { describeScript } from './script.ts';
 import type { JobForm } from './use-form.ts';
 import { WarningList } from './warnings.tsx';
 
@@ -28,7 +28,7 @@ export function ScriptField({ form }: { readonly form: JobForm }) {
         path={path}
         language={language}
         value={textAt(draft, path)}
-        onChange={(script) => form.setScript(withoutSecondStart(script), form.shell)}
+        onChange={(script) => form.setScript(script, form.shell)}
         onBlur={() => form.leave(path)}
         marks={marks}
         error={error}

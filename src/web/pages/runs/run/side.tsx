@@ -1,6 +1,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { Job, JobChange, RecentExecution } from '../../../../../dist/api-types.d.ts';
+import { defaultExpectCode } from '../../../../state/jobs/definition/http-config.ts';
 import { useLiveQuery } from '../../../api/live.ts';
 import { type Fact, Facts } from '../../../components/facts.tsx';
 import { Params } from '../../../components/params.tsx';
@@ -88,7 +89,7 @@ interface ResponseProps {
 function Response({ run, status, job }: ResponseProps) {
   const facts: readonly Fact[] = [
     ['Status', <State key="status" state={shownRun(run).state} label={statusWords(status)} />],
-    ['Expected', job?.executor_config?.expectCode],
+    ['Expected', job && (job.executor_config?.expectCode || defaultExpectCode)],
     ['Duration', shownRun(run).took],
     ['Size', run.response_bytes !== undefined && bytes(run.response_bytes)],
   ];

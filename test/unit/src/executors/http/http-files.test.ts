@@ -48,8 +48,6 @@ describe('an HTTP job whose certificate file is on a mount that does not respond
 it.skipIf(process.platform === 'win32')('a named pipe is not accepted as a certificate file', async () => {
   const pipe = join(folder.path, 'pipe');
   execFileSync('mkfifo', [pipe]);
-  const { output } = await begin(pipe).ended;
-  expect(String(Buffer.from(output))).toBe(
-    `Warning: using system root CAs instead of configured CAs: open ${pipe}: not a regular file.\n`,
-  );
+  const { error } = await begin(pipe).ended;
+  expect(error).toBe(`tlsRootCAsFile can't be used: open ${pipe}: not a regular file`);
 });

@@ -88,12 +88,16 @@ describe('HTTP jobs that call nginx', needs('nginx'), () => {
 
   it('HTTP jobs report that a redirect has changed their POST to a GET', async () => {
     const note = `Redirected with status 301: POST became GET ${url}/method, without the body\n`;
-    expect(await run('/moved', { method: 'POST', body: 'run=1' })).toEqual([true, '200', `${note}GET`]);
+    expect(await run('/moved', { method: 'POST', body: 'run=1', redirects: 'follow' })).toEqual([
+      true,
+      '200',
+      `${note}GET`,
+    ]);
   });
 
   it('HTTP jobs return the response status, and can require a class of statuses such as 2xx', async () => {
-    expect(await run('/broken', {})).toEqual([true, '500', 'out of order']);
-    expect(await run('/broken', { expectCode: '2xx' })).toEqual([false, '500', 'out of order']);
+    expect(await run('/broken', {})).toEqual([false, '500', 'out of order']);
+    expect(await run('/broken', { expectCode: '5xx' })).toEqual([true, '500', 'out of order']);
     expect(await run('/', { expectCode: '2xx' })).toEqual([true, '200', 'default site']);
   });
 });

@@ -69,6 +69,8 @@ function begin(config: Config, limitBytes = 256_000): { handle: ExecutionHandle;
   return { handle, ended };
 }
 
+const follow = { redirects: 'follow' } as const;
+
 const run = (config: Config, limitBytes?: number): Promise<ExecutionResult> => begin(config, limitBytes).ended;
 
 it.each([false, true])(
@@ -154,7 +156,12 @@ describe('HTTP jobs recorded from Dkron', () => {
       readonly success: boolean;
       readonly output: string;
     }[];
-    return job.executor === 'http' ? [{ job, expected: execution }] : [];
+    // In Dkron, the status 404 is a success.
+    const corrected = {
+      success: false,
+      output: 'received response code does not match the expected code\n404 page not found',
+    };
+    return job.executor === 'http' ? [{ job, expected: job.name === 'hx-notfound' ? corrected : execution }] : [];
   });
 
   it('recorded HTTP jobs are available for comparison', () => expect(cases.length).toBeGreaterThan(8));
@@ -431,11 +438,13 @@ describe('the request of an HTTP job', () => {
     });
     const headers = '["host: shop.example"]';
     expect((await echoed({ url, method: 'GET', headers })).headers.host).toBe('shop.example');
-    expect((await echoed({ url: `${url}/start`, method: 'GET', headers })).headers.host).toBe('shop.example');
+    expect((await echoed({ url: `${url}/start`, method: 'GET', headers, ...follow })).headers.host).toBe(
+      'shop.example',
+    );
     const other = url.replace('127.0.0.1', 'localhost');
     const away = await serve((_request, response) => response.writeHead(302, { Location: other }).end());
     const host = other.slice('http://'.length);
-    expect((await echoed({ url: away, method: 'GET', headers })).headers.host).toBe(host);
+    expect((await echoed({ url: away, method: 'GET', headers, ...follow })).headers.host).toBe(host);
   });
 
   it('configured headers of the same name are combined, or only the last one is sent if a single value is allowed', async () => {
@@ -469,7 +478,9 @@ describe('the request of an HTTP job', () => {
 
 describe('the response to an HTTP job', () => {
   it.each([
-    ['', 500, true],
+    ['', 500, false],
+    ['', 304, false],
+    ['', 204, true],
     ['200', 200, true],
     ['200', 201, false],
     ['200,404', 404, true],
@@ -606,11 +617,11 @@ describe('redirects of an HTTP job', () => {
   ] as const)('redirects with status %d turn %s into %s', async (status, method, method2, body) => {
     const url = await redirecting(status);
     if (method === 'HEAD') {
-      expect(await run({ url: `${url}/start`, method, expectCode: '200' })).toMatchObject({ success: true });
+      expect(await run({ url: `${url}/start`, method, ...follow })).toMatchObject({ success: true });
       return;
     }
     const headers = '["Content-Type: text/plain","X-A: b"]';
-    const { success, output, values } = await run({ url: `${url}/start`, method, headers, body: 'b' });
+    const { success, output, values } = await run({ url: `${url}/start`, method, headers, body: 'b', ...follow });
     expect([success, values]).toEqual([true, { http_status: '200' }]);
     const [, note = '', json = ''] = /^(Redirected .*\n)?(.*)$/.exec(text(output)) ?? [];
     const isChanged = status < 303 && method !== method2;
@@ -623,37 +634,53 @@ describe('redirects of an HTTP job', () => {
     expect(got.headers['content-type']).toBe(body === '' ? undefined : 'text/plain');
   });
 
-  it('with keep_body, a POST that would lose its body by status 301 fails without a retry', async () => {
-    const requested: unknown[] = [];
+  /** Redirects the first request, and responds to the next one with its method, URL and body. */
+  async function redirectedOnce(status: number, location: string, config: Config) {
+    let requests = 0;
     const url = await serve((request, response) => {
-      requested.push(request.url);
-      response.writeHead(request.url === '/' ? 308 : 301, { Location: request.url === '/' ? '/a' : '/a/' }).end();
+      requests += 1;
+      if (requests === 1) response.writeHead(status, { Location: location }).end();
+      else echo(request, response);
     });
-    expect(await run({ url, method: 'POST', body: 'b', redirects: 'keep_body' })).toMatchObject({
-      error: 'the server redirected the request to /a/ with status 301, which would drop its body: use the new URL',
-      isFinal: true,
-      values: { http_status: '301' },
-    });
-    expect(requested).toEqual(['/', '/a']);
+    const result = await run({ method: 'GET', ...config, url: `${url}/work?day=1` });
+    return { ...result, requests, url };
+  }
+
+  it.each([
+    [301, '/work/?day=1', {}],
+    [302, '/work?day=1', { method: 'HEAD' }],
+    [307, '/work?day=1', { method: 'POST', body: 'b' }],
+    [308, '/work/?day=1', { method: 'PUT', body: 'b' }],
+  ])('by default, status %d to %s is followed for %j, and the run shows the URL', async (status, location, config) => {
+    const { success, requests, measured, url } = await redirectedOnce(status, location, config);
+    expect([success, requests]).toEqual([true, 2]);
+    expect(measured?.exchange).toContain(`\n* Redirected to ${url}${location}\n\n< HTTP/1.1 200`);
   });
 
   it.each([
-    [301, ''],
-    [302, 'b'],
-    [303, 'b'],
-    [307, 'b'],
-  ])('with keep_body, status %d is followed for the body %j, and the run shows the final URL', async (status, body) => {
-    const url = await redirecting(status);
-    const { success, measured } = await run({ url: `${url}/start`, method: 'POST', body, redirects: 'keep_body' });
-    expect(success).toBe(true);
-    expect(measured?.exchange).toContain(`\n* Redirected to ${url}/end?q\n\n< HTTP/1.1 200`);
+    [302, '/login', {}],
+    [302, '/login', { expectCode: '2xx,3xx' }],
+    [302, '/work?page=login', {}],
+    [307, '/other?day=1', { method: 'POST', body: 'b' }],
+    [301, '/work?day=1', { body: 'b' }],
+    [302, '/work?day=1', { method: 'POST' }],
+    [303, '/work/?day=1', { method: 'POST', body: 'b', redirects: 'keep_body' }],
+  ])('by default, status %d to %s fails for %j, without a retry', async (status, location, config) => {
+    expect(await redirectedOnce(status, location, config)).toMatchObject({
+      success: false,
+      error: `the server redirected the request to ${location} with status ${status}, which changes the request: use the new URL, or set redirects: follow`,
+      isFinal: true,
+      requests: 1,
+    });
   });
 
   it('the final URL is shown without its secrets', async () => {
     const url = await serve((request, response) => {
       response.writeHead(request.url === '/' ? 302 : 200, { Location: '/login?token=s3cret' }).end();
     });
-    expect((await run({ url, method: 'GET' })).measured?.exchange).toContain(`Redirected to ${url}/login?token=***\n`);
+    expect((await run({ url, method: 'GET', ...follow })).measured?.exchange).toContain(
+      `Redirected to ${url}/login?token=***\n`,
+    );
   });
 
   it('if redirects are off, a redirect fails the run unless its status is expected', async () => {
@@ -662,7 +689,7 @@ describe('redirects of an HTTP job', () => {
     expect(await run(config)).toMatchObject({ error });
     expect(await run({ ...config, expectCode: '2xx' })).toMatchObject({ error });
     expect(await run({ ...config, expectCode: '2xx,302' })).toMatchObject({ success: true });
-    expect((await run({ ...config, redirects: 'no' })).error).toContain('must be one of follow, keep_body, off');
+    expect((await run({ ...config, redirects: 'no' })).error).toContain('must be follow or off');
   });
 
   it('characters beyond ASCII in a query are encoded once, also after a redirect', async () => {
@@ -671,7 +698,7 @@ describe('redirects of an HTTP job', () => {
       if (request.url?.startsWith('/x')) response.writeHead(302, { location }).end();
       else echo(request, response);
     });
-    const got = await echoed({ url: `${url}/x?city=München&a=%C3%BC+🔔`, method: 'GET' });
+    const got = await echoed({ url: `${url}/x?city=München&a=%C3%BC+🔔`, method: 'GET', ...follow });
     expect(got.url).toBe('/end?from=/x?city=M%C3%BCnchen&a=%C3%BC+%F0%9F%94%94&to=K%C3%B6ln');
   });
 
@@ -682,17 +709,17 @@ describe('redirects of an HTTP job', () => {
       const host = request.url === '/same' ? '127.0.0.1' : 'localhost';
       response.writeHead(302, { Location: `http://${host}:${port}/` }).end();
     });
-    expect((await echoed({ url: `${start}/same`, method: 'GET', headers })).headers).toMatchObject({
+    expect((await echoed({ url: `${start}/same`, method: 'GET', headers, ...follow })).headers).toMatchObject({
       authorization: 'secret',
     });
     // `localhost` is the same server, but another host name.
-    const other = (await echoed({ url: `${start}/other`, method: 'GET', headers })).headers;
+    const other = (await echoed({ url: `${start}/other`, method: 'GET', headers, ...follow })).headers;
     expect([other.authorization, other['x-a']]).toEqual([undefined, 'b']);
   });
 
   it('a redirect without a Location header counts as a normal response', async () => {
     const url = await serve((_request, response) => response.writeHead(302).end('here'));
-    expect(text((await run({ url, method: 'GET' })).output)).toBe('here');
+    expect(text((await run({ url, method: 'GET', ...follow })).output)).toBe('here');
   });
 
   it('a redirect with a long body is followed', async () => {
@@ -700,7 +727,7 @@ describe('redirects of an HTTP job', () => {
       if (request.url === '/start') response.writeHead(302, { Location: 'end' }).end('x'.repeat(1_000_000));
       else echo(request, response);
     });
-    expect(await echoed({ url: `${url}/start`, method: 'GET' })).toMatchObject({ url: '/end' });
+    expect(await echoed({ url: `${url}/start`, method: 'GET', ...follow })).toMatchObject({ url: '/end' });
   });
 
   it('an HTTP job follows at most ten redirects', async () => {
@@ -709,7 +736,9 @@ describe('redirects of an HTTP job', () => {
       requests += 1;
       response.writeHead(302, { Location: `/${requests}` }).end();
     });
-    expect(await run({ url, method: 'POST' })).toMatchObject({ error: 'Post "/10": stopped after 10 redirects' });
+    expect(await run({ url, method: 'POST', ...follow })).toMatchObject({
+      error: 'Post "/10": stopped after 10 redirects',
+    });
     expect(requests).toBe(10);
   });
 
@@ -718,7 +747,7 @@ describe('redirects of an HTTP job', () => {
     ['http://[/', `Get "URL": failed to parse Location header "http://[/": parse "http://[/": missing ']' in host`],
   ])('redirects to %s fail', async (location, error) => {
     const url = await serve((_request, response) => response.writeHead(302, { Location: location }).end());
-    expect(await run({ url, method: 'GET' })).toMatchObject({ error: error.replace('URL', url) });
+    expect(await run({ url, method: 'GET', ...follow })).toMatchObject({ error: error.replace('URL', url) });
   });
 });
 
@@ -734,14 +763,6 @@ describe('an HTTP job with client settings', () => {
       { tlsNoVerifyPeer: 'yes' },
       'Warning: not disabling certificate validation: strconv.ParseBool: parsing "yes": invalid syntax.\n',
     ],
-    [
-      { tlsRootCAsFile: '/nope' },
-      'Warning: using system root CAs instead of configured CAs: open /nope: no such file or directory.\n',
-    ],
-    [
-      { tlsCertificateFile: '/nope' },
-      'Warning: not using client certificate: open /nope: no such file or directory.\n',
-    ],
     [{ timeout: '0' }, ''],
     [{ timeout: '-1' }, ''],
     [{ timeout: '+2' }, ''],
@@ -751,6 +772,18 @@ describe('an HTTP job with client settings', () => {
     // As in Dkron, the warning is only printed when the HTTP client is created, and the next run uses the same client.
     expect(text((await run({ url, method: 'GET', ...settings })).output)).toBe('ok');
   });
+
+  it.each(['tlsRootCAsFile', 'tlsCertificateFile'])(
+    'each attempt fails without a request if %s is missing',
+    async (key) => {
+      let requests = 0;
+      const url = await serve((_request, response) => response.end(String(++requests)));
+      const config = { url, method: 'GET', [key]: '/nope' };
+      const failure = { success: false, error: `${key} can't be used: open /nope: no such file or directory` };
+      expect([await run(config), await run(config)]).toMatchObject([failure, failure]);
+      expect(requests).toBe(0);
+    },
+  );
 
   it('an HTTP job prints its whole config if debug is set', async () => {
     const { output } = await run({ debug: '1', b: 'tab\t"q" \\ ü \u0001', a: '' });
@@ -841,14 +874,14 @@ describe('an HTTP job over TLS', needs('openssl'), () => {
     expect(text((await run(config)).output)).toBe('hello test');
   });
 
-  it('an HTTP job warns about a CA file without a certificate', async () => {
+  it('an HTTP job fails with a CA file without a certificate', async () => {
     const config = {
       url: await serveTls(),
       method: 'GET',
       tlsRootCAsFile: join(folder, 'empty.pem'),
       tlsNoVerifyPeer: '1',
     };
-    expect(text((await run(config)).output)).toMatch(/^Warning: using system root CAs instead of configured CAs: /);
+    expect((await run(config)).error).toMatch(/^tlsRootCAsFile can't be used: no certificate found/);
   });
 
   it('an HTTPS job reports that the server speaks plain HTTP', async () => {
@@ -914,7 +947,8 @@ describe('an unusual HTTP response that Go and curl accept', () => {
       requests += 1;
       socket.write(`HTTP/1.1 ${status}\r\n${length}\r\n\r\n`);
     });
-    const twice = [await recorded({ method, url }), await recorded({ method, url })];
+    const config = { method, url, expectCode: '2xx,304' };
+    const twice = [await recorded(config), await recorded(config)];
     expect(twice).toEqual([
       { success: true, output: '' },
       { success: true, output: '' },
@@ -936,6 +970,9 @@ describe('an unusual HTTP response that Go and curl accept', () => {
       if (request.url === '/') response.writeHead(302, { location: Buffer.from('/café').toString('latin1') }).end();
       else response.end(request.url);
     });
-    expect(await recorded({ method: 'GET', url: `${url}/` })).toEqual({ success: true, output: '/caf%C3%A9' });
+    expect(await recorded({ method: 'GET', url: `${url}/`, ...follow })).toEqual({
+      success: true,
+      output: '/caf%C3%A9',
+    });
   });
 });

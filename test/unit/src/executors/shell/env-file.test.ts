@@ -30,7 +30,7 @@ describe.each([
   ['another user', { su: 'nobody' }, needsRoot],
 ])('env_file, for %s,', (_, user, options) => {
   it('gives a job the variables that it does not set itself', options, async () => {
-    folder.write('.env', 'URL=db://$SHOP_URL/x?a=1&b=2\nMODE=file\nSEEN=$OTHER\nCARILLON_ATTEMPT=9\n');
+    folder.write('.env', 'URL=db://$SHOP_URL/x?a=1&b=2\nMODE=file\nSEEN=${OTHER}\nCARILLON_ATTEMPT=9\n');
     const result = await run('echo "$URL $MODE [$SEEN] $CARILLON_ATTEMPT"', { ...user, env: 'MODE=own' });
     expect(result).toEqual({ success: true, output: 'db://shop/x?a=1&b=2 own [] 3\n' });
   });
@@ -79,10 +79,11 @@ it.each([
   expect(Buffer.from(quotableOutput(output, printedPasswords)).toString()).toBe(quoted);
 });
 
-it('the warning about an env_file names at most ten lines', async () => {
-  folder.write('.env', 'A=$none\n'.repeat(5_000));
-  const { warning } = await jobs.start({ command: 'true', cwd: folder.path, env_file: '.env' }).ended;
-  expect(warning).toContain('lines 1, 2, 3, 4, 5, 6, 7, 8, 9, 10 and 4990 more:');
+it('a $ in a password fails the attempt, and the error names the quotes, but not the password', async () => {
+  folder.write('.env', 'A=1\nPASSWORD=abc$def');
+  const { success, output } = await run('echo started');
+  expect([success, output]).toEqual([false, expect.stringMatching(/^env_file \.env, line 2: .* single quotes/)]);
+  expect(output).not.toMatch(/def|started/);
 });
 
 it('--job-env passes variables of the node, but never its settings', async () => {

@@ -41,9 +41,9 @@ describe.each(modes)('scripts in %s mode', (mode) => {
     expect(await run('#!/bin/sh -e\ncat <<END\na\r\nEND\n')).toBe('a\r\n');
   });
 
-  it('ignores the #! line if the job has no interpreter, or names a shell', async () => {
+  it('obeys the #! line, unless the job names a shell', async () => {
     const command = '#!/bin/sh -e\nfalse\necho done';
-    expect(await outputOf({ command })).toBe('done\n');
+    expect(await outputOf({ command })).toBe('exit status 1\n');
     expect(await run(command, { shell: 'sh' })).toBe('done\n');
   });
 

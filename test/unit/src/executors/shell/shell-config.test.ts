@@ -98,7 +98,7 @@ const successes: readonly (readonly [Config, string])[] = [
   [{ command: './hello a', cwd: '{}' }, 'hello ./hello a\n'],
   [{ command: 'hello b', env: 'PATH={}:/bin' }, 'hello {}/hello b\n'],
   [{ command: 'echo found', env: 'PATH=/nope' }, 'found\n'],
-  [{ command: 'echo "$A|$B|$C|$D"', shell: '1', env: "A=1,A=2,B=it's  $x,C,=y,D=" }, "2|it's  $x||\n"],
+  [{ command: 'echo "$A|$B|$C|$D"', shell: '1', env: "A=1,A=2,B=it's  $x,C,=y,D=" }, "2|it's  $x,C,=y||\n"],
   [{ command: 'cat', payload: 'SGVsbG8gZnJvbSBzdGRpbg==' }, 'Hello from stdin'],
   [{ command: 'cat /dev/stdin', payload: 'SGVsbG8=' }, 'Hello'],
   [{ command: '/bin/sleep 0', payload: 'SGVsbG8=' }, ''],

@@ -114,7 +114,7 @@ describe('carillon jobs import, with an export of Cronicle', () => {
         queue_limit: 5,
         metadata: { imported_disabled: 'true' },
         executor: 'http',
-        executor_config: { headers: '["A: 1","B: 2"]', body: 'x', expectCode: '2xx,3xx', timeout: '20' },
+        executor_config: { headers: '["A: 1","B: 2"]', body: 'x', timeout: '20' },
       },
     ]);
     expect(error).toContain('Start the nodes of the server group "All Servers" with this tag: web1, web2');
@@ -246,16 +246,14 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     expect(exitCode).toBe(0);
   });
 
-  it('sends no body with GET, has no time limit of its own, and says that redirects are followed', async () => {
+  it('sends no body with GET, has no time limit of its own, and keeps the default for redirects', async () => {
     const params = { method: 'GET', data: 'old', timeout: '0', follow: 0 };
-    const { jobs, error } = await imported(exported(event(request(params))));
+    const { jobs } = await imported(exported(event(request(params))));
     expect(jobs[0].executor_config).toEqual({
       url: 'https://example.com/',
       method: 'GET',
       timeout: '0',
-      expectCode: '2xx,3xx',
     });
-    expect(error).toContain('Carillon follows redirects');
     const limited = await imported(exported(event(request({ timeout: '600', follow: 1 }, { timeout: 60 }))));
     expect(limited.jobs).toMatchObject([{ executor_config: { timeout: '60' } }]);
     expect(limited.error).not.toContain('redirects');

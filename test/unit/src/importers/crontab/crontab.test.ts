@@ -195,7 +195,11 @@ describe('carillon jobs import', () => {
   });
 });
 
-it('a line whose pipe hides a failure gets a note', async () => {
-  const { error } = await imported('0 3 * * * pg_dump shop | gzip > shop.gz\n');
-  expect(error).toMatch(/line 1: if a command before "\| gzip" fails.*pipefail/);
+it.each([
+  ['0 3 * * * pg_dump shop | gzip > shop.gz', '/bin/sh -o pipefail'],
+  ['SHELL=/bin/bash\n0 3 * * * pg_dump shop | gzip > shop.gz', '/bin/bash -o pipefail'],
+  ['0 3 * * * ls | head -1', 'true'],
+])('the job of %j has the shell %s', async (crontab, shell) => {
+  const { jobs } = await imported(`${crontab}\n`);
+  expect(jobs).toMatchObject([{ executor_config: { shell } }]);
 });

@@ -28,7 +28,6 @@ describe('job warnings', () => {
     ]);
     expect(configured({ url: 'http://x/', method: 'GET', expectcode: '201' }, 'http')).toEqual([
       'executor_config.expectcode is ignored: did you mean expectCode?',
-      expect.stringMatching(/^all response statuses/),
     ]);
     expect(configured({ 'url.file': '/run/url', subject: 'a', pasword: 'b' }, 'nats')).toEqual([
       'executor_config.pasword is ignored: did you mean password?',
@@ -176,7 +175,7 @@ describe('job warnings', () => {
     for (const command of ['a | b', 'a && b > c 2>&1', "curl 'host/?a=1&b=2'"])
       expect(configured({ command })).toEqual([]);
     expect(configured({ command: 'a & b', shell: 'true' })).toEqual([]);
-    expect(configured({ command: 'a', env: 'HOSTS=a:1,b:2' })).toEqual([expect.stringMatching(/"b:2" is ignored/)]);
+    expect(configured({ command: 'a', env: 'HOSTS=a:1,b:2' })).toEqual([]);
   });
 
   it('report an invalid value of executor_config.shell', () => {
@@ -213,8 +212,7 @@ describe('job warnings', () => {
     ]);
     expect(http({ headers: '{"X-Token":"1"}' })).toEqual([expect.stringContaining('did you mean ["Name: value"]?')]);
     expect(http({ expectCode: 'ok' })).toEqual([expect.stringMatching(/must be a list of statuses .*, but is "ok"/)]);
-    for (const expectCode of ['2xx', '2XX,404', '200, 204']) expect(http({ expectCode })).toEqual([]);
-    expect(http({ expectCode: '' })).toEqual([expect.stringMatching(/^all response statuses count as success/)]);
+    for (const expectCode of ['', '2xx', '2XX,404', '200, 204']) expect(http({ expectCode })).toEqual([]);
     expect(http({ url: '127.0.0.1:80/' })).toEqual([expect.stringMatching(/url must start with http:/)]);
     expect(http({ timeout: '10s', tlsNoVerifyPeer: 'yes' })).toHaveLength(2);
     const right = { headers: '["X-Token: 1"]', expectCode: '200,204', timeout: '10', tlsNoVerifyPeer: 'true' };

@@ -19,12 +19,15 @@ it.each([
   ['echo .dump | sqlite3 shop.db | ssh offsite "cat > shop.sql"', 'ssh'],
   ['./export.sh 2>&1 | tee export.log', 'tee'],
   ["cd /srv; flock lock sh -c 'pg_dump shop | xz > shop.xz'", 'xz'],
-])('%j gets the same note in a file and in the form', (script, program) => {
-  expect(pipeNotesOf({ script })).toEqual([expect.stringContaining(`"| ${program}"`)]);
-  expect(pipeNotesOf({ script }, 'form')).toEqual(pipeNotesOf({ script }));
+])('without pipefail, %j gets the same note in a file and in the form', (script, program) => {
+  const keys = script.startsWith('#!') ? { script } : { script, shell: 'sh' };
+  expect(pipeNotesOf(keys)).toEqual([expect.stringContaining(`"| ${program}"`)]);
+  expect(pipeNotesOf(keys, 'form')).toEqual(pipeNotesOf(keys));
 });
 
 it.each([
+  { script: 'pg_dump shop | gzip > shop.gz' },
+  { script: "bash -o pipefail -c 'pg_dump shop | gzip > shop.gz'" },
   { script: '#!/usr/bin/env bash\nset -eo pipefail\npg_dump shop | gzip > shop.gz' },
   { script: '#!/bin/bash -euo pipefail\npg_dump shop | gzip > shop.gz' },
   { script: 'pg_dump shop | gzip > shop.gz', shell: 'bash -o pipefail' },
@@ -36,10 +39,23 @@ it.each([
   { script: 'case $1 in\n  gz|xz) echo packed;;\nesac' },
 ])('%j needs no note about pipes', (keys) => expect(pipeNotesOf(keys)).toEqual([]));
 
-it('the advice depends on the shell', () => {
-  const script = 'pg_dump shop | gzip > shop.gz';
-  expect(pipeNotesOf({ script })[0]).toContain('the lines #!/usr/bin/env bash and set -eo pipefail');
-  expect(pipeNotesOf({ script, shell: 'bash' })[0]).toContain('add the line set -o pipefail');
+it.each(["sh -c 'pg_dump shop | gzip > shop.gz'", 'cd /srv; docker exec db bash -c "pg_dump shop | gzip > shop.gz"'])(
+  'the default shell does not hide the note about the inner pipe of %j',
+  (script) => expect(pipeNotesOf({ script })).toEqual([expect.stringContaining('in a further shell')]),
+);
+
+it.each([
+  [{ script: 'dump > f && gzip f\nupload f.gz' }, 'if dump fails before &&'],
+  [{ script: 'cd /srv && dump && gzip f; upload' }, 'if cd fails before &&'],
+  [{ script: 'dump | gzip > f; prune', shell: '/bin/sh -o pipefail' }, 'if the pipe into gzip fails'],
+  [{ script: 'prepare\ndump > f && gzip f\n' }, undefined],
+  [{ script: 'dump > f && gzip f || exit 1\nupload' }, undefined],
+  [{ script: '[ -f old ] && rm old\ndump' }, undefined],
+  [{ script: 'if dump && gzip f; then upload; fi' }, undefined],
+  [{ script: 'if due; then dump && gzip f; else skip; fi' }, undefined],
+])('%j goes on after a failure: %s', (keys, beginning) => {
+  const notes = scriptNotes(readJob(keys).job, 'file').map(({ text }) => text);
+  expect(notes).toEqual(beginning === undefined ? [] : [expect.stringContaining(beginning)]);
 });
 
 it('no job in the manual has a pipe that hides a failure', () => {

@@ -21,7 +21,7 @@ describe('a #! line', () => {
   const script = '#!/bin/bash -e\nfalse';
   it.each([
     [{ script, shell: 'zsh' }, 'remove the key "shell"'],
-    [{ executor: 'shell', executor_config: { command: script } }, 'write the script under the key "script"'],
+    [{ executor: 'shell', executor_config: { command: script, shell: 'true' } }, 'remove the key "shell"'],
   ])('is ignored in %j, with a note', (keys, advice) => {
     expect(settingsOf(keys)).not.toHaveProperty('interpreter');
     expect(notesOf(keys)).toEqual([expect.stringContaining(advice)]);
@@ -58,7 +58,7 @@ it('node selects a node by its name, together with other tags', () => {
 });
 
 it.each([
-  [{ method: 'POST', body: 'a' }, 'keep_body'],
+  [{ method: 'POST', body: 'a' }, undefined],
   [{ method: 'POST', body: 'a', redirects: 'follow' }, 'follow'],
   [{ method: 'POST' }, undefined],
   [{ redirects: false }, 'off'],
@@ -78,8 +78,6 @@ it('the error about nice shows it in the command', () => {
 });
 
 it.each([
-  [{ script: 'cp a b\necho done' }, 'begin it with the line #!/bin/sh -e'],
-  [{ script: 'cp a b\necho done', shell: 'bash' }, 'begin it with the line set -e'],
   [{ command: 'date', env: { PATH: '/opt/bin:$PATH' } }, 'export PATH="/opt/bin:$PATH"'],
   [{ command: 'date', env: { D: '~/bak' } }, 'export D="$HOME/bak"'],
   [{ command: 'docker exec app sleep 61', timeout: '3s' }, 'docker exec app timeout'],
@@ -90,7 +88,7 @@ it.each([
 });
 
 it.each([
-  { script: 'set -eu\ncp a b\necho done' },
+  { script: 'cp a b\necho done' },
   { script: '# Copies.\ncp a \\\n  b &&\n  echo done' },
   { script: 'cp a b\necho done', metadata: { imported_from: 'rundeck' } },
   { script: 'import os\nprint(1)', shell: 'python3' },
@@ -107,8 +105,8 @@ describe('the notes about a script', () => {
     ['rm -f /tmp/{a,b}', '{a,b}'],
     ['#!/bin/sh\nfor n in {1..3}; do backup; done', '{1..3}'],
   ])('name bash for %j', (script, syntax) => {
-    expect(notesOf({ script })).toEqual([expect.stringContaining(`"${syntax}" needs bash`)]);
-    expect(notesOf({ script: `#!/bin/bash\n${script}` })).toEqual([]);
+    expect(notesOf({ script, shell: 'sh' })).toEqual([expect.stringContaining(`"${syntax}" needs bash`)]);
+    expect(notesOf({ script: script.replace('#!/bin/sh\n', '') })).toEqual([]);
   });
 
   it.each([
