@@ -3,6 +3,7 @@ import type { ScheduleSpec } from '../../src/schedule/schedule.ts';
 import { type BulkChange, needsBulkChange } from '../../src/state/jobs/bulk-changes.ts';
 import type { BulkChangeItem } from '../../src/state/jobs/command-fields.ts';
 import { bulkEditor, findSecretProblem, type PatchedJob } from '../../src/state/jobs/definition/job-patch.ts';
+import { namesIn } from '../../src/state/jobs/definition/job-refusals.ts';
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import type { DeletedJobRecord } from '../../src/state/jobs/history-records.ts';
 import { lastDueMs } from '../../src/state/jobs/instances/instance-reads.ts';
@@ -99,7 +100,7 @@ export class BulkChanges {
     const edited =
       change.action === 'revert'
         ? (job: JobRecord) => this.#formerVersion(change, job)
-        : bulkEditor(change, this.#rules);
+        : bulkEditor(change, { rules: this.#rules, nowMs, nodes: null, ...namesIn(this.#reader) });
     const items: BulkChangeItem[] = [];
     let characters = 0;
     for (const [at, job] of jobs.entries()) {

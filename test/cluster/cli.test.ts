@@ -136,7 +136,7 @@ describe('carillon jobs apply on a terminal', () => {
   it('carillon jobs apply asks for confirmation, and treats Ctrl-C and Ctrl-D as no', { timeout: 60_000 }, async () => {
     await withFolder(async (node, folder) => {
       const dkron = new DkronClient(node);
-      folder.write('a.json', { name: 'a', schedule: '@manually', executor: 'shell' });
+      folder.write('a.json', { name: 'a', schedule: '@manually', command: 'date' });
       const question = 'Apply these changes? [y/N]';
       for (const [keys, code, shown] of [
         ['\u0003', 130, /\[y\/N\] \^C$/],

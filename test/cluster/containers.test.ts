@@ -71,7 +71,7 @@ describe.skipIf(why !== '').each(sampleOf(places))(
 
     it('container jobs run a command with the configured variables, mounts, directory, user and limits', async () => {
       const memory = 'cat /sys/fs/cgroup/memory/memory.limit_in_bytes /sys/fs/cgroup/memory.max 2>/dev/null';
-      const command = `echo "$BELL $CARILLON_JOB_NAME"; pwd; id -u; ls /bells >&2; touch /bells/x; ${memory}; exit 3`;
+      const command = `echo "$BELL $CARILLON_JOB_NAME"; pwd; id -u; ls /bells >&2; touch /bells/x || ${memory} || exit 3`;
       const places = { cwd: '/tmp', user: '7', mounts: `${import.meta.dirname}/support/fleet:/bells:ro` };
       const config = { ...places, env: 'BELL=ding', mem_limit: '64mb', cpus: '0.5' };
       const { success, error, text } = await begin({ ...config, command, success_codes: '3' }).result;

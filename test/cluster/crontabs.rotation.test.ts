@@ -47,6 +47,7 @@ it('jobs imported from the crontabs of two machines run on their own machine, as
 
     const names = await dkron.jobNames();
     expect(names).toHaveLength(60);
+    await carillon('enable', ...names);
     const ran = await Promise.all(
       names.map(async (name) => {
         await dkron.run(name, '?wait');

@@ -15,7 +15,8 @@ describe('a job with an env_file', { timeout: 120_000 }, () => {
 
   beforeAll(async () => {
     folder = new TemporaryFolder();
-    folder.write('.env', 'DB_PASSWORD=sesame\nPW=foo$bar\n');
+    folder.write('.env', 'DB_PASSWORD=sesame\n');
+    folder.write('cut.env', 'A=1\nPW=foo$bar\n');
     await receivers.start();
     const keeper = process.platform === 'linux' ? ['--keep-jobs'] : [];
     const flags = [fewThreads, ...keeper, '--mail-host=127.0.0.1', `--mail-port=${receivers.mailPort}`];
@@ -29,18 +30,11 @@ describe('a job with an env_file', { timeout: 120_000 }, () => {
     folder.remove();
   });
 
-  it('succeeds despite an unset variable, whose line run and why name', async () => {
-    await dkron.create({ name: 'cut', executor_config: configOf('echo $PW') });
-    const warning = expect.stringContaining("Warning: env_file, line 2: the variable after $ isn't set");
-    expect(await carillon('run', 'cut')).toMatchObject({ code: 0, out: 'foo\n', error: warning });
-    expect(await carillon('run', 'cut', '--wait')).toMatchObject({ code: 0, error: warning });
-    expect(await carillon('why', 'cut')).toMatchObject({ out: warning });
-  });
-
-  it('gets its warning on a new line if its output ends without a line break', async () => {
-    await dkron.create({ name: 'open', executor_config: configOf('printf $PW') });
-    const warning = expect.stringMatching(/^\nWarning: env_file/m);
-    expect(await carillon('run', 'open')).toMatchObject({ code: 0, out: 'foo', error: warning });
+  it('fails before its command starts if a variable is not set, and names the line', async () => {
+    await dkron.create({ name: 'cut', executor_config: { ...configOf('echo used $PW'), env_file: 'cut.env' } });
+    const { code, out, error } = await carillon('run', 'cut');
+    expect([code, out + error]).toEqual([5, expect.stringContaining("line 2: the variable after $ isn't set")]);
+    expect(out + error).not.toMatch(/used|bar/);
   });
 
   it('has its password in the output and the values, but not in alerts or the error line', async () => {

@@ -20,7 +20,10 @@ it('the last step of a Rundeck job gets the options of the run, also after a ste
   try {
     const run = (args: readonly string[], input = '') =>
       cli(args, { environment: { CARILLON_API: node.url } }, 0, noTerminal, input);
-    expect(await run(['jobs', 'apply', '-f', '-', '--yes'], out)).toMatchObject({ exitCode: 0, error: '' });
+    expect(await run(['jobs', 'apply', '-f', '-', '--yes'], out)).toMatchObject({
+      exitCode: 0,
+      error: expect.stringMatching(/^1 imported job is disabled\. .*: carillon jobs enable a\n$/),
+    });
     await run(['jobs', 'enable', 'a']);
     await run(['jobs', 'run', 'a', '--param', 'db= $(x)  "y" ']);
     const output = async () => (await run(['executions', 'logs', 'a-step-3'])).out;

@@ -40,6 +40,9 @@ describe('the guard of a node', needsProc, () => {
         };
         try {
           await begin('allow', { concurrency: 'allow' });
+          await node.request({ method: 'PUT', path: '/v1/pools/unlimited', body: '{"size": 1}' });
+          await dkron.create({ name: 'unlimited', pool: 'unlimited' });
+          await node.request({ method: 'DELETE', path: '/v1/pools/unlimited' });
           await begin('unlimited', { pool: 'unlimited' });
           await waitUntil(() => running().length === 2, { what: 'the jobs without a limit run' });
           expect(guardOf(node)).toBeUndefined();

@@ -154,7 +154,7 @@ describe('notifications and telemetry of a node', () => {
     async function runOnce(name: string, executor_config: object, fields: object = {}) {
       const executor = 'url' in executor_config ? 'http' : 'shell';
       const notify = { on: ['failure'], to: [`webhook:${receivers.url}/${name}`] };
-      const retry = { retries: 1, retry: { interval: '100ms' } };
+      const retry = 'retries' in fields && fields.retries === 0 ? {} : { retries: 1, retry: { interval: '100ms' } };
       await new DkronClient(node).create({ name, executor, executor_config, notify, ...retry, ...fields });
       const run = JSON.parse((await node.request({ method: 'POST', path: `/v1/jobs/${name}/runs` })).text);
       const report = async (): Promise<unknown> => JSON.parse((await receivers.request(`/${name}`)).body).text;

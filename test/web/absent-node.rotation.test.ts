@@ -20,7 +20,7 @@ describe('jobs whose node cannot run them', needsBrowser, () => {
     return agent;
   }
 
-  it("on a node without bash, a script with the form's preset fails, and its run says what to do", async () => {
+  it('on a node without bash, a script that names bash fails, and its run says what to do', async () => {
     const empty = new TemporaryFolder();
     onTestFinished(() => empty.remove());
     await startAgent('alpine', { PATH: empty.path });
@@ -29,7 +29,7 @@ describe('jobs whose node cannot run them', needsBrowser, () => {
       const body = JSON.stringify({ name: 'dump', schedule: '@manually', tags: { kind: 'alpine' }, command });
       expect((await node().request({ method: 'POST', path: '/v1/jobs', body })).status).toBe(201);
     };
-    await save('echo dumped');
+    await save('#!/usr/bin/env bash\necho dumped');
     expect(await call(node(), 'POST', '/v1/jobs/dump/runs?wait=60')).toMatchObject({ state: 'failed' });
     await visit('/ui/jobs/dump', async (page) => {
       await page
@@ -38,7 +38,7 @@ describe('jobs whose node cannot run them', needsBrowser, () => {
         .click();
       await page.locator('.log-box').getByText('bash was not found where this job runs').waitFor();
     });
-    await save('#!/bin/sh -e\necho dumped');
+    await save('echo dumped; echo copied');
     expect(await call(node(), 'POST', '/v1/jobs/dump/runs?wait=60')).toMatchObject({ state: 'succeeded' });
   });
 

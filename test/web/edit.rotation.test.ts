@@ -434,11 +434,6 @@ describe('the job form', needsBrowser, () => {
     expect(await get('/v1/jobs/submitted')).toMatchObject({ executor_config: { command: 'date' } });
   });
 
-  it('warns if daylight saving time skips or repeats a run', async () => {
-    await create({ name: 'nightly', schedule: '0 30 2 * * *', timezone: 'Europe/Berlin' });
-    await visit('/ui/jobs/nightly/edit', (page) => page.getByText(/skipped or runs twice when daylight/).waitFor());
-  });
-
   it("shows the server's warnings and errors while the user is typing", async () => {
     await create({ name: 'taken' });
     await visit('/ui/new', async (page) => {
@@ -487,6 +482,7 @@ describe('the job form', needsBrowser, () => {
       await page.getByLabel('Pool').fill('disks');
       await page.getByText('Limit: 3 concurrent attempts across all jobs in this pool').waitFor();
       await page.getByLabel('Node selection').selectOption('Same node while it is up');
+      await page.getByLabel('Retries', { exact: true }).fill('1');
       await page.getByLabel('Retry on another node').check();
       await addRecipient(page, 'nobody');
       await page.getByRole('group', { name: 'Alert when' }).getByLabel('the job succeeds again').check();
@@ -608,7 +604,7 @@ describe('the job form', needsBrowser, () => {
     expect(await get('/v1/jobs/typed-by-keys')).toMatchObject({
       schedule: '0 30 4 * * *',
       executor_config: {
-        command: '#!/usr/bin/env bash\nset -eo pipefail\n\ndate',
+        command: 'date',
         env: 'B=',
         env_json: '{"STAGE":"a,b"}',
       },

@@ -29,6 +29,7 @@ describe('importing a crontab in the web interface', { ...needsBrowser, timeout:
       await page.getByText("Carillon can't run jobs when a machine starts").waitFor();
       expect(await barriersOf(page, 'import')).toEqual([]);
       expect((await node().request({ method: 'GET', path: '/v1/jobs' })).text.trim()).toBe('[]');
+      await page.getByLabel('Create them disabled').uncheck();
       await page.getByRole('button', { name: 'Create 1 job' }).click();
       await page.getByText('Created 1 job.').waitFor();
       await preview(page, '0 new jobs, 1 line already imported');
@@ -48,7 +49,6 @@ describe('importing a crontab in the web interface', { ...needsBrowser, timeout:
       await page.getByText('has Windows line endings').waitFor();
       expect(await page.getByLabel('Create n0-backup-2').isChecked()).toBe(false);
       await create({ name: 'n0-report' });
-      await page.getByLabel('Create them disabled').check();
       await page.getByRole('button', { name: 'Create 2 jobs' }).click();
       await page.getByText('Created 1 job. 1 job could not be created.').waitFor();
       await page.getByText("Disabled jobs don't run.").waitFor();

@@ -53,7 +53,10 @@ describe('the page of a run', needsBrowser, () => {
     writeFileSync(file, 'A=1\nPW=foo$bar\n');
     await create({ name: 'cut', executor_config: { command: 'true', env_file: file } });
     await visit(await run('cut', '?wait'), async (page) => {
-      await page.getByRole('status').getByText('env_file, line 2').waitFor();
+      await page
+        .locator('.log-box')
+        .getByText(/line 2: the variable after/)
+        .waitFor();
     });
   });
 

@@ -24,10 +24,9 @@ describe('scripts in the job form', needsBrowser, () => {
   };
   const nameIn = (page: Page) => page.getByLabel('Name', { exact: true });
 
-  it('starts with bash and pipefail in a box that grows, below the name', async () => {
+  it('starts with the safe shell in an empty box that grows, below the name', async () => {
     await visit('/ui/new', async (page) => {
-      await page.getByText('Stops at the first error, also in a pipe').waitFor();
-      expect(await textIn(commandIn(page))).toBe('#!/usr/bin/env bash\nset -eo pipefail\n\n');
+      expect(await textIn(commandIn(page))).toBe('');
       const [name, before] = [await nameIn(page).boundingBox(), await commandIn(page).boundingBox()];
       expect(name?.y).toBeLessThan(before?.y ?? 0);
       await takePicture(page, 'script-new');
@@ -37,8 +36,9 @@ describe('scripts in the job form', needsBrowser, () => {
       expect(await textIn(commandIn(page))).toBe(script);
       expect((await commandIn(page).boundingBox())?.height).toBeGreaterThan(400);
       expect(await page.getByLabel('Retry interval').isVisible()).toBe(false);
-      await commandIn(page).fill('cp a b\necho done');
-      await page.getByText('begin it with the line #!/bin/sh -e').waitFor();
+      await commandIn(page).fill('cd /srv\ncurl http://app/task');
+      await page.getByText('curl also succeeds').waitFor();
+      await page.getByText('Runs with -eo pipefail').waitFor();
       await takePicture(page, 'script-note');
       expect(await barriersOf(page, 'script')).toEqual([]);
     });
@@ -168,8 +168,8 @@ describe('scripts in the job form', needsBrowser, () => {
     expect((await get('/v1/jobs/nowhere')).tags).toEqual({ node: 'web1:1' });
   });
 
-  it('a stored #! line is ignored until the script is edited, and the page of the job says so', async () => {
-    const settings = { command: '#!/bin/bash -e\nfalse\necho done', env: 'A=1,2', timeout: '90s' };
+  it('a stored #! line is ignored while the job names a shell, and the page of the job says so', async () => {
+    const settings = { command: '#!/bin/bash -e\nfalse\necho done', shell: 'true', env: 'A=1,2', timeout: '90s' };
     await create({ name: 'stored', executor_config: settings });
     const before = await get('/v1/jobs/stored');
     await visit('/ui/jobs/stored', async (page) => {
@@ -186,7 +186,7 @@ describe('scripts in the job form', needsBrowser, () => {
       expect(await get('/v1/jobs/stored')).toEqual({ ...before, owner: 'Data' });
 
       await page.getByRole('button', { name: 'Edit job' }).click();
-      await commandIn(page).fill('#!/bin/bash -e\nfalse');
+      await page.getByLabel('Shell', { exact: true }).selectOption('Automatic');
       await page.locator('.diff').getByText('interpreter', { exact: true }).waitFor();
       await save(page, 'stored');
       await page.getByText('Interpreter', { exact: true }).waitFor();
@@ -215,15 +215,18 @@ describe('scripts in the job form', needsBrowser, () => {
     });
   });
 
-  it('proposes to turn redirects off', async () => {
-    await visit('/ui/new', async (page) => {
-      await nameIn(page).fill('called');
-      await select(page, 'Call a URL');
-      await page.getByLabel('URL', { exact: true }).fill(`${node().url}/health`);
-      await takePicture(page, 'script-url');
-      await save(page, 'called');
+  it('a job that is changed to follow another one loses its calendars, which would have no effect', async () => {
+    await node().request({ method: 'PUT', path: '/v1/calendars/closed', body: '{"days":["2099-12-25"]}' });
+    await create({ name: 'leader' });
+    await create({ name: 'follower', schedule: '@yearly', calendars: { except: ['closed'] } });
+    await visit('/ui/jobs/follower/edit', async (page) => {
+      await select(page, 'After other jobs');
+      await select(page, 'YAML');
+      expect(await textIn(yamlIn(page))).not.toContain('closed');
+      await yamlIn(page).fill(`${await textIn(yamlIn(page))}after: leader\n`);
+      await save(page, 'follower');
     });
-    expect((await get('/v1/jobs/called')).executor_config).toMatchObject({ redirects: 'off', expectCode: '2xx' });
+    expect(await get('/v1/jobs/follower')).toMatchObject({ parent_job: 'leader' });
   });
 
   it("a job that is added on the Chain page runs on its parent's node, and has its recipients", async () => {

@@ -206,6 +206,7 @@ describe('tasks of users', needsBrowser, () => {
   it('a viewer can read all settings of a job, but not change it', async () => {
     const command = Array.from({ length: 20 }, (_, line) => `echo line ${line}`).join('\n');
     const config = { shell: 'true', command, env: 'REGION=eu-1', timeout: '10m' };
+    await ask('PUT', '/v1/pools/db', { size: 2 });
     await change('read-me', { executor_config: config, pool: 'db' });
     await change('read-me-too', { notify: { on: ['failure'], to: ['webhook:ops-chat'] } });
     await visit('/ui/jobs/read-me', async (page) => {

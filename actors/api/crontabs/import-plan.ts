@@ -30,12 +30,12 @@ import { sourceOfUpload } from '../../../src/importers/crontab/uploaded-crontab.
 import { importedYaml } from '../../../src/importers/imported-yaml.ts';
 import { describeHarmless } from '../../../src/importers/tracked-value.ts';
 import { zoneNames } from '../../../src/schedule/time-zones.ts';
-import { explain, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
+import { decodeJob, explain, submittedJob } from '../../../src/state/jobs/definition/job-json.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { readJob } from '../../../src/state/jobs/spelling/read-job.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
-import { refuseDraft } from '../jobs/job-checks.ts';
+import { refuseDraft, refuseMistakes } from '../jobs/job-checks.ts';
 import { decodeBody, findWarnings } from '../jobs/jobs.ts';
 import { describeError } from '../server/errors.ts';
 import { reject } from '../server/refusals.ts';
@@ -235,7 +235,7 @@ const describeJobsWithoutLine = (names: readonly string[]): readonly string[] =>
 
 /** Says in what the job of a line differs from the one that the line would get now. Undefined if they agree. */
 function describeDifferences(stored: JobRecord, converted: JsonObject): string | undefined {
-  const decoded = decodeBody(Buffer.from(JSON.stringify(readJob(converted).job)));
+  const decoded = decodeJob(Buffer.from(JSON.stringify(readJob(converted).job)));
   if (!decoded.ok) return undefined;
   const fresh = submittedJob(decoded.value);
   const differences = [
@@ -303,9 +303,10 @@ class ImportPlanner {
     const { job: definition, problems } = readJob(job);
     if (problems.length > 0) return refusedLine(line, problems.join('; '));
     const json = JSON.stringify(definition);
-    const decoded = decodeBody(Buffer.from(json));
+    const decoded = decodeBody(Buffer.from(json), services.rules);
     if (!decoded.ok) return refusedLine(line, explain(decoded));
-    const failure = refuseDraft(services, caller, decoded.value);
+    const failure =
+      refuseDraft(services, caller, decoded.value) ?? refuseMistakes(services, submittedJob(decoded.value), decoded);
     if (failure !== null) return refusedLine(line, failure.explanation ?? failure.message ?? failure.code);
     const submitted = submittedJob(decoded.value);
     for (const warning of findWarnings(services, submitted, { unknownKeys: decoded.unknownKeys, hasMailServer }))

@@ -16,6 +16,7 @@ import {
 import { prefixesFor } from '../../../src/state/access/sessions.ts';
 import type { SettingsEdit } from '../../../src/state/jobs/bulk-changes.ts';
 import { bulkEditor, findPatchError, type JobPatch, settingsIn } from '../../../src/state/jobs/definition/job-patch.ts';
+import { namesIn } from '../../../src/state/jobs/definition/job-refusals.ts';
 import { isSameSetting } from '../../../src/state/jobs/job-changes.ts';
 import { definitionFields } from '../../../src/state/jobs/job-fields.ts';
 import { type JobSelector, selectsJob } from '../../../src/state/jobs/job-selector.ts';
@@ -205,13 +206,13 @@ function differences(path: string, before: unknown, after: unknown): readonly (r
 }
 
 function* comparison(
-  { state, rules, secrets }: Pick<Services, 'state' | 'rules' | 'secrets'>,
+  { state, rules, secrets, nowMs }: Pick<Services, 'state' | 'rules' | 'secrets' | 'nowMs'>,
   change: Selected,
   names: readonly JobName[],
   warnings: NewWarnings,
   isAborted: () => boolean,
 ): TimeSliced<Preview | null> {
-  const edited = bulkEditor(change, rules);
+  const edited = bulkEditor(change, { rules, nowMs: nowMs(), nodes: null, ...namesIn(state) });
   const changes = new Groups<{ readonly before: JobRecord; readonly after: SubmittedJob }>();
   const problems = new Groups<string>();
   const pauses = new LeftPauses(listActivePauses(state, rules));

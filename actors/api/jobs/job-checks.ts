@@ -1,9 +1,14 @@
 import type { JobDraft } from '../../../src/state/jobs/definition/job-json.ts';
+import { refusalsOfSave } from '../../../src/state/jobs/definition/job-refusals.ts';
 import { findJobError, isJobName, type JobError } from '../../../src/state/jobs/definition/job-rules.ts';
+import { unknownKeyRefusals } from '../../../src/state/jobs/definition/unknown-keys.ts';
+import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
+import { inShortSpelling } from '../../../src/state/jobs/spelling/short-keys.ts';
 import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import { refusedSecret } from '../secrets/secrets.ts';
 import type { Failure } from '../server/outcomes.ts';
 import type { Services } from '../server/services.ts';
+import { type Checking, warningContext } from './job-warnings.ts';
 
 /**
  * Returns why the caller must not save this definition, or null. The caller must be allowed to use the job, its parents
@@ -38,4 +43,24 @@ export function refuseDraft(
   return cannotExist
     ? { code: 'parent_not_found', message: 'specified parent job not found', field: 'parent_job' }
     : null;
+}
+
+interface Sent {
+  readonly unknownKeys: readonly string[];
+  readonly isShort?: true;
+}
+
+/** Refuses a valid job with a setting that wouldn't do what its author means. Returns null if it has none. */
+export function refuseMistakes(services: Checking, job: SubmittedJob, { unknownKeys, isShort }: Sent): Failure | null {
+  const refusal = [
+    ...unknownKeyRefusals(unknownKeys, job.executor),
+    ...refusalsOfSave(job, () => services.state.job(job.name), warningContext(services, undefined)),
+  ].find(({ isAcceptedByDkron }) => isShort || !isAcceptedByDkron);
+  if (refusal === undefined) return null;
+  const text = isShort ? inShortSpelling(refusal.text) : refusal.text;
+  return {
+    code: 'job_invalid',
+    message: `Job validation failed: ${text.replace(/(?<![?.])$/, '.')}`,
+    field: refusal.field,
+  };
 }

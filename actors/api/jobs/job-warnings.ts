@@ -1,5 +1,5 @@
-import type { StringMap } from '../../../src/common/string-map.ts';
 import { listOf, objectOf, optional, text } from '../../../src/encoding/json-schema.ts';
+import { namesIn } from '../../../src/state/jobs/definition/job-refusals.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { clusterWarnings, type WarningContext } from '../../../src/state/jobs/definition/job-warnings.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
@@ -19,9 +19,7 @@ export function warningContext(services: Checking, hasMailServer: boolean | unde
     nowMs: nowMs(),
     nodes: live.length === 0 ? null : live,
     untagged: () => untaggedRule(services),
-    clockChange: rules.defaultClockChange(),
-    hasSize: (pool) => typeof state.get('pools', pool)?.size === 'number',
-    calendarDays: (name): StringMap | undefined => state.get('calendars', name)?.days,
+    ...namesIn(state),
     hasSecret: (name) => isJobName(name) && state.get('secrets', name) !== undefined,
     isUnusableKey: (name) => isJobName(name) && isSigningKey(services, state.get('secrets', name)) === false,
     hasVariable: (name) => isJobName(name) && state.get('variables', name) !== undefined,

@@ -20,19 +20,15 @@ import {
   jobJson,
   submittedJob,
 } from '../../../src/state/jobs/definition/job-json.ts';
-import { isJobName, isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
-import {
-  findMailRecipients,
-  type JobWarning,
-  locateWarnings,
-  unknownKeyWarnings,
-  warningsAbout,
-} from '../../../src/state/jobs/definition/job-warnings.ts';
+import { isJobName, isJobOrInstanceName, type JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { findMailRecipients, locateWarnings } from '../../../src/state/jobs/definition/job-warnings.ts';
 import {
   inheritedPlaceholderMode,
   lacksPlaceholderMode,
   withPlaceholderMode,
 } from '../../../src/state/jobs/definition/placeholder-modes.ts';
+import { type Remark, remarks } from '../../../src/state/jobs/definition/remarks.ts';
+import { describeIgnoredKeys } from '../../../src/state/jobs/definition/unknown-keys.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -62,7 +58,7 @@ import { healthJson } from './health-json.ts';
 import { deleteCompletely } from './instance-steps.ts';
 import { type DecodedBody, decodeEitherSpelling } from './job-body.ts';
 import { changeHeader } from './job-changes.ts';
-import { refuseDraft } from './job-checks.ts';
+import { refuseDraft, refuseMistakes } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
 import { jobSchema, listedJobSchema, submittedJobSchema } from './job-schemas.ts';
 import { listWarnings, warningContext } from './job-warnings.ts';
@@ -417,7 +413,7 @@ const saving = {
   handle({ path, query, caller, call }: SavingInput, services: Saving): Reply<never> {
     if (services.pause.isPaused) refuse('submissions_paused', 'New job submissions are currently paused');
     const { request } = call;
-    const decoded = decodeBody(request.body);
+    const decoded = decodeBody(request.body, services.rules);
     if (!decoded.ok) {
       const messageOf = (error: string): string => `Unable to parse payload: ${error}.`;
       const explanation = messageOf(explain(decoded));
@@ -435,8 +431,9 @@ const saving = {
         : withCopiedSecrets(services, caller, draft, query.secrets_from);
     if (!whole.ok) throw new Refusal(whole.failure);
     const { job } = whole.value;
+    checkOutcome(refuseMistakes(services, job, decoded));
     const save = (hasMailServer?: boolean): Reply<never> => {
-      const ofSpelling = warningsAbout('', decoded.warnings ?? []);
+      const ofSpelling = (decoded.warnings ?? []).map((text) => ({ field: '', text }));
       const found = [...ofSpelling, ...findWarnings(services, job, { unknownKeys, hasMailServer })];
       const warnings = headersOf(found.map(({ text }) => text));
       if (query.check === true) {
@@ -496,7 +493,7 @@ function checkOutcome(failure: Failure | null): void {
 
 /**
  * Whether this server needs the latest state to save this definition. That is the case if the definition contains
- * hidden secrets, an interval, calendars or placeholders, or if the query parameter `check` is set, which requires looking
+ * hidden secrets, an interval, calendars, a pool or placeholders, or if the query parameter `check` is set, which requires looking
  * for the job's parents. Most new jobs need none of this, so they are saved without asking the leader first. The body is
  * not decoded here, so this returns true in case of doubt.
  */
@@ -508,7 +505,7 @@ export function dependsOnStoredState({ body }: Pick<HttpRequest, 'body'>, query:
   return query.isOn('check') || !isPlain || storedParts.some((part) => text.includes(part));
 }
 
-const storedParts = [HIDDEN, '@every', '"calendars"', '${'];
+const storedParts = [HIDDEN, '@every', '"calendars"', '"pool"', '${'];
 
 interface WholeJob {
   readonly job: SubmittedJob;
@@ -569,9 +566,9 @@ export function writeDraft(
   }, done);
 }
 
-export function decodeBody(body: Uint8Array): DecodedBody {
+export function decodeBody(body: Uint8Array, rules: JobRules): DecodedBody {
   try {
-    return decodeEitherSpelling(utf8Of(body, requestLimits.requestBodyBytes));
+    return decodeEitherSpelling(utf8Of(body, requestLimits.requestBodyBytes), rules);
   } catch (error) {
     if (error instanceof InputError) return { ok: false, error: error.message };
     throw error;
@@ -586,12 +583,14 @@ const allWarnings = (warnings: readonly Header[]): Header => [
 
 const maxWarnings = 10;
 
-const warningFields = (warnings: readonly JobWarning[]): Header => [
+const warningFields = (warnings: readonly (Pick<Remark, 'field'> & Partial<Remark>)[]): Header => [
   'Carillon-Warning-Fields',
   JSON.stringify(
-    warnings
-      .slice(0, maxWarnings)
-      .map(({ field, secret, untagged }) => ({ field, untagged, secret: secret && headerText(secret) })),
+    warnings.slice(0, maxWarnings).map(({ field, secret, name }) => ({
+      field,
+      untagged: name === 'untagged' || undefined,
+      secret: secret && headerText(secret),
+    })),
   ),
 ];
 
@@ -608,11 +607,11 @@ export function findWarnings(
   services: Pick<Services, 'cluster' | 'nowMs' | 'rules' | 'secretKeys' | 'state'>,
   job: SubmittedJob,
   { unknownKeys, hasMailServer }: SentJob,
-): readonly JobWarning[] {
+): readonly Remark[] {
   return [
-    ...warningsAbout('', unknownKeyWarnings(unknownKeys, job.executor)),
+    ...remarks('unrelatedKey', '', describeIgnoredKeys(unknownKeys, job.executor)),
     ...locateWarnings(job, warningContext(services, hasMailServer)),
-    ...warningsAbout('params', warnOfInvalidPlans(services.state, job)),
+    ...remarks('invalidPlans', 'params', warnOfInvalidPlans(services.state, job)),
   ];
 }
 

@@ -80,7 +80,7 @@ const rehearseChange = route('POST /v1/rehearsals', {
   invalid: 'schedule_invalid',
   errors: ['payload_unreadable'],
   handle({ caller, call }, services: Pick<Services, 'nowMs' | 'after' | 'rules' | 'state'>) {
-    const decoded = decodeBody(call.request.body);
+    const decoded = decodeBody(call.request.body, services.rules);
     if (!decoded.ok) return refuse('payload_unreadable', `Unable to parse payload: ${explain(decoded)}.`);
     const job = submittedJob(decoded.value);
     // If a new job has no name yet, there is no stored job to compare it with.

@@ -13,7 +13,7 @@ import type { Services } from '../server/services.ts';
 export const anywayFlag = optional({
   ...flag,
   description:
-    "Start even outside the job's `hours`. This also covers retries, but no later steps of a chain. Without `queue`, a manual run also starts beside other runs, despite `concurrency`.",
+    "Start even outside the job's `hours`. This also covers retries, but no later steps of a chain. A manual run also starts if the job is disabled and, without `queue`, beside other runs, despite `concurrency`.",
 });
 
 export const queueFlag = optional({

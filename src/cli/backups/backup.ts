@@ -20,6 +20,7 @@ interface RestoreOptions extends ApiOptions {
   readonly disabled?: true;
   readonly takeOver?: true;
   readonly fromCluster?: string;
+  readonly timezone?: string;
 }
 
 const maxFailures = 20;
@@ -43,6 +44,7 @@ export function addBackupCommands(program: Command, host: CliHost): void {
       '--disabled',
       'Restore all jobs as disabled, because another system still runs them. To enable them later: carillon jobs enable --backup <file>',
     )
+    .option('--timezone <name>', "For Dkron's list of jobs: the time zone of its server, for jobs that name none")
     .option(
       '--take-over',
       "After restoring, move the agents of the backup's cluster to this one. Use this if that cluster no longer exists",
@@ -81,7 +83,7 @@ async function restoreFile(file: string, options: RestoreOptions, host: CliHost)
   await withApi(api, host, async (client) => {
     const name = file === standardInput ? 'standard input' : file;
     const restored = await withSeekableFile(file, host, (path) =>
-      uploadBackup(client, path, { name, isDisabled: options.disabled === true }, host),
+      uploadBackup(client, path, { name, isDisabled: options.disabled === true, timezone: options.timezone }, host),
     );
     const { agents = null, ...result } = restored;
     const { jobs, executions, notes, cluster: ofBackup } = result;

@@ -1,11 +1,13 @@
 import { wallMs } from '../../common/units.ts';
-import { type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { zoneNames } from '../../schedule/time-zones.ts';
 import { firstDueMs, followsClock } from '../../state/jobs/definition/time-notes.ts';
 import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { formatClock } from '../../state/schedules/local-time.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { readTimings } from '../jobs/job-notes.ts';
+import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { quantity } from '../show/words.ts';
 
 /** The offsets of time zones in minutes. Whole hours and small offsets come first, because they are more likely. */
@@ -17,10 +19,29 @@ const offsetsMinutes = Array.from({ length: 105 }, (_, at) => at * 15 - 12 * 60)
 const sampledJobs = 200;
 
 /**
- * Dkron runs a job without `timezone` in the zone of its server, which an export doesn't name. Only `next` reveals it.
- * Returns a warning if these jobs are due at other times in this cluster.
+ * Dkron runs a job without `timezone` in the zone of its server, which an export doesn't name. This gives such jobs that
+ * zone, if it is `given`. Otherwise it asks for it, if they would be due at other times in this cluster.
  */
-export async function formerZoneWarning(client: ApiClient, exported: readonly JsonObject[]): Promise<string> {
+export async function withFormerZone(
+  list: Uint8Array,
+  given: string | undefined,
+  client: ApiClient,
+  host: CliHost,
+): Promise<Uint8Array> {
+  const parsed: unknown = JSON.parse(Buffer.from(list).toString('utf8'));
+  const jobs = Array.isArray(parsed) ? parsed.filter(isJsonObject) : [];
+  const problem = given === undefined ? await describeOtherZone(client, jobs) : '';
+  if (given === undefined && problem === '') return list;
+  const zone = given ?? (await host.terminal.ask?.(`${problem}. Its time zone, such as Europe/Berlin: `))?.trim() ?? '';
+  if (zone === '')
+    throw new CliError([`${problem}: name its zone with --timezone`, 'nothing was restored'], exitCodes.refused);
+  if (!zoneNames.has(zone))
+    throw new CliError(`unknown time zone ${visible(zone)}: expected a name such as Europe/Berlin`);
+  return Buffer.from(JSON.stringify(jobs.map((job) => (job.timezone ? job : { ...job, timezone: zone }))));
+}
+
+/** Only `next` reveals the former zone. Returns an empty text if nothing shows that it differs. */
+async function describeOtherZone(client: ApiClient, exported: readonly JsonObject[]): Promise<string> {
   const nextTimes = new Map(exported.map((job) => [textOf(job, 'name'), Date.parse(textOf(job, 'next'))]));
   const nextMsOf = ({ name }: SubmittedJob): number => nextTimes.get(name) ?? 0;
   const { jobs, rules } = await readTimings(client, exported, []);
@@ -35,9 +56,8 @@ export async function formerZoneWarning(client: ApiClient, exported: readonly Js
   const [example] = likely.matching;
   if (example === undefined) return '';
   return (
-    `Warning: ${quantity(moved.length, 'job')} without a time zone, such as ${visible(example.name)}, will run at other times than before. ` +
-    `The former server probably used ${offsetText(likely.minutes)}, but this cluster uses ${rules.defaultTimezone()}. ` +
-    'Set timezone in these jobs, or change the default time zone in Settings\n'
+    `${quantity(moved.length, 'job')} without a time zone, such as ${visible(example.name)}, would run at other times than before. ` +
+    `This cluster uses ${rules.defaultTimezone()}, but the former server probably used ${offsetText(likely.minutes)}`
   );
 }
 

@@ -32,7 +32,7 @@ import { CliError, type CliHost, type ExitCode, exitCodes, messageOf } from '../
 import { Progress } from '../show/table.ts';
 import { checkVersion, disableFrame, disableList } from './disabled-jobs.ts';
 import { type DowngradedJob, downgradedJobIn } from './downgraded-jobs.ts';
-import { formerZoneWarning } from './former-zone.ts';
+import { withFormerZone } from './former-zone.ts';
 
 interface Download {
   readonly path: string;
@@ -377,6 +377,8 @@ interface UploadOptions {
   readonly name: string;
   /** Whether to disable all jobs. */
   readonly isDisabled: boolean;
+  /** For a list of jobs, the zone of those that have none. */
+  readonly timezone?: string | undefined;
 }
 
 interface FailedJob {
@@ -388,10 +390,12 @@ interface FailedJob {
 export async function uploadBackup(
   client: ApiClient,
   path: string,
-  { name, isDisabled }: UploadOptions,
+  { name, isDisabled, timezone }: UploadOptions,
   host: CliHost,
 ): Promise<Restored> {
   const file = await inspect(path);
+  if (file.isBackup && timezone !== undefined)
+    throw new CliError('--timezone is only for a list of jobs, because a backup contains its time zone');
   try {
     if (file.isBackup) return await sendChunks(client, path, { ...file, isDisabled }, host);
   } catch (error) {
@@ -403,7 +407,7 @@ export async function uploadBackup(
       `${name} is not a backup, and exceeds the maximum size of a list of jobs (${backupLimits.restoreBodyBytes} bytes)`,
     );
   }
-  const list = checkedList(await readFile(path), name);
+  const list = await withFormerZone(checkedList(await readFile(path), name), timezone, client, host);
   return await sendList(client, isDisabled ? disableList(list, []) : list, host);
 }
 
@@ -511,7 +515,6 @@ async function sendList(client: ApiClient, file: Uint8Array, host: CliHost): Pro
   const unsupported = new UnsupportedJobs();
   for (const job of jobs) unsupported.addJson(job);
   host.output.error(unsupported.notes + (await warningsOf(client, jobs, host)));
-  host.output.error(await formerZoneWarning(client, jobs));
   const failures = results.filter((result) => result.startsWith('fail '));
   return {
     jobs: results.length - failures.length,

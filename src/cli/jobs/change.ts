@@ -2,10 +2,12 @@ import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../state/jobs/job-fields.ts';
+import { localTimeKeysOf, withZonedTimes } from '../../state/jobs/spelling/local-times.ts';
 import { shortChange } from '../../state/jobs/spelling/short-change.ts';
 import { mainParts, splitAt, withUsualForms } from '../../state/jobs/spelling/usual-forms.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import { withRecipientKind } from '../../state/notifications/recipients.ts';
+import { zoneOfJob } from '../../state/schedules/local-time.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsOf, withApi } from '../client/api-client.ts';
 import {
@@ -23,6 +25,7 @@ import { lineDifferences } from '../show/line-differences.ts';
 import { quantity } from '../show/words.ts';
 import { changeLine } from './apply/plan.ts';
 import { requestBulkChange } from './bulk-changes.ts';
+import { readTimings } from './job-notes.ts';
 import {
   configPatchOf,
   findForeignKey,
@@ -105,14 +108,21 @@ async function readWish(names: readonly string[], options: ChangeOptions, host: 
     ...set.filter(isShortSetting).map(pairIn),
     ...unset.filter(isShortSetting).map((path) => [path, null] as const),
   ];
-  if (short.length === 0) return { ...selection, settings };
-  const stored = await withApi(api, host, (client) => readSelectedJobs(client, names, options));
+  const localKeys = localTimeKeysOf(Object.fromEntries(set.map(pairIn)));
+  if (short.length + localKeys.length === 0) return { ...selection, settings };
+  const [stored, { rules }] = await withApi(api, host, (client) =>
+    Promise.all([readSelectedJobs(client, names, options), readTimings(client, [], [])]),
+  );
   const jobs = stored.map((job): JsonObject => ({ ...job, executor: settings.executor ?? job.executor }));
   const fitting = jobsWithKeys(jobs, short, host);
   const given = isJsonObject(settings.executor_config) ? settings.executor_config : {};
-  const patches = fitting.map(
-    (job) => [job.name, { ...settings, executor_config: { ...configPatchOf(job, short), ...given } }] as const,
-  );
+  const patches = fitting.map((job) => {
+    const changed = { ...job, ...settings };
+    const timing = { schedule: textOf(changed, 'schedule'), timezone: textOf(changed, 'timezone') };
+    const zoned = withZonedTimes(settings, localKeys, () => zoneOfJob(rules, timing));
+    const config = short.length === 0 ? {} : { executor_config: { ...configPatchOf(job, short), ...given } };
+    return [job.name, { ...zoned, ...config }] as const;
+  });
   // A selector isn't limited to a number of jobs, as names are.
   const isUniform =
     fitting.length === jobs.length && new Set(patches.map(([, patch]) => JSON.stringify(patch))).size === 1;

@@ -9,20 +9,18 @@ import { dayNumbers } from '../../schedule/calendars.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { HostZones } from '../../schedule/host-zones.ts';
 import { hasFixedDueTimes } from '../../schedule/kinds.ts';
-import { clockChangeRules } from '../../schedule/zone-table.ts';
+import { type ClockChangeRule, clockChangeRules } from '../../schedule/zone-table.ts';
 import { findSigningSecrets } from '../../state/inbound/job-warnings.ts';
 import { mayMissParentsNode } from '../../state/jobs/definition/chain-notes.ts';
 import { decodeJob, submittedJob } from '../../state/jobs/definition/job-json.ts';
-import {
-  findMailRecipients,
-  locateWarnings,
-  unknownKeyWarnings,
-  type WarningContext,
-  warningsAbout,
-} from '../../state/jobs/definition/job-warnings.ts';
+import type { RefusalContext } from '../../state/jobs/definition/job-refusals.ts';
+import { findMailRecipients, locateWarnings, type WarningContext } from '../../state/jobs/definition/job-warnings.ts';
 import { chainNotes } from '../../state/jobs/definition/join-notes.ts';
+import { type Remark, remarks } from '../../state/jobs/definition/remarks.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
-import { executorNames, processorNames } from '../../state/jobs/executors.ts';
+import { describeIgnoredKeys } from '../../state/jobs/definition/unknown-keys.ts';
+import { executorNames } from '../../state/jobs/executors.ts';
+import { isSameSetting } from '../../state/jobs/job-changes.ts';
 import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { outboundTag, tagsWithName } from '../../state/nodes/targets.ts';
@@ -42,6 +40,7 @@ import type { CliHost } from '../program/types.ts';
 import { shownReason, stopText } from '../runs/execution-requests.ts';
 import type { Setting } from './apply/file-settings.ts';
 import { rateNotes } from './rate-notes.ts';
+import { remarkLines } from './remark-lines.ts';
 
 const NOTE_CHARACTERS = 80;
 
@@ -127,40 +126,36 @@ export async function warningsOf(
     stored: [],
   },
 ): Promise<string> {
-  const orPlanned = (wanted: Setting['section'], has: Has | undefined): Has | undefined =>
-    has && ((name) => has(name) || planned.some((one) => one.section === wanted && one.name === name));
   const read = readJobs(jobs);
   const all = read.map(({ job }) => job);
-  const calendars = all.some((job) => job.calendars !== null) ? await knownCalendars(client, planned) : null;
+  const known = await readRefusalContext(client, all, planned, host);
   // If the server's calendars can't be read, the jobs are checked as if they used none. Otherwise, the calendars would
   // seem to be empty, which would cause wrong warnings.
-  const submitted = calendars === null ? all.map((job) => ({ ...job, calendars: null })) : all;
-  const { timezone, hasMailServer, ...settings } = await settingsOf(client, planned);
+  const submitted = known.calendarDays === undefined ? all.map((job) => ({ ...job, calendars: null })) : all;
+  const { hasMailServer, ...settings } = await settingsOf(client, planned);
   const mailed = submitted.filter((job) => findMailRecipients(job).length > 0);
   const nodes = await liveNodes(client);
   const context = {
     ...settings,
+    ...known,
     // If several jobs send email, `mailNote` prints a single warning for all of them. Repeating it for each job would
     // hide the other warnings.
     hasMailServer: mailed.length > 1 ? undefined : hasMailServer,
-    rules: rulesOf(timezone, calendars),
-    nowMs: wallMs(host.clock.nowMs()),
     nodes,
-    hasSize: submitted.some(({ pool }) => pool !== null) ? orPlanned('pools', await sizedPools(client)) : undefined,
+    allNodes: known.nodes,
     hasVariable: submitted.some((job) => findUsedVariables(job).length > 0)
-      ? orPlanned('vars', await knownNames(client, 'vars'))
+      ? orPlanned(planned, 'vars', await knownNames(client, 'vars'))
       : undefined,
     hasWebhook: submitted.some(({ notify }) => notify?.to.some((one) => one.includes('webhook:')))
-      ? orPlanned('webhooks', await knownWebhooks(client))
+      ? orPlanned(planned, 'webhooks', await knownWebhooks(client))
       : undefined,
-    calendarDays: (name: string) => calendars?.get(name),
     hasSecret: submitted.some((job) => findReferencedSecrets(job).length > 0)
       ? await knownNames(client, 'secrets')
       : undefined,
     isUnusableKey: submitted.some((job) => findSigningSecrets(job).length > 0) ? await unusableKeys(client) : undefined,
   };
   const aboutMail = await mailNote(client, mailed, { hasMailServer, isCluster: (nodes ?? []).length > 1 });
-  const aboutWebhooks = (await missingSecretLines(client, planned)).map((line) => `Warning: ${line}\n`).join('');
+  const aboutWebhooks = remarkLines(remarks('missingInCluster', '', await missingSecretLines(client, planned)));
   const aboutChains =
     joinWarnings(submitted, stored, context) +
     chainNote(submitted, stored, context) +
@@ -171,11 +166,38 @@ export async function warningsOf(
     aboutMail +
     aboutWebhooks +
     retiredUrlLines(planned) +
-    warningLines(read, submitted, context, shortJobs) +
+    warningLines(read, submitted, context, shortJobs, stored) +
     aboutChains +
     aboutRates
   );
 }
+
+const orPlanned = (planned: readonly Setting[], wanted: Setting['section'], has: Has | undefined): Has | undefined =>
+  has && ((name) => has(name) || planned.some((one) => one.section === wanted && one.name === name));
+
+/** Reads what decides whether these jobs are refused, once the `planned` settings are stored. */
+export async function readRefusalContext(
+  client: ApiClient,
+  jobs: readonly SubmittedJob[],
+  planned: readonly Setting[],
+  host: CliHost,
+): Promise<RefusalContext> {
+  const calendars = jobs.some((job) => job.calendars !== null) ? await knownCalendars(client, planned) : null;
+  const { timezone } = await settingsOf(client, planned);
+  return {
+    rules: rulesOf(timezone, calendars),
+    nowMs: wallMs(host.clock.nowMs()),
+    nodes: await readNodes(client, () => true),
+    hasSize: jobs.some(({ pool }) => pool !== null) ? orPlanned(planned, 'pools', await sizedPools(client)) : undefined,
+    calendarDays: calendars === null ? undefined : (name) => calendars.get(name),
+  };
+}
+
+export const contextWithoutServer = (host: CliHost): RefusalContext => ({
+  rules: rulesOf('UTC', null),
+  nowMs: wallMs(host.clock.nowMs()),
+  nodes: null,
+});
 
 const rulesOf = (timezone: string, calendars: ReadonlyMap<string, StringMap> | null): ScheduleRules =>
   new ScheduleRules(new HostZones(timezone), cronExtensions, {
@@ -213,7 +235,10 @@ function joinWarnings(
     const withinMs = waitForPairMs(after, [0, ...usualMs]);
     if (scheduled.length < 2 || !neverMeet(rules, scheduled, withinMs, nowMs)) return [];
     const which = listed(scheduled.map((parent) => parent.name));
-    return `${working.has(name) ? 'Note' : 'Warning'}: job ${visible(name)}: its parents ${which} are never due within ${after?.within} of each other, so it only runs if one of them ends late. Raise after.within\n`;
+    const text = `job ${name}: its parents ${which} are never due within ${after?.within} of each other, so it only runs if one of them ends late. Raise after.within`;
+    return remarkLines(
+      remarks('parentsNeverMeet', 'after', text).map((one) => ({ ...one, isNote: working.has(name) })),
+    );
   });
   return lines.join('');
 }
@@ -237,9 +262,7 @@ function stepNotes(jobs: readonly SubmittedJob[], stored: readonly JsonObject[],
       !storedJson.has(job.name) || (firstParentOf(job) !== '' && linksOf(storedJob(job.name)) !== linksOf(job));
     const isFleet = (context.nodes ?? []).length > 1;
     const notes = isFleet || firstParentOf(job) !== '' ? chainNotes(job, isNew, { ...chains, isFleet }) : [];
-    return notes.map(
-      ({ isWarning, text }) => `${isWarning ? 'Warning' : 'Note'}: job ${visible(`${job.name}: ${text}`)}\n`,
-    );
+    return notes.map((note) => remarkLines([{ ...note, text: `job ${job.name}: ${note.text}` }]));
   });
   return firstNotes(lines);
 }
@@ -261,9 +284,14 @@ function offsetNotes(
     if (filed.get(join.name)?.after?.offsets != null) return [];
     const known = outdatedOffsets(before, join, dueMsOf);
     const parents = outdatedOffsets(afterwards, join, dueMsOf).filter((one) => !known.includes(one));
-    return parents.map(
-      (parent) =>
-        `Note: job ${visible(`${join.name}: the offset of ${parent}`)} doesn't fit the new schedules. If an upgrade has added it, it is removed, and the closest due times are paired\n`,
+    return parents.map((parent) =>
+      remarkLines(
+        remarks(
+          'nextPair',
+          'after',
+          `job ${join.name}: the offset of ${parent} doesn't fit the new schedules. If an upgrade has added it, it is removed, and the closest due times are paired`,
+        ),
+      ),
     );
   });
   return firstNotes(lines);
@@ -286,7 +314,13 @@ function chainNote(jobs: readonly SubmittedJob[], stored: readonly JsonObject[],
     return parent !== undefined && mayMissParentsNode(child, parent, cluster) ? child.name : [];
   });
   if (names.length === 0) return '';
-  return `Note: these jobs may run on another node than their parent: ${listed(names)}. If they need its files, set placement: parent\n`;
+  return remarkLines(
+    remarks(
+      'otherNodeThanParent',
+      'placement',
+      `these jobs may run on another node than their parent: ${listed(names)}. If they need its files, set placement: parent`,
+    ),
+  );
 }
 
 const firstParentOf = ({ after, parentJob }: SubmittedJob): string => after?.jobs[0] ?? parentJob;
@@ -311,7 +345,7 @@ export async function missingSecretLines(client: ApiClient, planned: readonly Se
 function retiredUrlLines(planned: readonly Setting[]): string {
   const lines = planned.flatMap(({ section, name, values }) => {
     const note = describeRetiredUrl([JSON.stringify(values)]);
-    return note === null ? [] : `Note: ${section}.${visible(name)}: ${note}\n`;
+    return remarkLines(remarks('retiredUrl', '', note && `${section}.${name}: ${note}`));
   });
   return lines.join('');
 }
@@ -323,14 +357,7 @@ export function warningsWithoutServer(
   host: CliHost,
 ): string {
   const read = readJobs(jobs);
-  const context = {
-    rules: new ScheduleRules(new HostZones('UTC'), cronExtensions),
-    nowMs: wallMs(host.clock.nowMs()),
-    nodes: null,
-    hasSize: undefined,
-    calendarDays: undefined,
-    hasSecret: undefined,
-  };
+  const context = contextWithoutServer(host);
   const submitted = read.map(({ job }) => ({ ...job, calendars: null }));
   return warningLines(read, submitted, context, shortJobs) + joinWarnings(submitted, [], context);
 }
@@ -340,12 +367,17 @@ function warningLines(
   submitted: readonly SubmittedJob[],
   context: WarningContext,
   shortJobs: ReadonlySet<string>,
+  stored: readonly JsonObject[] = [],
 ): string {
+  const storedTags = new Map(stored.map(({ name, tags }) => [name, tags]));
   const found = submitted.flatMap((job, index) => {
-    const ofKeys = warningsAbout('', unknownKeyWarnings(read[index]?.unknownKeys ?? [], job.executor));
-    return [...ofKeys, ...locateWarnings(job, context)].map(({ text, isNote = false }) => ({
-      isNote,
-      line: `job ${visible(job.name)}: ${visible(shortJobs.has(job.name) ? inShortSpelling(text) : text)}`,
+    const ofKeys = remarks('unrelatedKey', '', describeIgnoredKeys(read[index]?.unknownKeys ?? [], job.executor));
+    // A server may not know a host that was already down when the server started.
+    const isHostAway = ({ name }: Remark): boolean =>
+      name === 'noNode' && isSameSetting(storedTags.get(job.name), job.tags);
+    return [...ofKeys, ...locateWarnings(job, context)].map((remark) => ({
+      isNote: remark.isNote || isHostAway(remark),
+      line: `job ${visible(job.name)}: ${visible(shortJobs.has(job.name) ? inShortSpelling(remark.text) : remark.text)}`,
     }));
   });
   const linesOf = (title: 'Warning' | 'Note'): string => {
@@ -368,15 +400,20 @@ async function mailNote(
   const recipients = recipientsOf(jobs);
   if (hasMailServer === false) {
     if (jobs.length < 2) return '';
-    return `Warning: ${listed(recipients)} will receive no email from ${jobs.length} jobs, because the servers have no mail server: set mail-host on each server\n`;
+    return remarkLines(
+      remarks(
+        'noMailServer',
+        'notify',
+        `${listed(recipients)} will receive no email from ${jobs.length} jobs, because the servers have no mail server: set mail-host on each server`,
+      ),
+    );
   }
   const users = recipients.filter(isMailbox);
   if (users.length === 0 || hasMailServer === undefined) return '';
   const problem = await findLocalMailProblem(client, users);
-  if (problem !== null) return `Warning: ${problem}\n`;
-  return isCluster
-    ? `Note: emails to ${listed(users)} are delivered on the server that sends them, not on the node that runs the job\n`
-    : '';
+  if (problem !== null) return remarkLines(remarks('noMailServer', 'notify', problem));
+  const text = `emails to ${listed(users)} are delivered on the server that sends them, not on the node that runs the job`;
+  return remarkLines(remarks('localMail', 'notify', isCluster ? text : null));
 }
 
 /** Returns why these local users don't receive emails. Null if the mail server is on the same machine. */
@@ -394,8 +431,8 @@ export async function findLocalMailProblemOf(client: ApiClient, jobs: readonly J
   return users.length === 0 ? null : await findLocalMailProblem(client, users);
 }
 
-interface KnownSettings
-  extends Pick<WarningContext, 'untagged' | 'clockChange' | 'hasMailServer' | 'hasDefaultRecipients'> {
+interface KnownSettings extends Pick<WarningContext, 'untagged' | 'hasMailServer' | 'hasDefaultRecipients'> {
+  readonly clockChange?: ClockChangeRule | undefined;
   readonly timezone: string;
 }
 
@@ -520,58 +557,31 @@ async function regionOf(client: ApiClient): Promise<string> {
 
 const maxNames = 20;
 const knownExecutors: ReadonlySet<string> = new Set(executorNames);
-const knownProcessors: ReadonlySet<string> = new Set(processorNames);
 
-interface Needs {
-  readonly name: string;
-  /** The executor of the job. Empty if none is set. */
-  readonly executor: string;
-  readonly processors: Readonly<Record<string, unknown>> | null;
-}
-
-/**
- * Collects jobs that require an executor or processor of Dkron that Carillon doesn't have. Servers accept these jobs,
- * but they don't work as in Dkron.
- */
+/** Collects the jobs that need a plugin. A missing processor only loses a copy of the output, which the log reports. */
 export class UnsupportedJobs {
-  /** For each missing executor, the names of the jobs that require it. */
+  /** For each executor that isn't built in, the names of the jobs that use it. */
   readonly #executors = new Map<string, string[]>();
-  readonly #processors = new Map<string, string[]>();
 
-  add({ name, executor, processors }: Needs): void {
-    if (executor !== '' && !knownExecutors.has(executor)) addTo(this.#executors, executor, name);
-    for (const processor of Object.keys(processors ?? {})) {
-      if (!knownProcessors.has(processor)) addTo(this.#processors, processor, name);
-    }
+  add({ name, executor }: Readonly<Record<'name' | 'executor', string>>): void {
+    if (executor === '' || knownExecutors.has(executor)) return;
+    const names = this.#executors.get(executor);
+    if (names === undefined) this.#executors.set(executor, [name]);
+    else names.push(name);
   }
 
   addJson(job: JsonObject): void {
-    const { processors } = job;
-    this.add({
-      name: textOf(job, 'name'),
-      executor: textOf(job, 'executor'),
-      processors: isJsonObject(processors) ? processors : null,
-    });
+    this.add({ name: textOf(job, 'name'), executor: textOf(job, 'executor') });
   }
 
-  /** Returns one line for each missing executor or processor. */
+  /** Returns one line for each executor. */
   get notes(): string {
-    const executors = [...this.#executors].map(
+    const texts = [...this.#executors].map(
       ([executor, jobs]) =>
-        `Note: Carillon has no built-in executor ${visible(executor)}. These jobs fail on nodes without a plugin for it: ${listed(jobs)}\n`,
+        `Carillon has no built-in executor ${executor}. These jobs fail on nodes without a plugin for it: ${listed(jobs)}`,
     );
-    const processors = [...this.#processors].map(
-      ([processor, jobs]) =>
-        `Note: Carillon has no processor ${visible(processor)}. These jobs run without it: ${listed(jobs)}\n`,
-    );
-    return [...executors, ...processors].join('');
+    return remarkLines(remarks('missingPlugin', 'executor', texts));
   }
-}
-
-function addTo(jobs: Map<string, string[]>, lacked: string, name: string): void {
-  const names = jobs.get(lacked);
-  if (names === undefined) jobs.set(lacked, [name]);
-  else names.push(name);
 }
 
 function listed(names: readonly string[]): string {

@@ -1,12 +1,13 @@
 import { startOfMinute } from '../../common/units.ts';
 import { textOf } from '../../encoding/json-object.ts';
-import { visible } from '../../encoding/visible-text.ts';
 import type { WarningContext } from '../../state/jobs/definition/job-warnings.ts';
+import { remarks } from '../../state/jobs/definition/remarks.ts';
 import { timingText } from '../../state/jobs/listed-job.ts';
 import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { paceOf, rateError } from '../../state/pools/rates.ts';
 import { type ApiClient, objectsIn } from '../client/api-client.ts';
 import type { Setting } from './apply/file-settings.ts';
+import { remarkLines } from './remark-lines.ts';
 
 const DAY_MINUTES = 1_440;
 const DAY_US = DAY_MINUTES * 60_000_000;
@@ -32,9 +33,9 @@ export async function rateNotes(
     );
     const allowed = Math.floor(DAY_US / paceOf(rate).intervalUs);
     if (due <= allowed + 1) return [];
-    return `Note: pool ${visible(name)}: its jobs are due ${due} times in the next 24 hours, but with its safety margin, the rate ${rate} only starts ${allowed}, so runs will be late. Raise the rate, or run the jobs less often\n`;
+    return `pool ${name}: its jobs are due ${due} times in the next 24 hours, but with its safety margin, the rate ${rate} only starts ${allowed}, so runs will be late. Raise the rate, or run the jobs less often`;
   });
-  return lines.join('');
+  return remarkLines(remarks('slowRate', 'pool', lines));
 }
 
 function countDue(jobs: readonly SubmittedJob[], { rules, nowMs }: WarningContext): number {

@@ -34,7 +34,7 @@ type Job = Answer<'GET /v1/jobs/{job}'>;
 
 export const queueHelp = 'Wait if the job is outside its hours, or its node is away';
 export const anywayHelp =
-  "Start even outside the job's hours and, without --queue, beside a run that it must not overlap";
+  'Start even if the job is disabled or outside its hours and, without --queue, beside a run that it must not overlap';
 
 /** Returns the keys for the body of the request. */
 export const permissionOf = ({ queue, anyway }: Permission): Permission => ({

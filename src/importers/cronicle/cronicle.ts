@@ -1,6 +1,5 @@
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { DEFAULT } from '../../state/notifications/job-recipients.ts';
-import { wallClockOf } from '../clock-change.ts';
 import { legal } from '../crontab/cron-job-names.ts';
 import {
   type Converted,
@@ -102,7 +101,6 @@ function convert(
     ...(after === null ? { schedule } : { after }),
     ...period,
     timezone,
-    clock_change: wallClockOf(event, String(schedule), timezone),
     ...placeOf(event, data),
     ...overlapOf(event),
     pool: poolOf(category),
@@ -173,7 +171,7 @@ function poolOf(category: TrackedValue): string | null {
   const [title, id] = [category.at('title').text(), category.at('id').text()];
   const pool = legal(title) === '' ? legal(id) : readableName(title);
   category.note(
-    `its category limits concurrent runs, so further runs wait. Set this limit: carillon pools set ${pool} ${size}`,
+    `its category limits concurrent runs, so further runs wait. Set this limit before you apply the jobs: carillon pools set ${pool} ${size}`,
   );
   return pool;
 }

@@ -1,4 +1,5 @@
 import type { JsonObject } from '../../encoding/json-object.ts';
+import { writeEnvironment } from '../../state/jobs/definition/environment-config.ts';
 import { withoutEmpty } from '../foreign-jobs.ts';
 import { Refusal, type TrackedValue } from '../tracked-value.ts';
 import { scriptConfig } from './script-config.ts';
@@ -92,7 +93,7 @@ function scriptOf(
   return {
     ...scriptConfig(script),
     cwd: plugin.at('cwd').text(),
-    env: environmentOf(event, plugin.at('env')),
+    ...environmentOf(event, plugin.at('env')),
   };
 }
 
@@ -102,7 +103,7 @@ function accountOf(plugin: TrackedValue, usualUser: string): string {
   return group === '' ? user : `${user}:${group}`;
 }
 
-function environmentOf(event: TrackedValue, env: TrackedValue): string {
+function environmentOf(event: TrackedValue, env: TrackedValue): JsonObject {
   // cronicle-edge passes at most nine arguments, and drops those with other characters.
   const args = event
     .at('args')
@@ -111,10 +112,8 @@ function environmentOf(event: TrackedValue, env: TrackedValue): string {
     .map((arg) => arg.trim())
     .filter((arg) => /^[\w.@-]+$/.test(arg))
     .slice(0, 9);
-  const variables = env.essential().keys.map((name) => `${name}=${env.at(name).text()}`);
-  if (variables.some((variable) => variable.includes(',')))
-    event.reject('a variable of its plugin contains a comma, which "env" does not allow: set it in the script');
-  return [...variables, ...args.map((arg, at) => `ARG${at + 1}=${arg}`)].join(',');
+  const variables = env.essential().keys.map((name) => [name, env.at(name).text()] as const);
+  return writeEnvironment([...variables, ...args.map((arg, at) => [`ARG${at + 1}`, arg] as const)]);
 }
 
 function requestOf(event: TrackedValue, param: Param, eventSeconds: number): JsonObject {

@@ -8,10 +8,11 @@ import { descriptors, sixFields } from '../../schedule/parse.ts';
 import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { hashKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
 import { conditionStart, falseConditionCode, guardedCondition } from '../../state/crontabs/line-conditions.ts';
-import { addPipefail, findUncheckedPipe } from '../../state/jobs/definition/script-failures.ts';
+import { withNeededPipefail } from '../../state/jobs/definition/script-failures.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import { copiedCommandNotes } from '../../state/jobs/spelling/command-notes.ts';
 import { hasSetE } from '../../state/jobs/spelling/script-lists.ts';
+import { hiddenFailureNotes } from '../../state/jobs/spelling/script-notes.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import { DEFAULT } from '../../state/notifications/job-recipients.ts';
 import { readRecipient } from '../../state/notifications/recipients.ts';
@@ -72,8 +73,8 @@ export interface CrontabOrigin {
   readonly isMissing: (folder: string) => boolean;
   /** Why cron doesn't run the lines of a user. Undefined if it does. */
   readonly whyIgnored?: (user: string) => string | undefined;
-  /** Whether the jobs are created disabled, because cron still runs the lines. `--switch` enables the jobs later. */
-  readonly isDisabled: boolean;
+  /** Whether it is the very file that cron reads, instead of a copy. */
+  readonly isInstalled: boolean;
 }
 
 export type IdentifiedCrontab = Pick<CrontabOrigin, 'host' | 'source' | 'contentHash'>;
@@ -95,13 +96,6 @@ function andListOf(line: string): readonly string[] {
   if (inner.some(({ end }) => end !== '&&')) return [line];
   const starts = [0, ...inner.map(({ endAt }) => endAt + '&&'.length)];
   return starts.map((start, at) => line.slice(start, inner[at]?.endAt));
-}
-
-/** Unlike in cron, a failed dump in a pipe lets the job fail. */
-function shellOf(path: string, command: string): string | boolean | undefined {
-  const config = { command, shell: path === '/bin/sh' ? 'true' : path };
-  if (findUncheckedPipe(config) !== undefined) return addPipefail(config).shell;
-  return path === '/bin/sh' || path;
 }
 
 /**
@@ -135,7 +129,7 @@ export function jobOf(
   line.at('prefix').harmless('a hyphen before the schedule only turns off the log of cron');
   if (line.at('endsWithCarriageReturn').flag()) {
     // A copy of a crontab may have got its line endings from an editor, so this only applies to those that cron reads.
-    if (origin.isDisabled) throw new Refusal(carriageReturn);
+    if (origin.isInstalled) throw new Refusal(carriageReturn);
     line.note(
       `${source} has Windows line endings (CR LF). The jobs ignore them, but cron doesn't, so the jobs may run commands that have never worked in cron`,
     );
@@ -149,7 +143,8 @@ export function jobOf(
   // Anacron and BusyBox give `%` no special meaning.
   const work =
     isAnacron(line) || cron.kind === 'busybox' ? { command: written, input: null } : splitAtPercent(written, cron.kind);
-  const notes = [...percentNotes(work), ...copiedCommandNotes(work.command)];
+  const ofScript = hiddenFailureNotes(withNeededPipefail({ command: work.command, shell: 'true' }));
+  const notes = [...percentNotes(work), ...[...copiedCommandNotes(work.command), ...ofScript].map(({ text }) => text)];
   for (const note of notes) line.note(`${source}, line ${place.number}: ${note}`);
   const comments = textsIn(line.at('comments'));
   const what = line.at('anacron', 'name').text() || cronJobName({ command: readable(work.command), source, comments });
@@ -164,14 +159,15 @@ export function jobOf(
     // Cron never repeats a run either.
     latest_only: true,
     ...(owner === '' ? {} : { owner: readable(owner) }),
-    ...(origin.isDisabled ? { disabled: true } : {}),
+    // Cron still runs the line.
+    disabled: true,
     tags: { [nodeTag]: host },
     ...notifyOf(line, user, cron.kind),
     ...catchup,
     metadata: {
       [crontabKey]: crontabId(origin),
       [lineKey]: place.id,
-      ...(origin.isDisabled ? { [hashKey]: place.hash } : {}),
+      [hashKey]: place.hash,
       ...(description === '' ? {} : { description }),
     },
     executor: 'shell',
@@ -365,7 +361,8 @@ function configOf(
   const ofCron = cron.kind === 'busybox' && !isCsh ? withLock(prepared, user, id) : prepared;
   return {
     command: isAnacron(line) ? withAnacronLock(prepared) : ofCron,
-    shell: shellOf(shell, written),
+    // Unlike in cron, a failed dump in a pipe lets the job fail.
+    shell: withNeededPipefail({ command: written, shell: shell === '/bin/sh' ? 'true' : shell }).shell,
     su: user,
     cwd: folderOf(line, user, home, origin),
     env: env.join(','),

@@ -196,7 +196,7 @@ export function sourcesOfMachine(
       homes: homesOf(accounts),
       ownerRules,
       isMissing: files.isMissing,
-      isDisabled: true,
+      isInstalled: true,
       cron,
     },
   }));

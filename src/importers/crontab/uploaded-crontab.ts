@@ -39,6 +39,6 @@ export function sourceOfUpload(upload: Upload): CrontabSource & { readonly hasUs
     replacesAnacron: () => false,
   };
   const source = hasUsers ? name : user;
-  const origin = { cron, host: node, source, user, homes: new Map(), isMissing: () => false, isDisabled: false };
+  const origin = { cron, host: node, source, user, homes: new Map(), isMissing: () => false, isInstalled: false };
   return { crontab: parseCrontab(text, hasUsers), origin, hasUsers };
 }

@@ -1,6 +1,5 @@
 import { stringify } from 'yaml';
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
-import { wallClockOf } from '../clock-change.ts';
 import { zonedSchedule } from '../crontab/line-job.ts';
 import { type Converted, convertEach, type ForeignJobs, type Identity, withoutEmpty } from '../foreign-jobs.ts';
 import { manually, Refusal, type TrackedValue } from '../tracked-value.ts';
@@ -75,7 +74,6 @@ function convert(cronJob: TrackedValue, id: string, { timezone, cluster }: CronJ
   const settings = withoutEmpty({
     schedule: timing.schedule,
     timezone: zone,
-    clock_change: wallClockOf(spec, timing.schedule, zone),
     concurrency: policy.attempt(
       () => concurrencyOf(policy, { window, deadline, gaps: gapsOf(timing.schedule, zone) }),
       null,

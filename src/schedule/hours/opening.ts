@@ -23,10 +23,32 @@ const endlessOpening: Opening = { fromMs: Number.NEGATIVE_INFINITY, untilMs: Num
 
 /**
  * Returns the opening that contains `atMs`, or else the next one. A time is allowed if the clocks in the zone show an
- * allowed time. So an opening is longer, shorter, repeated or left out when they change.
+ * allowed time. So an opening is longer, shorter or repeated when they change. If they skip all of it, it begins when they
+ * have changed.
  */
 export function openingAt(hours: Hours, zone: Zone, atMs: number): Opening {
   if (isAlwaysOpen(hours)) return endlessOpening;
+  const shown = shownOpeningAt(hours, zone, atMs);
+  return shown.fromMs <= atMs ? shown : (findSkippedOpening(hours, zone, atMs, shown.fromMs) ?? shown);
+}
+
+/** No clocks have been put forward by more, except where a zone has skipped a whole day. */
+const MAX_SKIPPED_MS = 180 * MINUTE_MS;
+
+/** Returns the replacement for a skipped opening, if it ends after `atMs`, and before the next opening begins. */
+function findSkippedOpening(hours: Hours, zone: Zone, atMs: number, nextOpeningMs: number): Opening | null {
+  const sinceMs = atMs - MAX_SKIPPED_MS;
+  const [formerMs, laterMs] = [zone.offsetMs(sinceMs), zone.offsetMs(nextOpeningMs)];
+  if (laterMs <= formerMs || laterMs - formerMs > MAX_SKIPPED_MS) return null;
+  const changeMs = findClockChange(zone, sinceMs, nextOpeningMs);
+  const local = localOpeningAt(hours, changeMs + formerMs);
+  const isSkipped = local.fromMs >= changeMs + formerMs && local.untilMs <= changeMs + laterMs;
+  const untilMs = changeMs + local.untilMs - local.fromMs;
+  if (!isSkipped || untilMs <= atMs) return null;
+  return shownOpeningAt(hours, zone, changeMs).fromMs > untilMs ? { fromMs: changeMs, untilMs } : null;
+}
+
+function shownOpeningAt(hours: Hours, zone: Zone, atMs: number): Opening {
   const openMs = findFirst('open', hours, zone, Math.floor(atMs));
   return {
     fromMs: openMs > atMs ? openMs : findLastClosed(hours, zone, openMs) + 1,

@@ -28,12 +28,17 @@ export function readHours(text: string): { readonly hours: Hours } | Refusal {
   return { error: `hours can't be written as ${JSON.stringify(text)}; did you mean "${respelled}"?` };
 }
 
+export const partsOfHours = (text: string): readonly string[] =>
+  text
+    .split(/[;\n]/)
+    .map((part) => part.trim())
+    .filter((part) => part !== '');
+
 /** Null if the spelling is wrong. */
 function readParts(text: string): { readonly hours: Hours } | Refusal | null {
   const allowed: WeekRange[] = [];
   const excluded: WeekRange[] = [];
-  for (const part of text.split(/[;\n]/).map((each) => each.trim())) {
-    if (part === '') continue;
+  for (const part of partsOfHours(text)) {
     const period = part.replace(/^except\s+/i, '');
     const ranges = readPeriod(period);
     if (ranges === null || 'error' in ranges) return ranges;

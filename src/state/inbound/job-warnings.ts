@@ -1,15 +1,10 @@
 import { describeInvalidKey } from '../../common/signing-keys.ts';
+import { type Remark, remarks } from '../jobs/definition/remarks.ts';
 import type { JobDefinition, Trigger } from '../jobs/records.ts';
 import { signingSecretOf } from '../secrets/stored-secrets.ts';
 import { HEADER_PREFIX, isCredentialName, QUERY_PREFIX, readsQuery } from './paths.ts';
 
 type SigningJob = Pick<JobDefinition, 'trigger' | 'executor' | 'executorConfig'>;
-
-interface InboundWarning {
-  readonly text: string;
-  readonly field: string;
-  readonly isNote?: boolean;
-}
 
 /** Returns the secrets of a job that must be keys of Standard Webhooks, with the key of the job that names each. */
 export function findSigningSecrets(job: SigningJob): readonly (readonly [field: string, secret: string])[] {
@@ -22,26 +17,26 @@ export function findSigningSecrets(job: SigningJob): readonly (readonly [field: 
 }
 
 /** `isUnusableKey`: whether a secret exists, but is not a key of Standard Webhooks. Undefined if that isn't known. */
-export function inboundWarnings(
+export function inboundRemarks(
   job: SigningJob,
   isUnusableKey: ((secret: string) => boolean) | undefined,
-): readonly InboundWarning[] {
+): readonly Remark[] {
   const unusable = findSigningSecrets(job).filter(([, secret]) => isUnusableKey?.(secret) === true);
   return [
-    ...unusable.map(([field, secret]) => ({ field, text: describeInvalidKey(secret) })),
+    ...unusable.flatMap(([field, secret]) => remarks('unusableKey', field, describeInvalidKey(secret))),
     ...(job.trigger === null ? [] : pathWarnings(job.trigger)),
   ];
 }
 
-function pathWarnings({ from, when, params }: Trigger): readonly InboundWarning[] {
+function pathWarnings({ from, when, params }: Trigger): readonly Remark[] {
   const paths = new Set([...Object.keys(when ?? {}), ...Object.values(params ?? {})]);
-  return [...paths].flatMap((path): readonly InboundWarning[] => {
+  return [...paths].flatMap((path) => {
     if (path.startsWith(HEADER_PREFIX) && isCredentialName(path)) {
       const text = `the path ${path} never has a value, because headers with tokens or signatures can't be read. To check a token, use trigger.from and trigger.secret`;
-      return [{ field: 'trigger', text }];
+      return remarks('unreadablePath', 'trigger', text);
     }
     if (!path.startsWith(QUERY_PREFIX) || readsQuery(from)) return [];
     const text = `the path ${path} only reads the body. The query of the URL is only read if trigger.from is url or token`;
-    return [{ field: 'trigger', text, isNote: true }];
+    return remarks('bodyOnlyPath', 'trigger', text);
   });
 }

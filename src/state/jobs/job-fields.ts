@@ -136,6 +136,8 @@ export interface Part<Type extends FieldType = FieldType> {
   readonly type: Type;
   /** The value if the field is not set. Flags that are false are not stored. */
   readonly default: string | number | false | null | readonly string[];
+  /** Another default, which applies if the object has this key. */
+  readonly beside?: { readonly key: string; readonly default: number };
   /**
    * Whether this part was added after the first release. Such parts are not stored while they are null, so that
    * existing records stay the same.
@@ -275,7 +277,10 @@ export const jobFields: Fields = {
   },
   next: { type: time, isComputed: true, about: 'next planned run; `0001-01-01T00:00:00Z` if there is none' },
   ephemeral: { type: flag, about: 'the job is deleted after its first success' },
-  startsAt: { type: timeOrNull, about: 'the job is not due before this time; RFC 3339, or `2006-01-02T15:04` in UTC' },
+  startsAt: {
+    type: timeOrNull,
+    about: 'the job is not due before this time; RFC 3339, or `2006-01-02T15:04`, which is in UTC in the long spelling',
+  },
   expiresAt: { type: timeOrNull, about: 'the job is not due after this time' },
   catchup: {
     type: {
@@ -341,7 +346,7 @@ export const jobFields: Fields = {
         },
       },
     },
-    unset: '[half a second or more](#retry); the defaults below only apply if `retry` is set',
+    unset: '[half a second or more](../reference/retries.md#delays); the defaults below only apply if `retry` is set',
     about: 'delays before failed attempts are retried',
   },
   retention: {
@@ -351,6 +356,8 @@ export const jobFields: Fields = {
         count: {
           type: upTo(jobLimits.maxRetentionCount),
           default: runLimits.executionsPerJob,
+          beside: { key: 'age', default: jobLimits.maxRetentionCount },
+          unset: `${runLimits.executionsPerJob}, or ${jobLimits.maxRetentionCount} with \`age\``,
           about: 'how many of the latest attempts are stored',
         },
         age: {

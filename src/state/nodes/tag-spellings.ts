@@ -1,6 +1,13 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { NodeSelector } from './node-selector.ts';
-import { type TagCondition, UNLIMITED, withCount, writeAlternatives, writeExclusion } from './tag-conditions.ts';
+import {
+  readCondition,
+  type TagCondition,
+  UNLIMITED,
+  withCount,
+  writeAlternatives,
+  writeExclusion,
+} from './tag-conditions.ts';
 import { nodeTag } from './targets.ts';
 
 /* Other programs select nodes with `!db`, `web,api` or `web-*`. Here, these are plain values, so people get a hint. */
@@ -17,7 +24,9 @@ export function suggestSpelling(condition: TagCondition, nodes: readonly StringM
   const known = valuesOfTag(key, nodes);
   if (known.has(text) || values.every((value) => known.has(value))) return null;
   const negation = /^(?:!=?|not |except )\s*/i;
-  const items = text.split(/\s*(?:,|\|+)\s*|\s+(?:or|and)\s+/i).filter((item) => item !== '');
+  const listed = text.split(/\s*(?:,|\|+)\s*|\s+(?:or|and)\s+/i).filter((item) => item !== '');
+  // The name of a node has no spaces.
+  const items = key === nodeTag ? listed.flatMap((item) => item.split(/(?<!^except|^not|^!=?)\s+/i)) : listed;
   const isExclusion = negation.test(text);
   // `web,!db` mixes both kinds, which one tag can't express.
   if (!isExclusion && items.some((item) => negation.test(item))) return null;
@@ -32,6 +41,15 @@ export function suggestSpelling(condition: TagCondition, nodes: readonly StringM
   return hasPattern
     ? `tags have no patterns, so list the values, as in "${example}"`
     : `"${text}" is compared literally, so write "${example}"`;
+}
+
+/**
+ * Like `suggestSpelling`, for the values that can't be meant literally. A misspelled exclusion excludes nothing, so that
+ * the job would run on the very nodes that it names.
+ */
+export function findMisspelledTag(key: string, written: string, nodes: readonly StringMap[]): string | null {
+  const condition = readCondition(key, written);
+  return key === nodeTag || condition.isExclusion ? suggestSpelling(condition, nodes) : null;
 }
 
 /** Returns some values that begin and end like the pattern, or made-up ones if there are none. */

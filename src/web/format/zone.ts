@@ -1,3 +1,5 @@
+import { ownZoneOf } from '../../schedule/own-zone.ts';
+import type { Zone } from '../../state/schedules/local-time.ts';
 import { dateFormat } from './formats.ts';
 
 /** Returns the UTC offset of a time zone in ms, positive east of Greenwich. */
@@ -77,4 +79,10 @@ export function isZone(timeZone: string): boolean {
   } catch {
     return false;
   }
+}
+
+/** Returns the zone in which the times of a job are meant. While it is unknown or invalid, that is the browser's. */
+export function jobZone(job: Parameters<typeof ownZoneOf>[0], clusterZone: string): Zone {
+  const name = [ownZoneOf(job) || clusterZone].find((one) => one !== '' && isZone(one)) ?? ownZone;
+  return { name, offsetMs: (atMs) => offsetMs(atMs, name) };
 }

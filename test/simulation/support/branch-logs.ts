@@ -67,6 +67,10 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
     script.launch(a, 1_000);
     script.end(a, 'success');
   },
+  'a disabled job is run anyway'(script) {
+    script.setJob(a, { disabled: true });
+    script.apply({ type: 'run', name: a, nowNs: script.nowNs, targets: [], permission: 'anyway' });
+  },
   'due times are skipped for a run that is lost'(script) {
     script.setJob(a, { concurrency: 'forbid', latestOnly: false });
     script.launch(a, 1_000);

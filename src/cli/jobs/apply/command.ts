@@ -9,11 +9,18 @@ import { type ApiOptions, addApiOptions, addSelector, answersYes, collect } from
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
 import { Progress, painter } from '../../show/table.ts';
 import { quantity } from '../../show/words.ts';
-import { UnsupportedJobs, warningsOf, warningsWithoutServer } from '../job-notes.ts';
+import {
+  contextWithoutServer,
+  readRefusalContext,
+  UnsupportedJobs,
+  warningsOf,
+  warningsWithoutServer,
+} from '../job-notes.ts';
 import { describePrunedWork, readRemainingWork } from '../remaining-work.ts';
 import { refuseFormerNames } from '../rename.ts';
 import { calendarNotes } from './calendar-notes.ts';
 import { withUndoneDeletions } from './deleted-jobs.ts';
+import { describeDisabledImports } from './disabled-imports.ts';
 import { findFirstRuns } from './first-runs.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
@@ -33,12 +40,15 @@ import {
   type SettingStep,
   withShortKeys,
 } from './plan.ts';
+import { refuseMistakes, writtenJobs } from './refusals.ts';
 import { rehearsalWarnings, rehearsePlan } from './rehearsals.ts';
 import { refuseUnstorable } from './settings-checks.ts';
 import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-plan.ts';
+import { withChosenShells } from './shell-choice.ts';
 import { relevantJobs } from './stored-jobs.ts';
 import { permissionsOfCaller, storedSettings, storeSetting } from './stored-settings.ts';
 import { plainRules } from './value-mistakes.ts';
+import { withTimesOfJobs } from './zoned-times.ts';
 
 interface DiffOptions extends ApiOptions {
   readonly file?: readonly string[];
@@ -106,7 +116,14 @@ async function checkFiles(paths: readonly string[], options: CheckOptions, host:
   const files = await readJobs(allPaths(paths, options), host, async (invalid) => nameMistakesOffline(invalid));
   const jobs = files.jobs.map(({ job }) => job);
   const others = outsideParents(files);
-  makePlan({ files, stored: others.map((name) => ({ name })), prune: null, rules: plainRules(), isOffline: true });
+  const plan = makePlan({
+    files,
+    stored: others.map((name) => ({ name })),
+    prune: null,
+    rules: plainRules(),
+    isOffline: true,
+  });
+  refuseMistakes(plan, [], contextWithoutServer(host), files.shortJobs);
   planSettings({ filed: files.settings, stored: [], prunes: false, isOffline: true });
   report(files.warnings + warningsWithoutServer(jobs, files.shortJobs, host), options, host);
   if (others.length > 0) host.output.error(`Note: these parent jobs must exist on the server: ${listed(others)}\n`);
@@ -166,7 +183,9 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const pruned = prune ? (selector ?? new Map()) : null;
     const relevant = await relevantJobs(client, read, pruned, !dryRun);
     const stored = await withoutKeptOffsets(client, relevant, read.jobs);
-    const { files, maybeOutdated } = withStoredIds(read, stored);
+    const zoned = await withTimesOfJobs(read, client);
+    const chosen = await withChosenShells(zoned.jobs, stored, !yes && !dryRun, host);
+    const { files, maybeOutdated } = withStoredIds({ ...zoned, jobs: chosen }, stored);
     const caller = read.sections.size === 0 ? null : await permissionsOfCaller(client);
     const settings = planSettings({
       filed: read.settings,
@@ -184,6 +203,13 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const whole = { ...ofJobs, settings: settings.steps, unchanged: ofJobs.unchanged + settings.unchanged };
     const { plan, notes: deletionNotes } = await withUndoneDeletions(whole, client);
     refuseUncertainDeletions(plan, read);
+    if (plan.writes.length > 0)
+      refuseMistakes(
+        plan,
+        stored,
+        await readRefusalContext(client, writtenJobs(plan), read.settings, host),
+        read.shortJobs,
+      );
     const jobs = files.jobs.map(({ job }) => job);
     const replaced = new Set([...plan.prunes.flat(), ...plan.formerNames.values(), ...jobs.map(({ name }) => name)]);
     refuseUsedDeletions(plan.settings, [...jobs, ...stored.filter(({ name }) => !replaced.has(name))]);
@@ -196,7 +222,11 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
     for (const readNotes of [pauseNotes, ownerNotes])
       for (const note of await readNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);
-    const notes = [...deletionNotes, ...firstRuns.notes, ...(await calendarNotes(plan, client))];
+    const notes = [
+      ...deletionNotes,
+      ...firstRuns.notes.map(({ text }) => text),
+      ...(await calendarNotes(plan, client)),
+    ];
     host.output.error(notes.map((note) => `Note: ${visible(note)}\n`).join(''));
     noteScopes(plan, files, options, host);
     noteOutdated(maybeOutdated, host);
@@ -226,6 +256,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
       );
     else if (refused.length === 0 && steps(plan) > 0) host.output.out('Applied\n');
     failOnRefused(plan, refused);
+    host.output.error(describeDisabledImports(plan, files.jobs, stored));
   });
 }
 

@@ -1,5 +1,6 @@
 import type { WallMs } from '../../../common/units.ts';
 import type { JobRules } from '../../../state/jobs/definition/job-rules.ts';
+import { type Remark, remarks } from '../../../state/jobs/definition/remarks.ts';
 import { firstDueMs, intervalMsOf, localTimeOf } from '../../../state/jobs/definition/time-notes.ts';
 import type { SubmittedJob } from '../../../state/jobs/records.ts';
 import { firstAllowedMs, openingsOf } from '../../../state/runs/timing/may-start.ts';
@@ -14,7 +15,7 @@ const DAY_MS = 86_400_000;
 interface FirstRuns {
   /** The first run of each new job that has one, as an effect in the plan. */
   readonly effects: Rehearsals;
-  readonly notes: readonly string[];
+  readonly notes: readonly Remark[];
 }
 
 /** Finds out when the new schedules of a plan are first due. `planned`: the settings in the files. */
@@ -26,7 +27,7 @@ export async function findFirstRuns(
 ): Promise<FirstRuns> {
   const writes = plan.writes.flat().filter(({ changes }) => changes?.some(({ key }) => key === 'schedule') ?? true);
   const effects = new Map<string, Rehearsal>();
-  const notes: string[] = [];
+  const notes: Remark[] = [];
   if (writes.length === 0) return { effects, notes };
   const created = new Set(writes.filter(({ changes }) => changes === null).map(({ name }) => name));
   const bodies = writes.map(({ body }) => JSON.parse(body));
@@ -40,7 +41,11 @@ export async function findFirstRuns(
     if (intervalMs === null || job.startsAt === null) continue;
     const example = fixedSchedule(job.schedule, intervalMs, localTimeOf(job, rules, periodOf(job).firstMs));
     notes.push(
-      `job ${job.name}: @every counts from now, not from starts_at, so the first run is at ${first}. For fixed times, write a schedule such as ${example}`,
+      ...remarks(
+        'intervalStart',
+        'schedule',
+        `job ${job.name}: @every counts from now, not from starts_at, so the first run is at ${first}. For fixed times, write a schedule such as ${example}`,
+      ),
     );
   }
   return { effects, notes };

@@ -1,12 +1,20 @@
 import { isMap, isScalar } from 'yaml';
+import { type Remark, remarks } from '../../../state/jobs/definition/remarks.ts';
 
 const scriptKeys = ['script', 'run', 'command'];
 
+/** Returns the notes about commands that YAML reads differently from how they look. `text` is the source of the node. */
+export const changedScriptNotes = (job: unknown, text: string): readonly Remark[] =>
+  remarks('yamlChangesScript', 'executor_config.command', [
+    ...foldedScriptNotes(job, text),
+    ...cutScriptNotes(job, text),
+  ]);
+
 /**
  * Without `|`, YAML joins the lines of a script, so that all of them become arguments of the first command. With `>`,
- * that is intended for a `command`. `text` is the source of the node.
+ * that is intended for a `command`.
  */
-export function foldedScriptNotes(job: unknown, text: string): readonly string[] {
+function foldedScriptNotes(job: unknown, text: string): readonly string[] {
   if (!isMap(job)) return [];
   return scriptKeys.flatMap((key) => {
     const value = job.get(key, true);
@@ -27,7 +35,7 @@ export function foldedScriptNotes(job: unknown, text: string): readonly string[]
  * YAML takes ` #ops` for a comment, and `! grep` for a tag, so the command is cut or inverted. People who mean a comment
  * put a space after the `#`.
  */
-export function cutScriptNotes(job: unknown, text: string): readonly string[] {
+function cutScriptNotes(job: unknown, text: string): readonly string[] {
   if (!isMap(job)) return [];
   return scriptKeys.flatMap((key) => {
     const value = job.get(key, true);

@@ -15,7 +15,7 @@ import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import { jobInYaml } from '../../../state/jobs/spelling/yaml-types.ts';
 import { CliError, type CliHost, messageOf } from '../../program/types.ts';
 import { type FiledSetting, readSection, type Setting } from './file-settings.ts';
-import { adviseScriptLine, cutScriptNotes, foldedScriptNotes } from './folded-scripts.ts';
+import { adviseScriptLine, changedScriptNotes } from './folded-scripts.ts';
 import { type FoundFiles, filesAt } from './folders.ts';
 import { withPlaceholderModeInJson } from './placeholder-mode.ts';
 import { isImportedWith, originOf, readScope, type Scope } from './scopes.ts';
@@ -77,7 +77,11 @@ interface FileContent extends Gaps {
   readonly notes: readonly string[];
   /** The names of the jobs whose settings stand next to their name. */
   readonly shortJobs: readonly string[];
+  /** For the jobs that have times without a UTC offset, their names and the keys of these times. */
+  readonly localTimes: readonly LocalTimeKeys[];
 }
+
+type LocalTimeKeys = readonly [job: unknown, keys: readonly string[]];
 
 /**
  * Reads a text that is a single JSON value, or any number of YAML documents. Each of these contains a job, a list of
@@ -88,6 +92,7 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
   const warnings: string[] = [];
   const notes: string[] = [];
   const shortJobs: string[] = [];
+  const localTimes: LocalTimeKeys[] = [];
   const documents = (isJson ?? canBeJson(text)) ? jsonDocuments(text) : yamlDocuments(text);
   for (const note of documents.flatMap((document) => document.notes ?? [])) notes.push(note);
   for (const warning of documents.flatMap((document) => document.warnings ?? [])) warnings.push(warning);
@@ -96,7 +101,7 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
   const jobs = values.map((value, index) => {
     if (!isJsonObject(value)) problems.push(`entry ${index + 1} is not a job: expected a map of keys and values`);
     else if (!isWithin(value, maxDepth)) problems.push(`entry ${index + 1} is nested too deeply for a job`);
-    else return withKnownKeys(value, { problems, warnings, notes, shortJobs });
+    else return withKnownKeys(value, { problems, warnings, notes, shortJobs, localTimes });
     return {};
   });
   const used = documents.flatMap(({ outer }) => usedSections(outer, problems, warnings));
@@ -109,7 +114,17 @@ export function contentOfText(text: string, isJson: boolean | null): FileContent
   const blankSections = used
     .filter(({ value }) => value === null)
     .map(({ key }) => `"${key}" has no value. Remove the key, or write "${key}: {}" to delete all of its entries`);
-  return { jobs, settings, sections: used.map(({ key }) => key), warnings, notes, shortJobs, skipped, blankSections };
+  return {
+    jobs,
+    settings,
+    sections: used.map(({ key }) => key),
+    warnings,
+    notes,
+    shortJobs,
+    localTimes,
+    skipped,
+    blankSections,
+  };
 }
 
 const maxValueMistakes = 20;
@@ -204,7 +219,7 @@ function yamlDocuments(text: string): readonly FileDocument[] {
     return {
       warnings: yaml.describeDroppedWords(document),
       jobs: reading(text, () => nodes.map((node) => jobIn(yaml, node))),
-      notes: nodes.flatMap((node) => [...foldedScriptNotes(node, text), ...cutScriptNotes(node, text)]),
+      notes: nodes.flatMap((node) => changedScriptNotes(node, text)).map((note) => note.text),
       outer: pairs.map(({ key, value }) => ({
         key: String(key),
         read: () => reading(text, () => yaml.read(value, 'text')),
@@ -264,12 +279,14 @@ const isEmpty = (node: unknown): boolean =>
 const jobIn = (yaml: YamlText, node: unknown): unknown =>
   isMap(yaml.resolve(node)) ? yaml.read(node, jobInYaml) : null;
 
-type Findings = Readonly<Record<'problems' | 'warnings' | 'notes' | 'shortJobs', string[]>>;
+type Findings = Readonly<Record<'problems' | 'warnings' | 'notes' | 'shortJobs', string[]>> & {
+  readonly localTimes: LocalTimeKeys[];
+};
 
 /** Unknown keys, which the API ignores, are added to `problems`. */
 function withKnownKeys(
   { $schema: _, ...given }: JsonObject,
-  { problems, warnings, notes, shortJobs }: Findings,
+  { problems, warnings, notes, shortJobs, localTimes }: Findings,
 ): JsonObject {
   const scope = readScope(given);
   if (typeof scope === 'string') problems.push(scope);
@@ -284,6 +301,7 @@ function withKnownKeys(
   const aboutScript = scriptNotes(own.job, 'file').map(({ text }) => text);
   notes.push(...[...own.notes, ...aboutScript].map((note) => about + note));
   if (typeof name === 'string' && !('executor_config' in given)) shortJobs.push(name);
+  if (own.localTimeKeys.length > 0) localTimes.push([name, own.localTimeKeys]);
   return withPlaceholderModeInJson(own.job, 'strict');
 }
 
@@ -353,6 +371,8 @@ export interface FileContents extends JobFiles, Gaps {
   readonly warnings: string;
   /** The names of the jobs whose settings stand next to their name. */
   readonly shortJobs: ReadonlySet<string>;
+  /** By the name of a job, the keys that need `withZonedTimes`. */
+  readonly localTimes: ReadonlyMap<unknown, readonly string[]>;
 }
 
 type Reader = Pick<CliHost, 'config' | 'input'>;
@@ -419,6 +439,7 @@ export async function readJobs(
       ...firstNotes(linesIn(files, 'notes')).map((note) => `Note: ${note}\n`),
     ].join(''),
     shortJobs: new Set(files.flatMap((one) => one.shortJobs)),
+    localTimes: new Map(files.flatMap((one) => one.localTimes)),
   };
 }
 

@@ -385,7 +385,7 @@ function jobsByName(filed: readonly FiledJob[]) {
   return { wanted: jobs, nameProblems: problems };
 }
 
-function failOn(problems: readonly string[], exitCode: 1 | 3 = exitCodes.refused): void {
+export function failOn(problems: readonly string[], exitCode: 1 | 3 = exitCodes.refused): void {
   if (problems.length === 0) return;
   const more = problems.length - maxProblems;
   const shown = problems.slice(0, maxProblems);

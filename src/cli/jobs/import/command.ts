@@ -72,7 +72,7 @@ export function addImportCommand(jobs: Command, host: CliHost): void {
       ).choices(cronKinds),
     )
     .option(...ownersOption)
-    .option('--machine', 'Import all crontabs of this machine. Their jobs are disabled until --switch')
+    .option('--machine', 'Import all crontabs of this machine.')
     .option('--root <folder>', 'With --machine: root folder of the file system that contains the crontabs', '/')
     .option('--check', 'Compare when cron and Carillon would run each line in the next seven days')
     .option('--namespace <name>', 'Namespace of CronJobs whose manifests specify none (default: default)')
@@ -206,7 +206,7 @@ function sourceOf({ file, text }: ImportInput, options: ImportOptions, host: Cli
   const homes = homesOf(accounts);
   const ownerRules = readOwnersFile(options.owners, host);
   const about = { host: node, source, ...contentHash, user, homes, ownerRules };
-  return { crontab, origin: { ...about, isMissing, isDisabled: false, cron } };
+  return { crontab, origin: { ...about, isMissing, isInstalled: false, cron } };
 }
 
 const isProgram = (word: string, { config }: CliHost): boolean =>
@@ -243,7 +243,7 @@ async function writeJobs(
   const { describeSchedules } = await import('./schedule-words.ts');
   const jobs = written.flatMap(({ definitions }) => definitions);
   host.output.error(describeSchedules(jobs, wallMs(host.clock.nowMs())));
-  if (count > 0 && sources.some(({ origin }) => origin.isDisabled)) {
+  if (count > 0 && sources.some(({ origin }) => origin.isInstalled)) {
     host.output.error(
       `The jobs are disabled. Apply them, and then switch from cron to Carillon: ${switchCommand(options, host)}\n`,
     );

@@ -27,9 +27,8 @@ function describeSchedule(job: JsonObject, rules: JobRules, nowMs: WallMs): stri
   if (isJsonObject(after)) return `After each ${textOf(after, 'on')} of ${[after.jobs].flat().join(' or ')}`;
   const [name, schedule, timezone] = [textOf(job, 'name'), textOf(job, 'schedule'), textOf(job, 'timezone')];
   if (schedule === '@manually') return 'Only when it is started manually';
-  const clockChange = job.clock_change === 'once' ? 'once' : null;
   const preview = rules.preview(
-    { name, schedule, timezone, clockChange, startsAt: instantOf(job, 'starts_at') },
+    { name, schedule, timezone, clockChange: null, startsAt: instantOf(job, 'starts_at') },
     nowMs,
     {
       after: instantOfMs(nowMs),

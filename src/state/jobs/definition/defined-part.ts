@@ -71,17 +71,19 @@ function isDefault(key: string, value: unknown): boolean {
 }
 
 /** Returns the defaults that the API adds to the object under this key, such as `backoff` in `retry`. */
-export function partDefaultsOf(key: string): JsonObject {
+export function partDefaultsOf(key: string, given: JsonObject = {}): JsonObject {
   const parts = Object.entries(partsByKey.get(key) ?? {});
   const withDefault = parts.filter(([, part]) => part.default !== null && part.default !== false);
-  return Object.fromEntries(withDefault.map(([name, part]) => [keyOf(name), part.default]));
+  const defaultOf = ({ beside, default: usual }: Part): unknown =>
+    beside && given[beside.key] ? beside.default : usual;
+  return Object.fromEntries(withDefault.map(([name, part]) => [keyOf(name), defaultOf(part)]));
 }
 
 /** Completes the objects of a job with their defaults, as the API does. */
 export function withPartDefaults(job: JsonObject): JsonObject {
   const entries = Object.entries(job).map(([key, value]) => {
     const hasParts = isJsonObject(value) && partsByKey.has(key);
-    return [key, hasParts ? { ...partDefaultsOf(key), ...value } : value];
+    return [key, hasParts ? { ...partDefaultsOf(key, value), ...value } : value];
   });
   return Object.fromEntries(entries);
 }

@@ -322,7 +322,7 @@ interface DecodeProblem {
 
 export const explain = ({ error, explanation = error }: DecodeProblem): string => explanation;
 
-/** `unknownKeys`: keys in the request that no job field has. They are ignored, as in Dkron. */
+/** `unknownKeys`: keys in the request that no job field has, unless their value is empty. */
 type DecodedJob =
   | (Extract<Decoded<JobDraft>, { ok: true }> & { readonly unknownKeys: readonly string[] })
   | Extract<Decoded<JobDraft>, { ok: false }>;
@@ -404,7 +404,7 @@ const foldCase = (key: string): string =>
 /** Fields by their JSON key. */
 const fieldsByKey: ReadonlyMap<string, NamedField> = new Map(namedFields.map((field) => [field.key, field]));
 
-const MAX_UNKNOWN_KEYS = 10;
+const MAX_UNKNOWN_KEYS = 100;
 
 class JobDecoder {
   readonly #reader: JsonReader;
@@ -448,8 +448,8 @@ class JobDecoder {
     this.#members((key) => {
       const field = fieldsByKey.get(key) ?? fieldsByKey.get(foldCase(key));
       if (field === undefined) {
-        this.#reader.skip();
-        if (!shownKeys.has(key) && this.unknownKeys.length < MAX_UNKNOWN_KEYS) this.unknownKeys.push(key);
+        const isEmpty = /^(?:null|""|\[\s*\]|\{\s*\})$/.test(this.#reader.raw());
+        if (!isEmpty && !shownKeys.has(key) && this.unknownKeys.length < MAX_UNKNOWN_KEYS) this.unknownKeys.push(key);
       } else if (field.unset !== undefined && this.#takeNull()) values[field.property] = null;
       else values[field.property] = this.#value(field.type, field.key, values[field.property]);
     });
@@ -568,7 +568,9 @@ class JobDecoder {
   ): Readonly<Record<string, unknown>> | null {
     if (!this.#expect('object', { field, type: field, isEntry })) return before;
     const values: Record<string, unknown> = { ...(before ?? emptyParts(parts)) };
+    const named = new Set<string>();
     this.#members((given) => {
+      if (this.#reader.kind() !== 'null') named.add(foldCase(given));
       const key = foldCase(given);
       const [name, part] = Object.entries(parts).find(([known]) => keyOf(known) === key) ?? [];
       if (name === undefined || part === undefined) {
@@ -581,6 +583,8 @@ class JobDecoder {
       } else if (part.default === null && this.#takeNull()) values[name] = null;
       else values[name] = this.#value(part.type, `${field}.${key}`, values[name]) ?? part.default;
     });
+    for (const [name, { beside }] of Object.entries(parts))
+      if (beside !== undefined && values[beside.key] && !named.has(keyOf(name))) values[name] = BigInt(beside.default);
     return values;
   }
 

@@ -6,7 +6,8 @@ import { isSameSetting, withoutResults } from '../job-changes.ts';
 import { definitionFields, keyOf } from '../job-fields.ts';
 import type { JobDefinition, SubmittedJob } from '../records.ts';
 import { decodeJob, draftOfStored, explain, settingsJson, submittedJob } from './job-json.ts';
-import { findJobError, type JobError, type JobRules } from './job-rules.ts';
+import { type RefusalContext, refusalsOfSave } from './job-refusals.ts';
+import { findJobError, type JobError } from './job-rules.ts';
 
 /**
  * New values for some settings of a job, as a JSON merge patch (RFC 7396). The keys are those of a job. An object, such
@@ -74,7 +75,7 @@ function readSettings(json: string): Settings {
 export type PatchedJob = { readonly job: SubmittedJob } | { readonly problem: string } | null;
 
 /** Returns a function that applies the patch to a job and checks the result. */
-export function jobPatcher(patch: JobPatch, rules: JobRules): (job: JobDefinition) => PatchedJob {
+export function jobPatcher(patch: JobPatch, context: RefusalContext): (job: JobDefinition) => PatchedJob {
   const keys = Object.keys(patch);
   const changesParents = keys.some((key) => parentKeys.includes(key));
   const properties = definitionFields
@@ -101,8 +102,9 @@ export function jobPatcher(patch: JobPatch, rules: JobRules): (job: JobDefinitio
     const { values } = settings;
     if (properties.every((property) => isSameSetting(stored[property], values[property]))) return null;
     const job: SubmittedJob = Object.assign(withoutResults(stored), values);
-    const error = findJobError(draftOfStored(job), rules, 'plain');
-    return error === null ? { job } : { problem: error.message };
+    const error = findJobError(draftOfStored(job), context.rules, 'plain');
+    const problem = error?.message ?? refusalsOfSave(job, () => stored, context)[0]?.text;
+    return problem === undefined ? { job } : { problem };
   };
 }
 
@@ -116,10 +118,10 @@ const picked = (job: JobDefinition, properties: readonly (keyof JobDefinition)[]
 /** Returns a function that computes the new definition of each job of a bulk change. */
 export function bulkEditor(
   { names, edit }: Pick<BulkChange, 'names' | 'edit'>,
-  rules: JobRules,
+  context: RefusalContext,
 ): (job: JobDefinition) => PatchedJob {
   const { patches = [], secrets = [] } = edit ?? {};
-  const patchers = patches.map((patch) => jobPatcher(JSON.parse(patch), rules));
+  const patchers = patches.map((patch) => jobPatcher(JSON.parse(patch), context));
   const [only, other] = patchers;
   const byName = new Map<JobName, (job: JobDefinition) => PatchedJob>();
   if (other !== undefined) for (const [at, patcher] of patchers.entries()) byName.set(names[at] as JobName, patcher);

@@ -81,8 +81,6 @@ export interface JobRules {
   defaultClockChange(): ClockChangeRule;
   /** Upgrading from 0.13: see `ZoneSource`. */
   hasEarlierRules?(): boolean;
-  /** Returns the first clock change within a year that skips or repeats a time of the schedule. Null if there is none. */
-  affectingClockChange(timing: Omit<Timing, 'startsAt' | 'clockChange'>, nowMs: WallMs): WallMs | null;
   /** Returns Go's error message if the time zone is unknown. Otherwise, returns null. */
   timezoneError(timezone: string): string | null;
   /** Parses a Go duration into nanoseconds. Null if it is invalid. */

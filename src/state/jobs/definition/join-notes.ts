@@ -9,6 +9,7 @@ import type { UntaggedRule } from '../../settings/records.ts';
 import type { SubmittedJob } from '../records.ts';
 import { findFlippingDistance, findSkippedValues } from './input-notes.ts';
 import type { JobRules } from './job-rules.ts';
+import { type Remark, remarks } from './remarks.ts';
 
 /* What people should know about a job that only shows together with its parents. */
 
@@ -21,23 +22,17 @@ export interface ChainContext {
   readonly isFleet: boolean;
 }
 
-/** A warning fails `apply --strict`, and a note doesn't. */
-export interface ChainNote {
-  readonly isWarning: boolean;
-  readonly text: string;
-}
-
-const note = (text: string): ChainNote => ({ isWarning: false, text });
+const pairNote = (text: string): readonly Remark[] => remarks('nextPair', 'after', text);
 
 /** Due times that are further apart than this may be meant for different days. */
 const DOUBTFUL_MS = 6 * 3_600_000;
 
 /** `isNew`: the job is created, or gets other parents or offsets. */
-export const chainNotes = (job: SubmittedJob, isNew: boolean, context: ChainContext): readonly ChainNote[] => [
+export const chainNotes = (job: SubmittedJob, isNew: boolean, context: ChainContext): readonly Remark[] => [
   ...(awaitsAll(job) && isNew ? pairNotes(job, context) : []),
   ...(awaitsAll(job) ? joinWarnings(job, isNew, context) : []),
   ...(awaitsAll(job) ? flipNotes(job, context) : []),
-  ...findSkippedValues(job, context.job).map(note),
+  ...remarks('skippedValue', 'executor_config', findSkippedValues(job, context.job)),
   ...overtakingNotes(job, context),
   ...(isNew && context.isFleet ? sharedRunNotes(job, context) : []),
 ];
@@ -48,7 +43,7 @@ const rhythmsOf = (context: ChainContext) => rhythmsIn(context, (name) => contex
 const MAX_CYCLES = 200;
 
 /** Shows the next due times that belong together. */
-function pairNotes(job: SubmittedJob, context: ChainContext, fromMs = context.nowMs, cycle = 1): readonly ChainNote[] {
+function pairNotes(job: SubmittedJob, context: ChainContext, fromMs = context.nowMs, cycle = 1): readonly Remark[] {
   const { rules, nowMs } = context;
   const parents = parentsOf(job);
   const rhythms = parents.map(rhythmsOf(context));
@@ -85,7 +80,7 @@ function pairNotes(job: SubmittedJob, context: ChainContext, fromMs = context.no
       !hasOffset && job.after?.offsets?.[parent] === undefined && Math.abs(closest - leaderMs) > DOUBTFUL_MS;
     if (!isOpen || other === undefined) return [];
     const offsets = (dueMs: number): string => `offsets: {${parent}: ${shortGoDuration(dueMs - leaderMs)}}`;
-    return note(
+    return pairNote(
       `to confirm this pair, add "${offsets(closest)}" to after. For ${parent} of ${at(root, other)} instead, add "${offsets(other)}"`,
     );
   });
@@ -93,11 +88,15 @@ function pairNotes(job: SubmittedJob, context: ChainContext, fromMs = context.no
   const ignored =
     offsetsMs[leader] === 0
       ? []
-      : [note(`the offset of ${own} has no effect, because that job leads, and all others have an offset too`)];
-  return [note(`its next cycle combines ${own} of ${at(leading, leaderMs)} with ${pair}`), ...choices, ...ignored];
+      : pairNote(`the offset of ${own} has no effect, because that job leads, and all others have an offset too`);
+  return [
+    ...pairNote(`its next cycle combines ${own} of ${at(leading, leaderMs)} with ${pair}`),
+    ...choices,
+    ...ignored,
+  ];
 }
 
-function flipNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
+function flipNotes(job: SubmittedJob, context: ChainContext): readonly Remark[] {
   const rhythms = parentsOf(job).map(rhythmsOf(context));
   const leading = rhythms[leaderAmong(rhythms) ?? -1]?.root;
   const offsetsMs = offsetsFromLeader(job, rhythms);
@@ -106,7 +105,7 @@ function flipNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote
     if (leading === undefined || root === undefined || root === leading) return [];
     const distanceMs = findFlippingDistance(context.rules, [leading, root], offsetsMs[at] ?? 0, context.nowMs);
     if (distanceMs === undefined) return [];
-    return note(
+    return pairNote(
       `when the clocks change, another run of ${parent} becomes the closest, so one of its results is left out or used twice. To keep the current pair, add "offsets: {${parent}: ${shortGoDuration(distanceMs)}}" to after`,
     );
   });
@@ -126,7 +125,7 @@ function rootsOf(context: ChainContext, name: string): readonly SubmittedJob[] {
   return roots;
 }
 
-function joinWarnings(job: SubmittedJob, isNew: boolean, context: ChainContext): readonly ChainNote[] {
+function joinWarnings(job: SubmittedJob, isNew: boolean, context: ChainContext): readonly Remark[] {
   const roots = [...new Set(parentsOf(job).flatMap((parent) => rootsOf(context, parent)))];
   const delivered = roots.find(({ trigger }) => trigger !== null);
   const scheduled = roots.find((root) => root !== delivered && rhythmsOf(context)(root.name) !== null);
@@ -138,26 +137,27 @@ function joinWarnings(job: SubmittedJob, isNew: boolean, context: ChainContext):
       `with placement: parent, it follows the nodes of ${parentsOf(job)[0]}. A node that was absent starts it without waiting for the other parents`,
   ];
   // A file that has worked so far must still pass `--strict`.
-  return texts.flatMap((text) => (text ? { isWarning: isNew, text } : []));
+  const found = texts.flatMap((text) => remarks('joinLeavesOut', 'after', text || null));
+  return found.map((remark) => ({ ...remark, isNote: !isNew }));
 }
 
 /** If only the first step skips outdated work, a slow delivery can overtake a newer one in a later step. */
-function overtakingNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
+function overtakingNotes(job: SubmittedJob, context: ChainContext): readonly Remark[] {
   const roots = job.latestOnly === null ? parentsOf(job).flatMap((parent) => rootsOf(context, parent)) : [];
   const first = roots.find(({ trigger, latestOnly }) => trigger !== null && latestOnly === true);
   if (first === undefined) return [];
-  return [
-    note(
-      `${first.name} has latest_only: true, but this job may still run for an older delivery after a newer one. To prevent that, give it latest_only: true too`,
-    ),
-  ];
+  return remarks(
+    'overtakenDelivery',
+    'latest_only',
+    `${first.name} has latest_only: true, but this job may still run for an older delivery after a newer one. To prevent that, give it latest_only: true too`,
+  );
 }
 
 const selectsSeveral = ({ isUntagged, pinnedNode, count }: NodeSelector): boolean =>
   !isUntagged && pinnedNode === undefined && count === UNLIMITED;
 
 /** Names `per_node` if one node would hold up all others. */
-function sharedRunNotes(job: SubmittedJob, context: ChainContext): readonly ChainNote[] {
+function sharedRunNotes(job: SubmittedJob, context: ChainContext): readonly Remark[] {
   const isOnEach = (one: SubmittedJob | undefined): boolean =>
     one?.perNode !== true && one?.rollout === null && selectsSeveral(selectorOf(one.tags));
   const [parent, ...others] = parentsOf(job);
@@ -170,5 +170,7 @@ function sharedRunNotes(job: SubmittedJob, context: ChainContext): readonly Chai
     isOnEach(job) && job.pauseAfterFailures !== null && 'failures on one node pause it on all',
   ];
   const [effect] = effects.filter((one) => one !== false);
-  return effect === undefined ? [] : [note(`${effect}. With per_node: true, a node only holds up itself`)];
+  return effect === undefined
+    ? []
+    : remarks('sharedRun', 'tags', `${effect}. With per_node: true, a node only holds up itself`);
 }

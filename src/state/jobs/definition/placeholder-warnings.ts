@@ -7,36 +7,58 @@ import { findPlaceholders, getParamVariableName, hasPlaceholders, type Placehold
 import type { SubmittedJob } from '../records.ts';
 import { isEnvironmentKey } from './environment-config.ts';
 import { findStrictPlaceholder, hasStrictPlaceholders } from './placeholder-modes.ts';
+import { unknownPlaceholderNotes } from './placeholder-notes.ts';
+import type { Refusal } from './refusal.ts';
+import { type Remark, remarks } from './remarks.ts';
 
 type CheckedJob = Pick<
   SubmittedJob,
   'schedule' | 'timezone' | 'executor' | 'executorConfig' | 'params' | 'processors' | 'notify' | 'parentJob' | 'trigger'
 >;
 
-/** Warns about placeholders that aren't replaced. `hasVariable`: undefined if the variables aren't known. */
-export function placeholderWarnings(job: CheckedJob, hasVariable?: (name: string) => boolean): readonly string[] {
-  if (!/\$\{|\{\{/.test(JSON.stringify([job.executorConfig, job.params, job.processors, job.notify?.to]))) return [];
-  const mode = job.executorConfig?.[placeholderModeKey];
-  const affected = mode === undefined || hasStrictPlaceholders(job.executorConfig) ? null : findStrictPlaceholder(job);
-  // The other warnings describe the strict mode.
-  if (affected !== null)
-    return [
-      `${affected} may stay as it is or get a wrong value, because executor_config.${placeholderModeKey} is ${JSON.stringify(mode)}: set "${placeholderModeKey}": "strict"`,
-    ];
-  const missing = hasVariable === undefined ? [] : findUsedVariables(job).filter((name) => !hasVariable(name));
-  const all = [
-    ...findPlaceholders(job.executorConfig ?? {}).flatMap((placeholder) => settingWarning(placeholder, job) ?? []),
-    ...defaultWarnings(job),
-    ...otherPlaceWarnings(job),
-    ...foreignFormWarnings(job),
-    ...missing.map(
-      (name) => `${missingVariableReason(name)}, so the job can't run. To create it: carillon vars set ${name} VALUE`,
-    ),
-  ];
-  return [...new Set(all)];
+const mayHavePlaceholders = (job: CheckedJob): boolean =>
+  /\$\{|\{\{/.test(JSON.stringify([job.executorConfig, job.params, job.processors, job.notify?.to]));
+
+/** Returns a placeholder that the job's own mode doesn't replace. All other checks describe the strict mode. */
+function findBasicPlaceholder(job: CheckedJob): string | null {
+  const isBasic = job.executorConfig?.[placeholderModeKey] !== undefined && !hasStrictPlaceholders(job.executorConfig);
+  return isBasic ? findStrictPlaceholder(job) : null;
 }
 
-function settingWarning(placeholder: Placeholder, job: CheckedJob): string | null {
+/** Finds placeholders that are never replaced, or that have no value. */
+export function* placeholderRefusals(job: CheckedJob): Generator<Refusal> {
+  if (!mayHavePlaceholders(job) || findBasicPlaceholder(job) !== null) return;
+  const seen = new Set<string>();
+  for (const placeholder of findPlaceholders(job.executorConfig ?? {})) {
+    const text = settingMistake(placeholder, job);
+    if (text !== null && !seen.has(text)) yield { field: `executor_config.${placeholder.key}`, text };
+    seen.add(text ?? '');
+  }
+  for (const text of new Set(defaultMistakes(job))) yield { field: 'params', text };
+  yield* otherPlaceRefusals(job);
+}
+
+/** `hasVariable`: undefined if the variables aren't known. */
+export function placeholderRemarks(job: CheckedJob, hasVariable?: (name: string) => boolean): readonly Remark[] {
+  if (!mayHavePlaceholders(job)) return [];
+  const field = 'executor_config';
+  const affected = findBasicPlaceholder(job);
+  if (affected !== null) {
+    const mode = JSON.stringify(job.executorConfig?.[placeholderModeKey]);
+    const text = `${affected} may stay as it is or get a wrong value, because executor_config.${placeholderModeKey} is ${mode}: set "${placeholderModeKey}": "strict"`;
+    return remarks('basicPlaceholders', field, text);
+  }
+  const missing = hasVariable === undefined ? [] : findUsedVariables(job).filter((name) => !hasVariable(name));
+  const describeMissing = (name: string): string =>
+    `${missingVariableReason(name)}, so the job can't run. To create it: carillon vars set ${name} VALUE`;
+  return [
+    ...remarks('foreignPlaceholder', field, new Set(foreignFormWarnings(job))),
+    ...remarks('missingInCluster', field, missing.map(describeMissing)),
+    ...remarks('unknownPlaceholder', field, unknownPlaceholderNotes(job)),
+  ];
+}
+
+function settingMistake(placeholder: Placeholder, job: CheckedJob): string | null {
   const { executor, parentJob } = job;
   const { key, text, kind, name } = placeholder;
   if (!hasPlaceholders(executor, key) || (isEnvironmentKey(key) && kind === 'secret'))
@@ -79,7 +101,7 @@ function adviceFor(placeholder: Placeholder, executor: string): string {
   return error ?? `add ${paramEntry(param, text)} to params, and use $${getParamVariableName(param)} instead`;
 }
 
-function* defaultWarnings({ params }: CheckedJob): Generator<string> {
+function* defaultMistakes({ params }: CheckedJob): Generator<string> {
   for (const { name, default: value } of params ?? []) {
     const error = dateFormatError(value ?? '');
     if (error !== null) yield error;
@@ -90,7 +112,7 @@ function* defaultWarnings({ params }: CheckedJob): Generator<string> {
   }
 }
 
-function* otherPlaceWarnings({ processors, notify }: CheckedJob): Generator<string> {
+function* otherPlaceRefusals({ processors, notify }: CheckedJob): Generator<Refusal> {
   const to = (notify?.to ?? []).map((one) =>
     /^(?:[a-z_]+:)?ping:/.test(one) ? one.replaceAll(/\$\{run\.id\}/g, '') : one,
   );
@@ -104,7 +126,8 @@ function* otherPlaceWarnings({ processors, notify }: CheckedJob): Generator<stri
         kind === 'secret'
           ? 'secrets can only be used in executor_config and env_secrets'
           : 'placeholders can only be used in executor_config';
-      yield `${text} is not replaced in the settings of ${place}: ${where}`;
+      const field = place === 'notify' ? 'notify.to' : `processors.${place}`;
+      yield { field, text: `${text} is not replaced in the settings of ${place}: ${where}` };
     }
   }
 }

@@ -10,7 +10,6 @@ import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { isWritable, type ZonedInstant } from '../../../encoding/json-time.ts';
 import { type CalendarSource, dayNumbers, findClosingCalendar, noCalendars } from '../../../schedule/calendars.ts';
-import { findAffectingClockChange } from '../../../schedule/clock-changes.ts';
 import type { Schedule } from '../../../schedule/compiled-schedule.ts';
 import { lastDueBefore } from '../../../schedule/hours/due-in-hours.ts';
 import type { DayExtensions } from '../../../schedule/parse.ts';
@@ -77,12 +76,6 @@ export class ScheduleRules implements JobRules {
 
   defaultClockChange(): ClockChangeRule {
     return clockChangeOf({}, this.#zones);
-  }
-
-  affectingClockChange(timing: Omit<Timing, 'startsAt' | 'clockChange'>, nowMs: WallMs): WallMs | null {
-    const once = this.#compile({ ...timing, clockChange: 'once' });
-    const wallClock = this.#compile({ ...timing, clockChange: 'wall_clock' });
-    return once.ok && wallClock.ok ? findAffectingClockChange(once.schedule, wallClock.schedule, nowMs) : null;
   }
 
   timezoneError(timezone: string): string | null {

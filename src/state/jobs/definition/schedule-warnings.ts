@@ -1,4 +1,5 @@
 import { weekday as weekdayOf } from '../../../encoding/calendar.ts';
+import { requiresBothDays } from '../../../schedule/both-days.ts';
 import { dateOfDay } from '../../../schedule/calendars.ts';
 import { convertField, withPlus } from '../../../schedule/foreign-fields.ts';
 import { isAwsSchedule, translateSchedule } from '../../../schedule/foreign-schedules.ts';
@@ -27,8 +28,8 @@ interface Checks {
   readonly today: number;
 }
 
-/** Finds schedules that are valid but probably don't mean what the author intended. */
-export function* findScheduleMistakes(schedule: string, { isValid, today }: Checks): Generator<string> {
+/** Yields the cron expressions of a schedule. `weeks`: what follows one of them, such as ` every 2 weeks from DATE`. */
+function* expressionsIn(schedule: string): Generator<{ readonly fields: Fields; readonly weeks: string }> {
   for (const part of schedule.split(';')) {
     const [written = '', weeks = ''] = part
       .trim()
@@ -37,7 +38,47 @@ export function* findScheduleMistakes(schedule: string, { isValid, today }: Chec
     const [second, minute, hour, day, month, weekday, ...more] = written.split(/\s+/);
     if (second === undefined || minute === undefined || hour === undefined) continue;
     if (day === undefined || month === undefined || weekday === undefined || more.length > 0) continue;
-    const fields: Fields = [second, minute, hour, day, month, weekday];
+    yield { fields: [second, minute, hour, day, month, weekday], weeks };
+  }
+}
+
+/** Whether one of the two fields for days is relative to the month, such as `LB` or `MON#1`, and either may match. */
+function hasRelativeAlternative([, , , day, , weekday]: Fields): boolean {
+  const isRestricted = [day, weekday].every((field) => !/^[*?]/.test(field)) && !requiresBothDays(weekday);
+  return isRestricted && (/[LWB]/i.test(day) || /#|L(?:,|$)/i.test(weekday));
+}
+
+/** Covers more than two years of working days, in which each day of the month falls on each weekday. */
+const COMPARED_DAYS = 600;
+
+/**
+ * A day is due if either field for days matches. Finds expressions in which one of them then adds nothing, as in
+ * `LB * MON-FRI`. Their author has meant that both must match.
+ */
+export function* findUselessDays(
+  schedule: string,
+  dueTimesOf: (schedule: string) => Iterable<number>,
+): Generator<string> {
+  const daysOf = (day: string, weekday: string): string => {
+    const days: number[] = [];
+    for (const atMs of dueTimesOf(`0 0 12 ${day} * ${weekday}`)) if (days.push(atMs) === COMPARED_DAYS) break;
+    return days.join();
+  };
+  for (const { fields, weeks } of expressionsIn(schedule)) {
+    if (!hasRelativeAlternative(fields)) continue;
+    const [second, minute, hour, day, month, weekday] = fields;
+    const days = daysOf(day, weekday);
+    const isDayUseless = days === daysOf('*', weekday);
+    if (!isDayUseless && days !== daysOf(day, '*')) continue;
+    const meant = [second, minute, hour, isDayUseless ? day : '*', month, isDayUseless ? '*' : weekday].join(' ');
+    const [used, useless] = isDayUseless ? [`every ${weekday}`, day] : [`the days ${day}`, weekday];
+    yield `the schedule matches ${used}, so ${useless} has no effect: did you mean ${JSON.stringify(meant + weeks)}?`;
+  }
+}
+
+/** Finds schedules that are valid but probably don't mean what the author intended. */
+export function* findScheduleMistakes(schedule: string, { isValid, today }: Checks): Generator<string> {
+  for (const { fields, weeks } of expressionsIn(schedule)) {
     const suggest = (meant: readonly string[]): string => {
       const text = `${meant.join(' ')}${weeks}`;
       return isValid(text) ? `: did you mean ${JSON.stringify(text)}?` : '';
@@ -157,13 +198,13 @@ function* findDayMistakes(fields: Fields, suggest: Suggest): Generator<string> {
   if (day === '*' || day === '?') return;
   const days = valuesOf(day, fieldKinds.dayOfMonth);
   const weekdays = valuesOf(weekday, fieldKinds.dayOfWeek);
-  if (days === null || days.star) return;
-  if (weekdays !== null && !weekdays.star) {
-    const nth = weekdays.values.length === 1 ? weekOf(days.values) : null;
+  if (hasRelativeAlternative(fields) || (days?.star === false && weekdays?.star === false)) {
+    const nth = days !== null && weekdays?.values.length === 1 ? weekOf(days.values) : null;
     const both = nth === null ? [day, month, withPlus(weekday) ?? ''] : ['*', month, `${weekday}${nth}`];
     const meant = suggest([second, minute, hour, ...both]);
     yield `the schedule matches ${/^\d+$/.test(day) ? 'day' : 'days'} ${day} of the month and also every ${weekday}, not only days on which both match${meant}`;
   }
+  if (days === null || days.star) return;
   const step = Number(/^(?:\*|1)\/(\d+)$/.exec(day)?.[1] ?? 0);
   const last = days.values.at(-1) ?? 0;
   const toNextMonth = fieldKinds.dayOfMonth.most + 1 - last;

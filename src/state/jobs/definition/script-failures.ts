@@ -67,7 +67,7 @@ export function findUncheckedInnerPipe(script: string): string | undefined {
 const pipefailOption = ' -o pipefail';
 
 /** Returns the settings with which the job's shell also has `pipefail`. The job must have a shell. */
-export function addPipefail(config: StringMap): StringMap {
+function addPipefail(config: StringMap): StringMap {
   const { shell = '' } = config;
   const interpreter = interpreterOf(config);
   // After `-` or `--`, a shell accepts no options.

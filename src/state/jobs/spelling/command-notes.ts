@@ -1,12 +1,13 @@
 import { pipelinesOf, programNameOf } from '../../../encoding/shell-commands.ts';
 import { shellCodeOf, withoutTokens } from '../../../encoding/shell-tokens.ts';
+import { type Remark, remarks } from '../definition/remarks.ts';
 
 /* Commands that were copied from a terminal, a web page or a crontab, and do something else in a job. */
 
 /** Longer scripts were written for their purpose, and usually check their results themselves. */
 const MAX_CHARACTERS = 4_000;
 
-export function copiedCommandNotes(command: string): readonly string[] {
+export function copiedCommandNotes(command: string): readonly Remark[] {
   if (command.length > MAX_CHARACTERS) return [];
   const code = shellCodeOf(command);
   const notes: string[] = [];
@@ -16,11 +17,14 @@ export function copiedCommandNotes(command: string): readonly string[] {
     notes.push(
       'only a crontab needs \\%. Here, date prints the backslash too. Write a plain %; below "command: |" in a file, nothing needs escaping',
     );
-  if (ignoresHttpErrors(command))
-    notes.push('curl also succeeds if the server responds with an error such as 500. To let the job fail, add -f');
   if (requestsTerminal.test(code))
     notes.push('a job has no terminal, so docker fails with "the input device is not a TTY". Remove -it');
-  return notes;
+  const ofCurl = 'curl also succeeds if the server responds with an error such as 500. To let the job fail, add -f';
+  const field = 'executor_config.command';
+  return [
+    ...remarks('copiedCommand', field, notes),
+    ...remarks('curlIgnoresStatus', field, ignoresHttpErrors(command) ? ofCurl : null),
+  ];
 }
 
 /** Outside of quotes, the shell removes the backslash. */

@@ -3,6 +3,7 @@ import { goDurationMs } from '../../../encoding/go-text.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { readShellTokens } from '../../../encoding/shell-tokens.ts';
 import { partDefaultsOf } from '../definition/defined-part.ts';
+import { type Remark, remarks } from '../definition/remarks.ts';
 import { interpreterFor, withUnixLines } from '../definition/script-config.ts';
 import { hasShellSyntax, isForWindows, needsShell } from '../definition/shell-config.ts';
 import { executorKeys } from '../executor-keys.ts';
@@ -10,7 +11,7 @@ import { usualDuration, usualSeconds } from './usual-forms.ts';
 
 interface Completed {
   readonly job: JsonObject;
-  readonly warnings: readonly string[];
+  readonly remarks: readonly Remark[];
 }
 
 /** The settings that `withImpliedSettings` may add. Those of a group are added together. */
@@ -31,16 +32,20 @@ export function withImpliedSettings(
   isInferred: boolean,
 ): Completed {
   const { executor_config: given } = job;
-  if (!isJsonObject(given)) return { job, warnings: [] };
+  if (!isJsonObject(given)) return { job, remarks: [] };
   const executor = textOf(job, 'executor');
   const has = (setting: string): boolean => setting in given && isShort(setting);
   const settings: Record<string, unknown> = { ...given };
-  const warnings: string[] = [];
+  const found: Remark[] = [];
   if (executor === 'http' && (has('url') || isInferred) && (given.method ?? null) === null) {
     settings.method = textOf(given, 'sign') === '' ? 'GET' : 'POST';
     if (settings.method === 'GET' && textOf(given, 'body') !== '')
-      warnings.push(
-        'the body is sent with GET, so most servers ignore it. To send it with POST, set "method": "POST"; if this is intended, set "method": "GET"',
+      found.push(
+        ...remarks(
+          'bodyWithGet',
+          'executor_config.body',
+          'the body is sent with GET, so most servers ignore it. To send it with POST, set "method": "POST"; if this is intended, set "method": "GET"',
+        ),
       );
   }
   // Tools for YAML 1.1 convert an unquoted `off` to false.
@@ -63,7 +68,7 @@ export function withImpliedSettings(
       if (interpreter !== null) settings.interpreter ??= interpreter;
     } else if (!hasShellSyntax(command)) {
       if (needsShell(command, executor)) settings.shell = isWindows ? 'true' : defaultShell;
-      else warnings.push(...literalWarnings(command));
+      else found.push(...remarks('literalWord', 'executor_config.command', literalWarnings(command)));
     }
   }
   const isInPod = executor === 'kubernetes' && has('command');
@@ -77,7 +82,7 @@ export function withImpliedSettings(
     !isWindows
   )
     settings.command = withUnixLines(command);
-  return { job: { ...job, executor_config: settings }, warnings };
+  return { job: { ...job, executor_config: settings }, remarks: found };
 }
 
 /** Returns the parts of a key such as `catchup` whose default in files differs from that of the API. */

@@ -1,10 +1,11 @@
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
+import { type Remark, remarks } from '../definition/remarks.ts';
 import { findInexactNumber } from './usual-forms.ts';
 
 interface DescribedBody {
   readonly job: JsonObject;
   readonly problems: readonly string[];
-  readonly warnings: readonly string[];
+  readonly remarks: readonly Remark[];
 }
 
 const jsonType = 'Content-Type: application/json';
@@ -15,7 +16,7 @@ const jsonType = 'Content-Type: application/json';
  * gets the header too.
  */
 export function withJsonContentType(job: JsonObject, written: unknown, isShort: boolean): DescribedBody {
-  const unchanged = { job, problems: [], warnings: [] };
+  const unchanged = { job, problems: [], remarks: [] };
   const { executor, executor_config: config } = job;
   const body = isJsonObject(written) ? written.body : null;
   const isJsonText = isShort && typeof body === 'string' && /^(?:\{.*\}|\[.*\])$/s.test(body.trim());
@@ -34,7 +35,7 @@ export function withJsonContentType(job: JsonObject, written: unknown, isShort: 
   }
   if (isJsonText || !/form|xml|csv/i.test(declared) || /json/i.test(declared)) return unchanged;
   const warning = `the body is sent as JSON, although the headers contain ${JSON.stringify(declared)}: write the body as a string in this format, or remove the header`;
-  return { ...unchanged, warnings: [warning] };
+  return { ...unchanged, remarks: remarks('bodyType', 'executor_config.body', warning) };
 }
 
 /** Returns null if the setting is invalid, which other checks report. */

@@ -1,10 +1,12 @@
 import { isJsonObject, type JsonObject } from '../../../encoding/json-object.ts';
 import { shownKeys } from '../definition/defined-part.ts';
+import { type Remark, remarks } from '../definition/remarks.ts';
 import { configKeys, placeholderModeKey } from '../executor-keys.ts';
 import { resolveConfigKey } from '../executors.ts';
 import { confusedRetryKeys, describeUnknownKey, meaningOf, ownName, plain } from './foreign-keys.ts';
 import { withImpliedParts, withImpliedSettings } from './implied-settings.ts';
 import { withJsonContentType } from './json-body.ts';
+import { localTimeKeysOf } from './local-times.ts';
 import { readScriptList } from './script-lists.ts';
 import { executorsBySetting } from './short-keys.ts';
 import { findAmbiguousNodes, findListProblems } from './tag-lists.ts';
@@ -18,6 +20,8 @@ export interface ReadJob {
   readonly warnings: readonly string[];
   /** Remarks about spellings that may well be intended. */
   readonly notes: readonly string[];
+  /** The keys that need `withZonedTimes` before the job is saved. */
+  readonly localTimeKeys: readonly string[];
 }
 
 /**
@@ -82,14 +86,17 @@ export function readJob(given: JsonObject): ReadJob {
     isShort('body'),
   );
   const completed = withImpliedSettings(described.job, isShort, isInferred);
-  const warnings = ignored.map(
-    (key) => `${JSON.stringify(key)} is ignored, because the job uses the executor ${executor}: remove this key`,
-  );
+  for (const key of ignored)
+    problems.push(
+      `${JSON.stringify(key)} has no effect, because the job uses the executor ${executor}: remove this key`,
+    );
+  const all = [...(list?.remarks ?? []), ...described.remarks, ...completed.remarks, ...blankNotes];
   return {
     job: withImpliedParts(completed.job),
-    warnings: [...warnings, ...(list?.warnings ?? []), ...described.warnings, ...completed.warnings],
+    warnings: all.flatMap(({ isNote, text }) => (isNote ? [] : text)),
     problems: [...problems, ...(list?.problems ?? []), ...described.problems, ...findListProblems(described.job)],
-    notes: [...(list?.notes ?? []), ...blankNotes],
+    notes: all.flatMap(({ isNote, text }) => (isNote ? text : [])),
+    localTimeKeys: localTimeKeysOf(Object.fromEntries(job)),
   };
 }
 
@@ -117,13 +124,16 @@ function executorFor(settings: readonly string[]): JsonObject {
  * `heartbeat:` and `trigger:` without a value turn on their defaults, if the job would be incomplete otherwise. In other
  * jobs, null means that the key isn't set, as for all keys. Returns a note for each of those.
  */
-function completeBlankKeys(job: Map<string, unknown>): readonly string[] {
+function completeBlankKeys(job: Map<string, unknown>): readonly Remark[] {
   const replacedKeys = { heartbeat: ['executor', 'executor_config'], trigger: ['schedule', 'parent_job', 'after'] };
-  const notes: string[] = [];
+  const notes: Remark[] = [];
   for (const [key, replaced] of Object.entries(replacedKeys)) {
     if (job.get(key) !== null) continue;
     if (replaced.every((other) => (job.get(other) ?? '') === '')) job.set(key, {});
-    else notes.push(`"${key}" has no value, so it is ignored. To use its defaults, write ${key}: {}`);
+    else
+      notes.push(
+        ...remarks('blankKey', key, `"${key}" has no value, so it is ignored. To use its defaults, write ${key}: {}`),
+      );
   }
   return notes;
 }

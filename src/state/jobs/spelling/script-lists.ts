@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
+import { type Remark, remarks } from '../definition/remarks.ts';
 import { isForWindows } from '../definition/shell-config.ts';
 import { hasInterpreterLine } from './implied-settings.ts';
 import { commandOf } from './usual-forms.ts';
@@ -7,8 +8,7 @@ interface ScriptList {
   /** The new `executor_config`. */
   readonly settings: JsonObject;
   readonly problems: readonly string[];
-  readonly warnings: readonly string[];
-  readonly notes: readonly string[];
+  readonly remarks: readonly Remark[];
 }
 
 /**
@@ -22,7 +22,7 @@ export function readScriptList(key: string, job: JsonObject): ScriptList | null 
   if (words === null) return null;
   const items = settings.command.map(String);
   const [first = ''] = items;
-  const unchanged = { settings, problems: [], warnings: [], notes: [] };
+  const unchanged = { settings, problems: [], remarks: [] };
   const canRunLines = executor === 'shell' || (executor === 'container' && !('entrypoint' in settings));
   if (canRunLines && hasInterpreterLine(first))
     return { ...unchanged, settings: { ...settings, command: `${items.join('\n')}\n` } };
@@ -36,7 +36,8 @@ export function readScriptList(key: string, job: JsonObject): ScriptList | null 
   }
   if (items.length < 2) return unchanged;
   const remark = `the list under "${key}" is one command with its arguments, so this runs: ${shortened(words)}. To run the items one after another, write ${key}: ${shortened(items.join(' && '))}; if this is intended, rename the key to "command"`;
-  return areFilesOfOneKind(items) ? { ...unchanged, warnings: [remark] } : { ...unchanged, notes: [remark] };
+  const name = areFilesOfOneKind(items) ? 'listIsOneCommand' : 'listMayBeOneCommand';
+  return { ...unchanged, remarks: remarks(name, 'executor_config.command', remark) };
 }
 
 /** An absolute path whose spaces are all in the names of folders, such as `/opt/My App/run`. */

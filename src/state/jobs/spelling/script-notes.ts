@@ -1,6 +1,7 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { isJsonObject, type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { readEnvironment } from '../definition/environment-config.ts';
+import { type Remark, remarks } from '../definition/remarks.ts';
 import { interpreterFor, interpreterOf, shellLineOf, withShellOfPod } from '../definition/script-config.ts';
 import {
   findOverruledPipe,
@@ -18,35 +19,40 @@ import { findBashSyntax, usesOfOwnPath } from './shell-idioms.ts';
 /** Where a note is shown, which decides how its advice is worded. */
 export type Place = 'file' | 'form';
 
-/** A remark about a job that may well be intended. `field`: the path of the setting that it is about. */
-export interface JobNote {
-  readonly field: string;
-  readonly text: string;
-}
-
 /** Whether a shell or an interpreter can run the command of this job. */
 export const hasScript = ({ executor }: JsonObject): boolean =>
   executor === 'shell' || executor === 'container' || executor === 'kubernetes';
 
 /** Returns the notes about the command and the environment of a job, which has the keys of the API. */
-export function scriptNotes(job: JsonObject, place: Place): readonly JobNote[] {
+export function scriptNotes(job: JsonObject, place: Place): readonly Remark[] {
   if (!hasScript(job)) return [];
   const config = configOf(job);
   const isWindows = isForWindows({ tags: textsIn(job.tags), executorConfig: config });
   // An imported script treats errors as it did in its former scheduler, and parts of it may be generated.
   const isImported = Object.keys(textsIn(job.metadata)).some((key) => importKeys.has(key));
-  const aboutCommand = [
-    ignoredLineNote(job, place),
-    ...(isWindows || isImported ? [] : [bashNote(config), ...ownPathNotes(config)]),
-    remoteNote(job, config),
-    ...(isWindows ? [] : [pipeNote(config), innerPipeNote(config), ignoredResultNote(config)]),
-    ...(isWindows ? [] : copiedCommandNotes(config.command ?? '')),
+  const notes = [
+    ...remarks('ignoredFirstLine', field, ignoredLineNote(job, place)),
+    ...remarks('remoteCommand', field, remoteNote(job, config)),
   ];
+  if (isWindows) return notes;
+  if (!isImported)
+    notes.push(...remarks('needsBash', field, bashNote(config)), ...remarks('ownPath', field, ownPathNotes(config)));
   return [
-    ...aboutCommand.flatMap((text) => (text === null ? [] : { field: 'executor_config.command', text })),
-    ...(isWindows ? [] : expansionNotes(config)).map((text) => ({ field: 'executor_config.env', text })),
+    ...notes,
+    ...hiddenFailureNotes(config),
+    ...copiedCommandNotes(config.command ?? ''),
+    ...remarks('literalVariable', 'executor_config.env', expansionNotes(config)),
   ];
 }
+
+const field = 'executor_config.command';
+
+/** Returns the notes about commands whose failure the job won't notice. */
+export const hiddenFailureNotes = (config: StringMap): readonly Remark[] => [
+  ...remarks('uncheckedPipe', field, pipeNote(config)),
+  ...remarks('innerPipe', field, innerPipeNote(config)),
+  ...remarks('ignoredResult', field, ignoredResultNote(config)),
+];
 
 function configOf(job: JsonObject): StringMap {
   const config = textsIn(job.executor_config);

@@ -6,6 +6,7 @@ import { writeEnvironment } from '../definition/environment-config.ts';
 import type { ValueType } from '../executor-keys.ts';
 import { executorKeys, keysByName } from '../executor-keys.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../job-fields.ts';
+import { rfc3339 } from './local-times.ts';
 import { renamedFromKey } from './short-keys.ts';
 import { joinTagList } from './tag-lists.ts';
 
@@ -82,7 +83,7 @@ function usualForm(type: FieldType, value: unknown, key: string): unknown {
     case 'duration':
       return typeof value === 'string' ? usualDuration(value) : textOf(value);
     case 'time':
-      return typeof value === 'string' ? rfc3339(value) : value;
+      return typeof value === 'string' ? rfc3339(value, key) : value;
     case 'flag':
       return value === 'true' || value === 'false' ? value === 'true' : value;
     case 'integer':
@@ -100,23 +101,6 @@ function usualForm(type: FieldType, value: unknown, key: string): unknown {
     default:
       return value;
   }
-}
-
-/**
- * Converts YAML's time formats, such as `2027-05-04 12:30:00 +2` or just a date, to the format of the API. Other text
- * is returned unchanged.
- */
-function rfc3339(text: string): string {
-  const match =
-    /^(\d{4})-(\d\d?)-(\d\d?)(?:(?:[Tt]|[ \t]+)(\d\d?):(\d\d):(\d\d(?:\.\d+)?)[ \t]*(Z|[-+]\d\d?(?::?\d\d)?)?)?$/.exec(
-      text,
-    );
-  if (match === null) return text;
-  const [, year = '', month = '', day = '', hour = '00', minute = '00', second = '00', zone = 'Z'] = match;
-  const two = (digits: string): string => digits.padStart(2, '0');
-  const [, sign = '', hours = '', minutes = '00'] = /^([-+])(\d\d?):?(\d\d)?$/.exec(zone) ?? [];
-  const offset = sign === '' ? 'Z' : `${sign}${two(hours)}:${minutes}`;
-  return `${year}-${two(month)}-${two(day)}T${two(hour)}:${minute}:${second}${offset}`;
 }
 
 const mapValues = (values: Values, convert: (value: unknown, key: string) => unknown): Values =>

@@ -129,7 +129,7 @@ const partsWithoutDefaults =
   (job) => {
     const value = job[key];
     if (!isJsonObject(value)) return job;
-    const defaults = Object.entries({ ...partDefaultsOf(key), ...impliedPartsOf(key, value) });
+    const defaults = Object.entries({ ...partDefaultsOf(key, value), ...impliedPartsOf(key, value) });
     const unchanged = defaults.filter(([name, usual]) => JSON.stringify(value[name]) === JSON.stringify(usual));
     const parts = without(value, ...unchanged.map(([name]) => name));
     const main = mainParts[key];

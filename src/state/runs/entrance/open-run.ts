@@ -11,7 +11,7 @@ import { type Opening, openExecution, openOrQueue, openUnplacedWork } from '../a
 import { parentBegan } from '../chains/apply-after.ts';
 import { findImpliedNode } from '../chains/parent-parts.ts';
 import { findLackingParts } from '../chains/partly-done-steps.ts';
-import { checkRun } from '../launch/check-run.ts';
+import { checkRun, triesDisabledJob } from '../launch/check-run.ts';
 import { defaultInput, isExclusive } from '../launch/launch-rules.ts';
 import { forPlan, forRequest, isPart, partOf, planKeyOf, wholeOf } from '../launch/purposes.ts';
 import { planOpened } from '../planned/plan-events.ts';
@@ -71,7 +71,7 @@ function completed(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
     const needsDefaults = run.input === undefined && job.params !== null;
     return needsDefaults ? { ...run, ...defaultInput(ledger.withVariables(job)) } : run;
   }
-  const checked = checkRun(ledger, job.name, run.input);
+  const checked = checkRun(ledger, job.name, run.input, triesDisabledJob(ledger, { origin, run }));
   assert(checked.ok, 'the entrance must have checked the input');
   const filled = { ...run, ...checked.input };
   if (origin.type === 'rerun' && origin.kind === 'rerun')

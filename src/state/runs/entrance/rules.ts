@@ -11,7 +11,7 @@ import type { SchedulePause } from '../../pauses/records.ts';
 import { findIdleRuns } from '../absences/absent-parts.ts';
 import { findParentNodes, followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts';
 import { findOwedParts } from '../chains/partly-done-steps.ts';
-import { checkRequestedRun, checkRun } from '../launch/check-run.ts';
+import { checkRequestedRun, checkRun, triesDisabledJob } from '../launch/check-run.ts';
 import { hasTooManyRuns, isExclusive, missingNodeReason } from '../launch/launch-rules.ts';
 import { isBelated, isPart, isRepair } from '../launch/purposes.ts';
 import { owed } from '../reasons/reason-rows.ts';
@@ -239,9 +239,9 @@ function checkOutage(ledger: Ledger, job: JobRecord, { origin, run }: StartReque
   return outageEndMs === null ? null : stoppedBy(because('unheard', outageEndMs));
 }
 
-function checkRequest(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
-  const check = origin.type === 'manual' ? checkRun : checkRequestedRun;
-  const checked = check(ledger, job.name, run.input);
+function checkRequest(ledger: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
+  const check = request.origin.type === 'manual' ? checkRun : checkRequestedRun;
+  const checked = check(ledger, job.name, request.run.input, triesDisabledJob(ledger, request));
   return checked.ok ? null : stoppedBy(checked.reason);
 }
 

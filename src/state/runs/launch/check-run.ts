@@ -2,9 +2,11 @@ import type { StringMap } from '../../../common/string-map.ts';
 import type { JobName } from '../../../common/units.ts';
 import { paramsOf, resolveParams } from '../../jobs/params.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { isUpgradingFrom013, type RuleSource } from '../../machine/command-levels.ts';
 import type { Refused } from '../../machine/command-results.ts';
 import { refused } from '../../machine/command-results.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import type { StartRequest } from '../entrance/requests.ts';
 import { explainSkip, reasonText } from '../explanations/reason-texts.ts';
 import type { Reason } from '../reasons/reasons.ts';
 import { because } from '../reasons/reasons.ts';
@@ -53,13 +55,22 @@ const refuse = (job: JobName, reason: Reason): RefusedRun => ({ ok: false, refus
 
 const refuseDisabled = (name: JobName): RefusedRun => refuse(name, because('job_disabled', name));
 
+/** With `anyway`, a person can try a disabled job, such as an imported one, without enabling its schedule. */
+export const triesDisabledJob = (rules: RuleSource, { origin, run }: StartRequest): boolean =>
+  origin.type === 'manual' && run.permission === 'anyway' && !isUpgradingFrom013(rules);
+
 /** Checks whether a job can be run manually with this input, and adds the default parameters. */
-export function checkRun(ledger: RunReads, name: JobName, given: RunInput | undefined): CheckedRun {
+export function checkRun(
+  ledger: RunReads,
+  name: JobName,
+  given: RunInput | undefined,
+  mayBeDisabled = false,
+): CheckedRun {
   const job = ledger.job(name);
   if (job === undefined) return refuse(name, because('job_missing', name));
   if (job.heartbeat !== null) return refuse(name, because('job_is_heartbeat', name));
   if (job.perNode === true) return refuse(name, because('job_is_per_node', name));
-  if (job.disabled && job.parentJob === '') return refuseDisabled(name);
+  if (job.disabled && job.parentJob === '' && !mayBeDisabled) return refuseDisabled(name);
   const values = given === undefined ? {} : valuesOf(ledger, job, given);
   const resolved = resolveParams(paramsOf(ledger.withVariables?.(job) ?? job), values);
   if (!resolved.ok) {

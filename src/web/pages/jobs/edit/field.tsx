@@ -1,9 +1,11 @@
 import { type ReactNode, type RefCallback, useId, useState } from 'react';
 import { readValue } from '../../../../state/jobs/spelling/edit-job.ts';
+import { formatInZone, fromLocal } from '../../../../state/schedules/local-time.ts';
+import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { Select, Suggestions } from '../../../components/dialog-parts.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { capital } from '../../../format/formats.ts';
-import { fieldTime } from '../../../format/time-of-day.ts';
+import { jobZone } from '../../../format/zone.ts';
 import { readLines, readPairs, textAt, valueAt, writeLines, writePairs } from './draft.ts';
 import type { Field } from './fields.ts';
 import type { FormState } from './form-state.ts';
@@ -140,15 +142,7 @@ function Control({ field, form, attributes }: ControlProps) {
     case 'lines':
       return <Written field={field} form={form} attributes={attributes} read={readLines} write={writeLines} rows={2} />;
     case 'time':
-      return (
-        <input
-          className="input"
-          type="datetime-local"
-          value={localTime(value)}
-          onChange={({ target }) => set(target.value === '' ? '' : new Date(target.value).toISOString())}
-          {...attributes}
-        />
-      );
+      return <TimeInput field={field} form={form} attributes={attributes} />;
     default:
       return (
         <input
@@ -164,10 +158,23 @@ function Control({ field, form, attributes }: ControlProps) {
   }
 }
 
-/** Converts a time to the browser's time zone, in the format of `datetime-local`. */
-function localTime(text: string): string {
-  const atMs = Date.parse(text);
-  return Number.isNaN(atMs) ? '' : fieldTime(atMs);
+/** Shows and reads a time in the zone of the job. */
+function TimeInput({ field: { path }, form, attributes }: ControlProps) {
+  const { draft } = form;
+  const zone = jobZone({ schedule: textAt(draft, 'schedule'), timezone: textAt(draft, 'timezone') }, useClusterZone());
+  const atMs = Date.parse(textAt(draft, path));
+  const read = (local: string): string => new Date(fromLocal(zone, Date.parse(`${local}Z`))).toISOString();
+  return (
+    <input
+      className="input"
+      type="datetime-local"
+      title={zone.name}
+      max="9999-12-30T23:59"
+      value={Number.isNaN(atMs) ? '' : formatInZone(zone, atMs).slice(0, 'YYYY-MM-DDThh:mm'.length)}
+      onChange={({ target }) => form.set(path, target.value === '' ? '' : read(target.value))}
+      {...attributes}
+    />
+  );
 }
 
 interface WrittenProps extends Pick<ControlProps, 'field' | 'form'> {

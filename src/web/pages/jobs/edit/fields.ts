@@ -167,7 +167,7 @@ export const shellField: Field = {
     ['bash -eo pipefail', 'bash, stops at the first failing command'],
     ['false', 'None: run the program directly'],
   ],
-  hint: 'Automatic: the #! line, or sh if needed',
+  hint: 'Automatic: the #! line, or bash -eo pipefail if needed',
   words: (shell) => ({ true: 'with sh', false: 'no shell' })[shell] ?? `with ${shell}`,
 };
 
@@ -742,7 +742,12 @@ const sections: readonly Section[] = [
     title: 'History and labels',
     none: `The last ${executionsPerJob} runs are stored`,
     fields: [
-      { path: 'retention.count', label: 'Stored runs', kind: 'number', empty: `${executionsPerJob}` },
+      {
+        path: 'retention.count',
+        label: 'Stored runs',
+        kind: 'number',
+        empty: `${executionsPerJob}, unless an age is set`,
+      },
       { path: 'retention.age', label: 'Stored for', kind: 'duration', empty: 'no limit', example: '30 days' },
       { path: 'owner_email', label: "Owner's email", words: (address) => address },
       { path: 'displayname', label: 'Display name', empty: "the job's name" },

@@ -1,4 +1,4 @@
-import type { JobNote } from '../../../../state/jobs/spelling/script-notes.ts';
+import type { Remark } from '../../../../state/jobs/definition/remarks.ts';
 import type { Draft } from './draft.ts';
 
 /** A setting that is valid, but may not do what the user wants. */
@@ -24,5 +24,5 @@ export interface FormState {
   readonly leave: (path: string) => void;
   readonly errorAt: (path: string) => string | null;
   readonly warnings?: readonly Warning[];
-  readonly notes?: readonly JobNote[];
+  readonly notes?: readonly Pick<Remark, 'field' | 'text'>[];
 }

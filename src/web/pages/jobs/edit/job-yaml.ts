@@ -45,7 +45,13 @@ function readOneJob(text: string): ReadJob {
   }
 }
 
-const invalid = (problem: string): ReadJob => ({ job: {}, problems: [problem], warnings: [], notes: [] });
+const invalid = (problem: string): ReadJob => ({
+  job: {},
+  problems: [problem],
+  warnings: [],
+  notes: [],
+  localTimeKeys: [],
+});
 
 /** A job that is pasted from a file may be the only item of a list, or of `jobs`. */
 function jobsIn(contents: unknown): readonly unknown[] {

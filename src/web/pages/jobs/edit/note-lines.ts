@@ -1,9 +1,10 @@
-import { type JobNote, type Place, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
+import type { Remark } from '../../../../state/jobs/definition/remarks.ts';
+import { type Place, scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { type Draft, textAt, withValue } from './draft.ts';
 import { commandField } from './fields.ts';
 
 /** Returns the line of the script that a note is about: the first one after which the script gets this note. */
-export function lineOfNote({ text }: JobNote, draft: Draft, place: Place): number {
+export function lineOfNote({ text }: Pick<Remark, 'field' | 'text'>, draft: Draft, place: Place): number {
   const lines = textAt(draft, commandField.path).split('\n');
   const hasNote = (count: number): boolean => {
     const beginning = withValue(draft, commandField.path, lines.slice(0, count).join('\n'));
@@ -20,7 +21,7 @@ export function lineOfNote({ text }: JobNote, draft: Draft, place: Place): numbe
 }
 
 /** Returns the line of a job's YAML that a note about its script or its variables belongs to. */
-export function yamlLineOfNote(note: JobNote, job: Draft, yaml: string): number {
+export function yamlLineOfNote(note: Pick<Remark, 'field' | 'text'>, job: Draft, yaml: string): number {
   const isAboutScript = note.field === commandField.path;
   const key = isAboutScript ? /^[\s-]*(?:script|command|run):/ : /^[\s-]*env(?:_json)?:/;
   const lines = yaml.split('\n');

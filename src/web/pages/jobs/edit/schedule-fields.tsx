@@ -32,12 +32,17 @@ const schedules: Readonly<Record<Kind, () => string>> = {
   manual: () => '@manually',
 };
 
+/** Calendars only limit a schedule, so the server refuses them for a job that something else starts. */
+const calendarUseOf = (kind: Kind): string => (kind === 'parent' || kind === 'webhook' ? 'no calendars' : 'calendars');
+
 export function selectKind(form: JobForm, selected: Kind): void {
   const { kind, draft } = form;
   form.setKind(selected);
   form.swap(timingKeys, `when ${kind}`, `when ${selected}`, {
     schedule: schedules[selected](),
   });
+  if (calendarUseOf(kind) !== calendarUseOf(selected))
+    form.swap(['calendars'], calendarUseOf(kind), calendarUseOf(selected), {});
   // A job can have a webhook in addition to any schedule, so the other choices keep it.
   if (kind === 'webhook') form.swap(['trigger'], 'webhook', 'no webhook', {});
   else if (selected === 'webhook' && draft.trigger === undefined)

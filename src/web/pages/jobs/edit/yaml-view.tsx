@@ -1,8 +1,11 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
+import { withZonedTimes } from '../../../../state/jobs/spelling/local-times.ts';
 import { scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
+import { useClusterZone } from '../../../api/cluster-zone.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { capital, countText } from '../../../format/formats.ts';
+import { jobZone } from '../../../format/zone.ts';
 import { allowLeaving } from '../../../layout/leave-guard.tsx';
 import { pastedCrontab } from '../import/handover.ts';
 import { CodeEditor } from './code/code-editor.tsx';
@@ -36,6 +39,7 @@ interface Typed {
 /** A text editor for the job as YAML. */
 export default function YamlView({ base, draft, warnings, refused, replace, broken, setBroken }: Props) {
   const [typed, setTyped] = useState<Typed | null>(null);
+  const clusterZone = useClusterZone();
   // If the draft was typed here and hasn't changed since, its text is displayed as typed, without reformatting.
   const text = broken ?? (typed?.draft === draft ? typed.text : writeYaml(draft));
   const read = readEditedYaml(text, base);
@@ -46,7 +50,8 @@ export default function YamlView({ base, draft, warnings, refused, replace, brok
     ...warnings.map(({ keyMessage, secret }) => ({ message: keyMessage, secret })),
   ];
   const change = (next: string): void => {
-    const { job, problems } = readEditedYaml(next, base);
+    const { job: typedJob, problems, localTimeKeys } = readEditedYaml(next, base);
+    const job = withZonedTimes(typedJob, localTimeKeys, (timing) => jobZone(timing, clusterZone));
     setBroken(problems.length > 0 ? next : null);
     if (problems.length > 0) return;
     setTyped({ text: next, draft: job });

@@ -39,7 +39,7 @@ export function Plan({ upload, plan }: { readonly upload: Upload; readonly plan:
   const [picked, setPicked] = useState<ReadonlySet<number>>(
     () => new Set(lines.filter(({ state }) => state === 'new').map(({ line }) => line)),
   );
-  const [isDisabled, setDisabled] = useState(false);
+  const [isDisabled, setDisabled] = useState(true);
   const [hasDisabledJobs, setHasDisabledJobs] = useState(false);
   const [results, setResults] = useState<Results>(new Map());
   const { attempt, isBusy } = useAttempt();

@@ -122,7 +122,7 @@ describe('a bulk change of settings', () => {
   it('shows the differences first, without secrets', () => {
     const api = new ApiHarness();
     for (const name of ['a', 'b', 'c', 'd']) api.state.setJob(name, { owner: name === 'd' ? 'web' : 'billing' });
-    const executor_config = { url: 'http://x', headers: '["Authorization: Bearer 1234567"]' };
+    const executor_config = { method: 'GET', url: 'http://x', headers: '["Authorization: Bearer 1234567"]' };
     const settings = { executor: 'http', executor_config, owner: 'web' };
     const { status, json } = post(api, '/preview', { selector: { jobs: '' }, settings });
     expect([status, json.jobs, json.changed, json.refused]).toEqual([200, 4, 4, 0]);

@@ -33,7 +33,7 @@ it('a job in the short spelling is stored with the defaults of files', () => {
     schedule: '0 */5 * * * *',
     retries: 2,
     executor: 'http',
-    executorConfig: { method: 'GET', expectCode: '2xx', timeout: '90' },
+    executorConfig: { method: 'GET', timeout: '90' },
   });
 });
 

@@ -158,7 +158,7 @@ const states: readonly (readonly [state: string, outcome: string, answer: string
     'waiting',
     'Not started yet: too many attempts of the job are running (rollout.at_once: 1)',
     () => {
-      set({ nodes: 'all', rollout: { at_once: 1 } });
+      set({ rollout: { at_once: 1 } });
       startEarlier();
       launch();
     },

@@ -13,11 +13,11 @@ let world: WhyWorld;
 beforeEach(() => {
   world = new WhyWorld('2027-03-10T00:00:00Z');
   world.api.state.adoptRules();
+  world.apply({ type: 'setPool', name: 'db', size: 3 });
   const timing = { schedule: '0 0 2 * * *', timezone: 'UTC' };
   for (const name of ['extract', 'backup', 'rates']) world.set(name, { ...timing, owner: 'data', pool: 'db' });
   world.set('load', { parent_job: 'extract' });
   world.set('tick', { schedule: '@every 10s' });
-  world.apply({ type: 'setPool', name: 'db', size: 3 });
   for (const day of ['10', '11']) {
     for (const name of ['extract', 'backup', 'rates'])
       world.run(name, `2027-03-${day}T02:00:00Z`, { tookMs: 20 * minute });

@@ -62,6 +62,7 @@ const richJob = {
   queue_limit: 2,
   max_executions: 3,
   pool: 'disks',
+  retries: 1,
   retry: { interval: '5s', backoff: 2 },
   retention: { count: 10, age: '24h' },
   params: [{ name: 'table', default: 'all', choices: ['all', 'users'], help: 'What to load', required: true }],
@@ -84,6 +85,7 @@ function furnished(): ApiHarness {
   }
   api.state.launch('ended', 10_000);
   api.runToEnd();
+  api.state.apply({ type: 'setPool', name: 'disks', size: 5 });
   api.send('POST', '/v1/jobs', { body: JSON.stringify(richJob) });
   api.state.launch('lost', 20_000);
   for (const record of api.state.running('lost')) {

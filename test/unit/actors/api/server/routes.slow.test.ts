@@ -154,7 +154,7 @@ describe('creating a job', () => {
     };
     const own =
       ',"catchup":{"policy":"once","window":"default","cap":100},"on_lost":"rerun","queue_limit":2,"max_executions":3' +
-      ',"retry":{"interval":"90s","backoff":1,"max_interval":"1h"},"retention":{"count":100,"age":"24h"}}';
+      ',"retry":{"interval":"90s","backoff":1,"max_interval":"1h"},"retention":{"count":10000,"age":"24h"}}';
     expect(textOf(create(sent)).endsWith(own)).toBe(true);
     expect(outcome('GET', '/v1/jobs/a')[1].endsWith(own)).toBe(true);
     expect(textOf(create({ name: 'b' }))).not.toMatch(/catchup|on_lost|queue|executions|retry|retention/);

@@ -1,5 +1,5 @@
-import { beforeEach, describe, expect, it } from 'vitest';
-import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
+import { beforeEach, expect, it } from 'vitest';
+import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 import { backupBytes, restoreBytes } from '../../../../support/state/backups.ts';
 
 let api: ApiHarness;
@@ -30,28 +30,6 @@ it.each([
   save({ clock_change: own });
   setRule(rule);
   expect([dueOn('2027-03-28'), dueOn('2027-10-31')]).toEqual([spring, autumn]);
-});
-
-describe('the warning about daylight saving time', () => {
-  const warns = (keys: object): boolean => header(save(keys), 'Carillon-Warning')?.includes('daylight saving') ?? false;
-
-  it.each([
-    [{}, true],
-    [{ schedule: '0 30 1 * * SUN', timezone: 'America/New_York' }, true],
-    [{ schedule: '0 0 12 * * *; 0 0 2 * * *' }, true],
-    [{ schedule: 'TZ=America/Santiago 0 0 0 * * *', timezone: '' }, true],
-    [{ schedule: '0 0 3 * * *' }, false],
-    [{ schedule: '0 30 2 * * MON-FRI' }, false],
-    [{ schedule: '0 30 * * * *' }, false],
-    [{ timezone: 'Asia/Tokyo' }, false],
-    [{ timezone: '' }, false],
-    [{ clock_change: 'wall_clock' }, false],
-  ])('for %j: %s', (keys, isShown) => expect(warns(keys)).toBe(isShown));
-
-  it('is not shown in a cluster with once', () => {
-    setRule('once');
-    expect(warns({})).toBe(false);
-  });
 });
 
 it('a new default time zone keeps the rule', () => {

@@ -339,7 +339,7 @@ describe('carillon backup and restore', () => {
     expect([(await restore('jobs.json')).exitCode, target.names()]).toEqual([0, ['future', 'past']]);
   });
 
-  it('carillon restore lists the jobs with an unknown executor or processor', async () => {
+  it('carillon restore lists the jobs with an unknown executor', async () => {
     const jobs = [
       { name: 'k1', schedule: '@daily', executor: 'docker', processors: { pigeon: {}, log: {} } },
       { name: 'k2', schedule: '@daily', executor: 'docker' },
@@ -353,8 +353,7 @@ describe('carillon backup and restore', () => {
     ];
     writeFileSync(join(folder.path, 'jobs.json'), JSON.stringify(jobs));
     const notes =
-      'Note: Carillon has no built-in executor docker. These jobs fail on nodes without a plugin for it: k1, k2\n' +
-      'Note: Carillon has no processor pigeon. These jobs run without it: k1\n';
+      'Note: Carillon has no built-in executor docker. These jobs fail on nodes without a plugin for it: k1, k2\n';
     const restoreUnseen = (file: string) => target.cli(['restore', file], noTerminal, folder.path);
     expect(await restoreUnseen('jobs.json')).toMatchObject({ exitCode: 0, error: notes });
     for (const job of jobs) source.create(job);

@@ -32,9 +32,7 @@ describe('importing a changed crontab', () => {
   beforeEach(async () => {
     expect(await apply((await imported(shop, ...web1)).out)).toEqual([
       '+ web1-shop-run',
-      '    first run: 1970-01-01T01:00:00Z (UTC)',
       '+ web1-bank-run',
-      '    first run: 1970-01-01T02:00:00Z (UTC)',
       '2 to create, 0 to change, 0 to delete, 0 unchanged',
       'Applied',
     ]);
@@ -43,10 +41,7 @@ describe('importing a changed crontab', () => {
 
   it('applying a crontab again keeps the jobs of removed lines, and lists them', async () => {
     const { out, error, exitCode } = await run(['apply', '-f', '-'], (await imported(later, ...web1)).out);
-    expect([exitCode, out]).toEqual([
-      0,
-      '+ web1-new\n    first run: 1970-01-01T03:00:00Z (UTC)\n1 to create, 0 to change, 0 to delete, 1 unchanged\nApplied\n',
-    ]);
+    expect([exitCode, out]).toEqual([0, '+ web1-new\n1 to create, 0 to change, 0 to delete, 1 unchanged\nApplied\n']);
     expect(error).toContain(
       'Note: 1 job of crontab=web1:ann is missing from the input, but is not deleted: web1-shop-run. If Carillon runs them instead of cron now, keep them. ',
     );
@@ -88,7 +83,7 @@ describe('importing a changed crontab', () => {
     });
 
     it('if the folder also contains normal job files, --prune deletes all jobs that are not in the folder, but keeps jobs of crontabs from elsewhere unless --selector selects them', async () => {
-      folder.write('other.yaml', 'name: other\nschedule: "@manually"\n');
+      folder.write('other.yaml', 'name: other\nschedule: "@manually"\ncommand: date\n');
       const withoutPrune = await run(['apply', '-f', '.', '--yes']);
       expect(withoutPrune.error).toContain('Note: 1 job of crontab=web1:ann is missing from the input');
       const { out, error } = await run(prune);
@@ -102,7 +97,7 @@ describe('importing a changed crontab', () => {
   });
 
   it('--prune with normal job files also deletes imported jobs, and warns that nothing may run their lines afterwards', async () => {
-    await run(['disable', 'web2-shop-run']);
+    await run(['enable', 'web1-shop-run', 'web2-bank-run']);
     const renamed = (await run(['get', 'web1-bank-run'])).out.replace('web1-bank-run', 'bank');
     folder.write('jobs.yaml', renamed);
     const prune = (...args: readonly string[]) => run(['apply', '-f', 'jobs.yaml', '--prune', '--yes', ...args]);
@@ -135,9 +130,7 @@ describe('importing a changed crontab', () => {
       .replace('0 1 * * *', '0 12 * * *');
     folder.write('noon.yaml', copy);
     const applyCopy = () => run(['apply', '-f', 'noon.yaml', '--yes']);
-    expect((await applyCopy()).out).toContain(
-      '+ noon\n    first run: 1970-01-01T12:00:00Z (UTC)\n1 to create, 0 to change',
-    );
+    expect((await applyCopy()).out).toContain('+ noon\n1 to create, 0 to change');
     expect((await applyCopy()).out).toContain('0 to create, 0 to change, 0 to delete, 1 unchanged');
     const { reader } = api.harness.state;
     expect([reader.job('web1-shop-run')?.schedule, reader.job('noon')?.schedule]).toEqual([
@@ -151,9 +144,7 @@ describe('importing a changed crontab', () => {
     // The copy stays independent when the line of the original is removed.
     folder.write('shop.yaml', (await imported(later, ...web1)).out);
     const pruned = await run(['apply', '-f', '.', '--prune', '--yes']);
-    expect(pruned.out).toContain(
-      '- web1-shop-run\n+ web1-new\n    first run: 1970-01-01T03:00:00Z (UTC)\n1 to create, 0 to change, 1 to delete, 2 unchanged',
-    );
+    expect(pruned.out).toContain('- web1-shop-run\n+ web1-new\n1 to create, 0 to change, 1 to delete, 2 unchanged');
   });
 
   it('an imported job that is renamed in its file still belongs to its crontab line', async () => {
@@ -162,9 +153,7 @@ describe('importing a changed crontab', () => {
     const exported = (await Promise.all(api.names().map((name) => run(['get', name])))).map(({ out }) => out);
     folder.write('jobs.yaml', exported.join('---\n').replace('name: web1-shop-run', 'name: shop'));
     const { out } = await run(['apply', '-f', 'jobs.yaml', '--prune', '--yes']);
-    expect(out).toContain(
-      '- web1-shop-run\n+ shop\n    first run: 1970-01-01T01:00:00Z (UTC)\n1 to create, 0 to change, 1 to delete, 3 unchanged',
-    );
+    expect(out).toContain('- web1-shop-run\n+ shop\n1 to create, 0 to change, 1 to delete, 3 unchanged');
     expect(before).toMatchObject({ crontab: 'web1:ann' });
     expect(metadataOf('shop')).toEqual(before);
   });
@@ -221,7 +210,7 @@ describe('system crontabs of one host from standard input', () => {
     await run(['delete', 'web1-app', 'web1-report']);
     const edited = line.replace('backup.sh', 'backup.sh --full');
     const { out, error } = await importAndApply(edited);
-    expect(out).toContain('+ web1-backup-2\n    first run: 1970-01-01T03:00:00Z (UTC)\n1 to create, 0 to change');
+    expect(out).toContain('+ web1-backup-2\n1 to create, 0 to change');
     expect(error).toMatch(/ delete the outdated jobs .*: web1-backup$/m);
     expect((await importAndApply(edited)).error).not.toContain('outdated');
   });

@@ -26,13 +26,7 @@ describe('the partitioner of a kafka job', () => {
   const job = (more: string): string =>
     `${head}executor: kafka\nexecutor_config: { brokerAddress: "127.0.0.1:9092", topic: t, ${more} }\n`;
 
-  it('gets a note if the job has a key, but no partitioner', async () => {
-    expect(await notesOf(job('key: k'))).toMatch(/^Note: .*partitioner to dkron or java/);
-    expect(await notesOf(job('key: k, partitioner: default'))).toBe('');
-    expect(await notesOf(job('message: m'))).toBe('');
-  });
-
-  it('gets a warning if it is unknown', async () => {
+  it('is refused if it is unknown', async () => {
     const { apply } = await serve();
     expect((await apply(job('partitioner: go'))).error).toContain('must be one of default, dkron, java');
   });

@@ -24,11 +24,13 @@ const definition: fc.Arbitrary<JsonObject> = fc.record(
     disabled: fc.boolean(),
     tags: fc.option(texts),
     metadata: fc.option(texts),
-    retries: fc.nat(9),
+    retries: fc.integer({ min: 1, max: 9 }),
     processors: fc.option(fc.dictionary(text, texts, { maxKeys: 2 })),
     concurrency: fc.constantFrom('allow', 'forbid', 'replace', 'queue'),
     executor: fc.constantFrom('', 'shell'),
-    executor_config: fc.option(fc.record({ command: text, shell: fc.constantFrom('true', '') })),
+    executor_config: fc.option(
+      fc.record({ command: fc.stringMatching(/^[\w *]{0,8}$/), shell: fc.constantFrom('true', '') }),
+    ),
     ephemeral: fc.boolean(),
     starts_at: fc.option(instant),
     catchup: fc.option(fc.record({ policy: fc.constantFrom('skip', 'once') })),
@@ -40,7 +42,7 @@ const definition: fc.Arbitrary<JsonObject> = fc.record(
     success_count: fc.nat(5),
     status: fc.constantFrom('', 'failed'),
   },
-  { requiredKeys: ['schedule'] },
+  { requiredKeys: ['schedule', 'retries'] },
 );
 
 /** Jobs whose parent is one of the earlier jobs in the list, if they have one. */
@@ -53,6 +55,10 @@ const family = fc.array(fc.tuple(definition, fc.option(fc.nat())), { maxLength: 
 
 class Server {
   readonly #harness = new ApiHarness();
+
+  constructor() {
+    this.#harness.state.apply({ type: 'setPool', name: 'disks', size: 1 });
+  }
 
   jobs(): readonly JsonObject[] {
     return JSON.parse(textOf(this.#harness.send('GET', '/v1/jobs')));

@@ -115,21 +115,22 @@ describe('carillon jobs apply', () => {
     expect((await api.cli(['jobs', 'list', '--json', '--secrets'])).out).toContain('"password":"two"');
   });
 
-  it('prints a note that lists jobs with an unknown executor or processor', async () => {
+  it('prints a note that lists jobs with an unknown executor', async () => {
     folder.write('a.json', [job('a', { executor: 'docker' }), job('b', { processors: { pigeon: {} } }), job('c')]);
     for (const command of [run('diff'), run('apply', '--yes')]) {
       expect(await command).toMatchObject({
         exitCode: 0,
-        error:
-          'Note: Carillon has no built-in executor docker. These jobs fail on nodes without a plugin for it: a\n' +
-          'Note: Carillon has no processor pigeon. These jobs run without it: b\n',
+        error: 'Note: Carillon has no built-in executor docker. These jobs fail on nodes without a plugin for it: a\n',
       });
     }
   });
 
   it('shows each changed setting under the key that job files use, such as retry.interval', async () => {
     api.create(
-      job('a', { retry: { interval: '5s', max_interval: '1m' }, retention: { count: 5 } }) as Record<string, unknown>,
+      job('a', { retries: 1, retry: { interval: '5s', max_interval: '1m' }, retention: { count: 5 } }) as Record<
+        string,
+        unknown
+      >,
     );
     folder.write(
       'a.yaml',
@@ -138,6 +139,7 @@ describe('carillon jobs apply', () => {
         'schedule: "@every 1h"',
         'executor: shell',
         'executor_config: {command: "true"}',
+        'retries: 1',
         'retry: {interval: 10s, backoff: 2}',
         'retention: {count: 5, age: 72h}',
         'catchup: {policy: once}',
@@ -169,15 +171,15 @@ describe('carillon jobs apply', () => {
   });
 
   it('reads single jobs, lists, YAML documents, {jobs: …} and symlinks, and ignores other files', async () => {
-    folder.write('one.yml', 'name: one\nschedule: "@manually"\n');
+    folder.write('one.yml', 'name: one\nschedule: "@manually"\ncommand: date\n');
     folder.write(
       'more.yaml',
-      '- {name: two, schedule: "@manually"}\n---\n---\njobs:\n  - {name: three, schedule: "@manually"}\n',
+      '- {name: two, schedule: "@manually", command: date}\n---\n---\njobs:\n  - {name: three, schedule: "@manually", command: date}\n',
     );
     folder.write('dump.json', { jobs: [{ ...job('four'), id: 'x', success_count: 7, status: 'failed' }] });
     folder.write('.git/five.yaml', 'name: five');
     folder.write('README.md', '# six');
-    folder.write('target.txt', 'name: seven\nschedule: "@manually"\n');
+    folder.write('target.txt', 'name: seven\nschedule: "@manually"\ncommand: date\n');
     symlinkSync(path.join(folder.path, 'target.txt'), path.join(folder.path, 'link.yaml'));
     symlinkSync(folder.path, path.join(folder.path, 'loop'));
     expect((await run('apply', '--yes')).error).not.toContain('Error');
@@ -260,17 +262,15 @@ describe('carillon jobs apply', () => {
     );
   });
 
-  it("warns about secrets that don't exist and pools without a size", async () => {
-    const uses = { env_secrets: { PW: 'prod-db' }, pool: 'disks' };
+  it("warns about secrets that don't exist", async () => {
+    const uses = { env_secrets: { PW: 'prod-db' } };
     folder.write('a.json', [job('a', uses)]);
     expect((await run('apply', '--yes')).error).toBe(
       [
-        'Warning: job a: the pool disks has no size, so it limits nothing. To set a size: carillon pools set disks 5',
         'Warning: job a: the secret prod-db does not exist, so every run will fail. To create it: carillon secrets set prod-db',
         '',
       ].join('\n'),
     );
-    await api.cli(['pools', 'set', 'disks', '5']);
     await api.cli(['secrets', 'set', 'prod-db'], undefined, undefined, 'correct horse');
     expect((await run('diff')).error).toBe('');
   });
@@ -618,9 +618,17 @@ describe('carillon jobs apply -f -', () => {
     api.cli(['jobs', 'apply', '-f', '-', ...args], noTerminal, folder.path, input);
 
   it.each([
-    ['a single job', 'name: a\nschedule: "@manually"\ndisplayname: 30\n', ['a']],
-    ['a list', '- {name: a, schedule: "@manually"}\n- {name: b, schedule: "@manually"}\n', ['a', 'b']],
-    ['documents', 'name: a\nschedule: "@manually"\n---\n- {name: b, schedule: "@manually"}\n', ['a', 'b']],
+    ['a single job', 'name: a\nschedule: "@manually"\ncommand: date\ndisplayname: 30\n', ['a']],
+    [
+      'a list',
+      '- {name: a, schedule: "@manually", command: date}\n- {name: b, schedule: "@manually", command: date}\n',
+      ['a', 'b'],
+    ],
+    [
+      'documents',
+      'name: a\nschedule: "@manually"\ncommand: date\n---\n- {name: b, schedule: "@manually", command: date}\n',
+      ['a', 'b'],
+    ],
     ['JSON', JSON.stringify(job('a')), ['a']],
     ['a JSON list', JSON.stringify([job('a'), job('b')]), ['a', 'b']],
     [
@@ -628,7 +636,7 @@ describe('carillon jobs apply -f -', () => {
       `\ufeff${JSON.stringify({ jobs: [job('a', { id: 'a', status: 'failed' })] })}`,
       ['a'],
     ],
-    ['YAML that starts like JSON', '{name: a, schedule: "@manually"}', ['a']],
+    ['YAML that starts like JSON', '{name: a, schedule: "@manually", command: date}', ['a']],
   ])('accepts standard input with %s', async (_, input, names) => {
     const { exitCode, out, error } = await pipe(input, '--yes');
     expect([exitCode, error]).toEqual([0, expect.not.stringContaining('Error')]);
@@ -667,18 +675,13 @@ describe('carillon jobs apply -f -', () => {
       1,
       expect.stringMatching(/^Error: can't ask for confirmation, because standard input contains the jobs: use --yes/),
     ]);
-    const shown = await api.cli(['jobs', 'diff', '-f', '-'], asking, folder.path, 'name: a\nschedule: "@manually"');
+    const shown = await api.cli(['jobs', 'diff', '-f', '-'], asking, folder.path, JSON.stringify(job('a')));
     expect([shown.error, shown.out]).toEqual([
       expect.stringMatching(/^Reading jobs from standard input; end with Ctrl-D\n/),
       expect.stringContaining('+ a\n'),
     ]);
     expect(api.names()).toEqual([]);
-    const piped = await api.cli(
-      ['jobs', 'apply', '-f', '-'],
-      noTerminal,
-      folder.path,
-      'name: a\nschedule: "@manually"',
-    );
+    const piped = await api.cli(['jobs', 'apply', '-f', '-'], noTerminal, folder.path, JSON.stringify(job('a')));
     expect([piped.exitCode, api.names()]).toEqual([0, ['a']]);
   });
 });

@@ -55,10 +55,7 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   ],
   [long('shell', { command: "echo it's" }), set],
   [{ command: 'rm -f a?.tmp' }, set],
-  [
-    { ...date, schedule: '@hourly', retention: { age: '240h' } },
-    (note) => ({ retention: { age: '240h', count: Number(/about (\d+)/.exec(note)?.[1]) } }),
-  ],
+  [{ ...date, schedule: '@minutely', retention: { age: '240h' } }, () => ({ retention: { age: '120h' } })],
   [{ ...date, latest_only: true, params: [{ name: 'a', default: '1' }] }, () => ({ latest_only: false })],
   [{ command: 'curl http://a/?b=1&c=2' }, () => ({ command: "curl 'http://a/?b=1&c=2'" })],
   [
@@ -66,22 +63,22 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
     () => ({ command: 'mysqldump shop', env_secrets: { MYSQL_PWD: 'db' } }),
   ],
   [{ ...date, shell: 'yes' }, (warning) => ({ shell: part(warning, /use "(\w+)"/) })],
-  [{ ...date, env: 'A=1,2' }, () => ({ env: undefined, command: 'A=1,2 date' })],
   [{ executor_config: date }, set],
+  [{ command: 'echo %PARAM_A%' }, () => ({ command: 'echo !PARAM_A!', shell: 'cmd /v:on' })],
+  [{ script: '\n#!/bin/zsh\ndate' }, () => ({ script: '#!/bin/zsh\ndate' })],
+  [{ ...date, executor: 'kubernetes', image: 'alpine', shell: 'false' }, () => ({ shell: undefined })],
+  [{ command: 'cat log | grep -q a && b' }, (warning) => ({ command: `${part(warning, /: write (.*)/)} && b` })],
   [long('shell', { ...date, timeuot: '1s', cwd: '/' }), () => long('shell', date)],
   [long('shell', { ...date, timout: '1s' }), (warning) => long('shell', { ...date, [meant(warning)]: '1s' })],
   [{ executor: 'shell' }, () => date],
   [{ executor: 'kubernetes' }, () => ({ image: 'alpine' })],
-  [long('http', { ...call, method: 'GET' }), set],
   [{ url: 'a.example' }, () => call],
   [{ url: call.url, body: 'a' }, set],
   [{ executor_config: { ...call, expectCode: '2xx' } }, set],
   [{ executor_config: { image: 'alpine' } }, set],
-  [{ ...call, script: 'date' }, (warning) => ({ [part(warning, /"(\w+)" is ignored/)]: undefined })],
-  [{ ...date, body: 'a' }, (warning) => ({ [part(warning, /"(\w+)" is ignored/)]: undefined })],
   [{ command: 'echo {{ var.x }}' }, paramAndVariable],
   [{ ...date, env: { A: '{{ var.x }}' } }, (warning) => ({ env: { A: meant(warning) } })],
-  [{ ...call, headers: 'Accept: text/plain' }, (warning) => ({ headers: JSON.parse(meant(warning)) })],
+  [{ ...call, headers: 'Accept: text/plain' }, (warning) => ({ headers: JSON.parse(part(warning, /such as (.*)/)) })],
   [{ ...call, expectCode: 'ok' }, (warning) => ({ expectCode: part(warning, /such as (\S+)/) })],
   [{ ...call, timeout: '1500ms' }, (warning) => ({ timeout: Number(part(warning, /such as (\d+)/)) })],
   [{ ...call, tlsNoVerifyPeer: 'maybe' }, () => ({ tlsNoVerifyPeer: true })],
@@ -89,7 +86,6 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [{ executor: 'kafka', brokerAddress: 'a:1', topic: 'a', tlsEnable: 'yes' }, set],
   [{ ...call, body: { a: 1 }, headers: ['Content-Type: application/x-www-form-urlencoded'] }, () => ({ body: 'a=1' })],
   [{ url: call.url, body: { a: 1 } }, set],
-  [{ executor: 'kubernetes', image: 'alpine', env: 'A=1,2' }, () => ({ env: undefined, command: 'A=1,2 date' })],
   [{ ...call, url: 'http://a/{{ region }}' }, () => ({ url: 'http://a/${var.region}' })],
   [{ ...call, headers: { A: '${{ env.A }}' } }, () => ({ headers: { A: '${var.a}' } })],
   [{ command: 'echo ${param.day}', params: ['day'] }, variable],
@@ -156,12 +152,6 @@ const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: strin
   [{ params: { to: '${var.tenant}' } }, { hasVariable: no }, { hasVariable: yes }],
   [{ env: { TO: '${var.tenant}' } }, { hasVariable: no }, { hasVariable: yes }],
   [{ env_secrets: { A: 'a' } }, { hasSecret: no }, { hasSecret: yes }],
-  [
-    { schedule: '30 2 * * *', timezone: 'Europe/Berlin' },
-    { clockChange: 'wall_clock' },
-    { clockChange: 'wall_clock' },
-    set,
-  ],
   [{ pool: 'db' }, { hasSize: no }, { hasSize: yes }],
   [{ calendars: { except: 'off' } }, { calendarDays: () => undefined }, { calendarDays: () => ({ '2099-01-01': '' }) }],
   [{ notify: { to: 'webhook:chat' } }, { hasWebhook: no }, { hasWebhook: yes }],
@@ -207,13 +197,14 @@ it('each warning in the sources has a case', () => {
   ].join('\n');
   const sources = [
     ...['job', 'placeholder', 'schedule'].map((name) => `state/jobs/definition/${name}-warnings.ts`),
+    ...['job', 'setting'].map((name) => `state/jobs/definition/${name}-refusals.ts`),
     'state/jobs/spelling/implied-settings.ts',
   ].map((file) => readFileSync(new URL(`../../../../../src/${file}`, import.meta.url), 'utf8'));
   // Outside of comments, five words in a row only occur in messages.
   const phrases =
     sources
       .join('')
-      .replace(/\/\*\*.*?\*\/|\n\s*\/\/[^\n]*/gs, '')
+      .replace(/\/\*.*?\*\/|\n\s*\/\/[^\n]*/gs, '')
       .match(/[^\n'`{}$]*(?:\b[a-z]+ ){5}[^\n'`{}$\\]*/g) ?? [];
   expect(phrases.length).toBeGreaterThan(30);
   expect(phrases.filter((phrase) => !printed.includes(phrase) && !unreachable.test(phrase))).toEqual([]);

@@ -35,6 +35,7 @@ async function storedBy(job: JsonObject, enter: (api: ApiHarness) => unknown): P
   const api = new ApiHarness();
   const onEachNode = job.per_node === true ? { perNode: true, tags: { role: 'db' } } : {};
   for (const parent of parentsIn(readJob(job).job)) api.state.setJob(parent, { schedule: '@daily', ...onEachNode });
+  if (typeof job.pool === 'string') api.state.apply({ type: 'setPool', name: job.pool, size: 1 });
   await enter(api);
   return definedPart(JSON.parse(textOf(api.send('GET', `/v1/jobs/${job.name}?secrets=shown`))));
 }

@@ -177,7 +177,7 @@ describe('a job file', () => {
   it('unquoted values in a job file, such as 3.10 and 0123, are stored as they are written', async () => {
     folder.write(
       'a.yaml',
-      'name: a\nschedule: "@daily"\nexpires_at: 2027-05-04 12:30:00 +2\nstarts_at: 2026-12-24\ntags: {python: 3.10, room: 0123}\n',
+      'name: a\nschedule: "@daily"\ncommand: date\nexpires_at: 2027-05-04 12:30:00 +2\nstarts_at: 2026-12-24\ntags: {python: 3.10, room: 0123}\n',
     );
     expect((await run('jobs', 'apply', '-f', 'a.yaml', '--yes')).error).not.toContain('Error');
     const stored = await (await fetch(`${api.url}/v1/jobs/a`)).json();
@@ -192,7 +192,7 @@ describe('a job file', () => {
     timeout: 120_000,
   }, async () => {
     const jobs = (count: number): string =>
-      `shared: &shared\n  schedule: "@daily"\n  executor_config: &config {command: "true"}\njobs:\n${Array.from({ length: count }, (_, at) => `  - <<: *shared\n    name: j${at}\n    executor_config: {<<: *config, env: "A=${at}"}\n`).join('')}`;
+      `shared: &shared\n  schedule: "@daily"\n  executor: shell\n  executor_config: &config {command: "true"}\njobs:\n${Array.from({ length: count }, (_, at) => `  - <<: *shared\n    name: j${at}\n    executor_config: {<<: *config, env: "A=${at}"}\n`).join('')}`;
     expect(await diff('a.yaml', jobs(400))).toContain('400 to create');
     const bomb = `a0: &a0 {x: y}\n${Array.from({ length: 40 }, (_, at) => `a${at + 1}: &a${at + 1} [*a${at}, *a${at}]\n`).join('')}jobs: [{name: a, metadata: *a40}]\n`;
     expect(await diff('a.yaml', bomb)).toMatch(/its aliases expand to more than/);

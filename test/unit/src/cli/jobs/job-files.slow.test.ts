@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { contentOfText, jobsInText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { jobYaml } from '../../../../../src/cli/jobs/apply/job-yaml.ts';
+import { defaultShell } from '../../../../../src/common/shells.ts';
 import { nodeName } from '../../../../../src/common/units.ts';
 import { jobFileSchemaText } from '../../../../../src/state/jobs/definition/file-schema.ts';
 import { decodeJob, submittedJob } from '../../../../../src/state/jobs/definition/job-json.ts';
@@ -26,7 +27,7 @@ describe('short keys', () => {
     'run: cd /tmp',
     'cmd: A=1 env',
     'image: a\ncommand: ls ~',
-  ])('%j runs in a shell', (keys) => expect(read(keys)).toMatchObject({ executor_config: { shell: 'true' } }));
+  ])('%j runs in a shell', (keys) => expect(read(keys)).toMatchObject({ executor_config: { shell: defaultShell } }));
 
   it.each([
     ['command: echo 1', { command: 'echo 1' }],
@@ -34,10 +35,10 @@ describe('short keys', () => {
     ['command: echo *\nshell: false', { command: 'echo *', shell: 'false' }],
     ['executor: shell\nexecutor_config: {command: echo *}', { command: 'echo *' }],
     ['executor: http\nexecutor_config: {url: u, timeout: 10s}', { url: 'u', timeout: '10s' }],
-    ['url: u', { url: 'u', method: 'GET', expectCode: '2xx' }],
+    ['url: u', { url: 'u', method: 'GET' }],
     ['url: u\nexpect_code: [200, 404]', { url: 'u', method: 'GET', expectCode: '200,404' }],
-    ['url: u\ntimeout: 10', { url: 'u', method: 'GET', expectCode: '2xx', timeout: '10' }],
-    ['url: u\ntimeout: 10s', { url: 'u', method: 'GET', expectCode: '2xx', timeout: '10' }],
+    ['url: u\ntimeout: 10', { url: 'u', method: 'GET', timeout: '10' }],
+    ['url: u\ntimeout: 10s', { url: 'u', method: 'GET', timeout: '10' }],
     ['executor: nats\nurl: u\ntimeout-minutes: 2', { url: 'u', timeout: '120' }],
   ])('%j has exactly the settings %j', (keys, settings) => expect(read(keys)?.executor_config).toEqual(settings));
 
@@ -82,7 +83,7 @@ describe('types of YAML values', () => {
     [`${post}body: {zip: 01234, phone: +4930, a: no}`, { body: '{"zip":"01234","phone":"+4930","a":"no"}' }],
     [`${post}body: {}\nheaders: {A: 1.0}`, { headers: '["A: 1.0","Content-Type: application/json"]' }],
     [`${post}body: {}\nheaders: {content-type: a/b+json}`, { headers: '["content-type: a/b+json"]' }],
-    [`${post}env: &shared {a: 1}\nbody: {<<: *shared}`, { body: '{"a":1}' }],
+    [`${post}metadata: &shared {a: 1}\nbody: {<<: *shared}`, { body: '{"a":1}' }],
     ['executor: http\nexecutor_config: {body: {a: 1}}', { body: '{"a":1}', headers: json }],
   ])('%j has the settings %j', (keys, settings) => expect(read(keys)?.executor_config).toMatchObject(settings));
 
@@ -256,7 +257,7 @@ describe('with a server', () => {
   it('shows the difference if a file now means something else than its stored job', async () => {
     api.create({ name: 'a', executor_config: { command: 'rm *.tmp' } });
     expect((await apply('{name: a, schedule: "@manually", command: rm *.tmp}')).out).toContain(
-      'shell: not set → "true"',
+      `shell: not set → "${defaultShell}"`,
     );
   });
 
@@ -276,26 +277,24 @@ describe('with a server', () => {
   const dated = { command: 'date', env: 'DAY=${run.date}' };
   const modeOfJob = () => api.harness.state.job('a')?.executorConfig?.placeholders;
 
-  it.each([
-    { executor_config: dated },
-    { executor: 'http', executor_config: { url: 'http://a/${var.region}' } },
-    { executor: 'http', executor_config: { url: 'http://a/${value.id}' } },
-    { executor_config: { command: 'date' }, params: [{ name: 'day', default: '${run.date:yyyyMMdd}' }] },
-  ])('only a file changes what the placeholders of a job from release 0.6 do, and shows it: %j', async (keys) => {
-    const job = JSON.stringify({ ...withDate, ...keys });
-    const decoded = decodeJob(Buffer.from(job));
-    if (!decoded.ok) throw new Error(decoded.error);
-    api.harness.state.setJob('a', submittedJob(decoded.value));
-    await run('jobs export out');
-    expect((await run('jobs diff out')).out).toContain('1 unchanged');
-    expect((await apply(job, '--dry-run')).out).toContain('executor_config.placeholders: "basic" → "strict"');
-    api.create(JSON.parse(job));
-    expect(modeOfJob()).toBe('basic');
-    await apply(job, '--yes');
-    expect(modeOfJob()).toBe('strict');
-    api.create(JSON.parse(job));
-    expect((await apply(job, '--dry-run')).out).toContain('1 unchanged');
-  });
+  it.each([{ executor_config: dated }, { executor: 'http', executor_config: { url: 'http://a/${var.region}' } }])(
+    'only a file changes what the placeholders of a job from release 0.6 do, and shows it: %j',
+    async (keys) => {
+      const job = JSON.stringify({ ...withDate, ...keys });
+      const decoded = decodeJob(Buffer.from(job));
+      if (!decoded.ok) throw new Error(decoded.error);
+      api.harness.state.setJob('a', submittedJob(decoded.value));
+      await run('jobs export out');
+      expect((await run('jobs diff out')).out).toContain('1 unchanged');
+      expect((await apply(job, '--dry-run')).out).toContain('executor_config.placeholders: "basic" → "strict"');
+      api.create(JSON.parse(job));
+      expect(modeOfJob()).toBe('basic');
+      await apply(job, '--yes');
+      expect(modeOfJob()).toBe('strict');
+      api.create(JSON.parse(job));
+      expect((await apply(job, '--dry-run')).out).toContain('1 unchanged');
+    },
+  );
 
   it('a job that gets its first such placeholder through the API is strict, and other jobs get no mode', () => {
     const url = 'http://a/${param.day}/${secret.key}/${run.scheduled_at}/${HOME}';
@@ -317,12 +316,12 @@ describe('with a server', () => {
 
   it('shows the interpreter that a file adds to a stored script, which an export leaves as it is', async () => {
     const script = '#!/bin/bash -e\nfalse\necho done\n';
-    api.create({ name: 'a', executor_config: { command: script } });
+    api.create({ name: 'a', executor_config: { command: script, shell: 'true' } });
     for (const options of ['', ' --short']) {
       await run(`jobs export out${options}`);
       const { out, error } = await run('jobs diff out --strict');
       expect(out).toContain('1 unchanged');
-      expect(error).toContain('Note: out/a.yaml: job "a": the line #!/bin/bash -e is ignored in executor_config');
+      expect(error).toContain('the line #!/bin/bash -e is ignored');
     }
     const { out } = await apply(JSON.stringify({ name: 'a', schedule: '@manually', script }));
     expect(out).toContain('interpreter: not set → "/bin/bash -e"');
@@ -333,17 +332,16 @@ describe('with a server', () => {
   });
 
   it('prints notes, which do not fail --strict', async () => {
-    const { out, error } = await apply('{name: a, schedule: "@manually", script: "false\\ndate"}');
+    const { out, error } = await apply('{name: a, schedule: "@manually", script: "curl http://a/"}');
     expect(out).toContain('Applied');
-    expect(error).toMatch(/^Note: a.yaml: job "a": the script continues after a command fails.* #!\/bin\/sh -e .*\n$/);
+    expect(error).toMatch(/^Note: .*curl .* add -f.*\n$/);
   });
 
-  it('notes a #! line that follows an empty line, instead of recommending a shell', async () => {
+  it('refuses a #! line that follows an empty line', async () => {
     const { error } = await apply(
       '{name: a, schedule: "@manually", script: "\\n#!/usr/bin/env python3\\nimport os\\nprint(1)"}',
     );
-    expect(error).toMatch(/^Note: a.yaml: job "a": the #! line is ignored, because the script does not begin with it/);
-    expect(error).not.toContain('/bin/sh');
+    expect(error).toMatch(/^Error: a.yaml: job "a": the #! line is ignored, because the script does not begin with it/);
   });
 
   it('notes that a child may run on another node than its stored parent', async () => {
@@ -395,9 +393,9 @@ describe('with a server', () => {
     expect(await rateAfter('5')).toBeUndefined();
   });
 
-  it('uses the keys of the file in warnings', async () => {
+  it('uses the keys of the file in errors', async () => {
     const { error } = await apply('{name: a, schedule: "@daily", url: a.example}', '--dry-run');
-    expect(error).toContain('Warning: job a: url must start with http://');
+    expect(error).toContain('job "a": url must start with http://');
   });
 
   it('says that a job with only a trigger runs on webhook', async () => {

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { settingsIn } from '../../../../../src/cli/jobs/change.ts';
+import { defaultShell } from '../../../../../src/common/shells.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 
 let api: HttpApi;
@@ -85,7 +86,7 @@ describe('settingsIn', () => {
 describe('the spelling of the guide', () => {
   const change = (...args: string[]) => api.cli(['jobs', 'change', '--yes', ...args]);
   beforeEach(() => {
-    api.create({ name: 'my-script', executor_config: { command: 'date', env: 'A=1' } });
+    api.create({ name: 'my-script', retries: 1, executor_config: { command: 'date', env: 'A=1' } });
     api.create({ name: 'my-call', executor: 'http', executor_config: { method: 'POST', url: 'http://app/' } });
   });
 
@@ -100,7 +101,7 @@ describe('the spelling of the guide', () => {
     ['schedule=30 2 * * *', { schedule: '0 30 2 * * *' }],
     ['env.B=2', { executorConfig: { env: 'A=1,B=2' } }],
     ['script=#!/bin/bash\ndate', { executorConfig: { interpreter: '/bin/bash', env: 'A=1' } }],
-    ['command=echo $HOME', { executorConfig: { shell: 'true' } }],
+    ['command=echo $HOME', { executorConfig: { shell: defaultShell } }],
     ['retry=1 min', { retry: { interval: '1m' } }],
   ])('accepts %j', async (setting, stored) => {
     expect(await change('my-script', '--set', setting)).toMatchObject({ exitCode: 0 });

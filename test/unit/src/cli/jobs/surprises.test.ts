@@ -30,8 +30,6 @@ describe('apply', () => {
   });
 
   it.each([
-    [{ starts_at: '2027-03-04' }, /first run is at 2027-03-03T21:00:00-05:00.*starts_at: 2027-03-04T00:00:00-05:00/],
-    [{ expires_at: '2027-03-20' }, /last run is at 2027-03-18T21:00:00-04:00.*expires_at: 2027-03-20T23:59:59-04:00/],
     [
       { schedule: '@every 3d', starts_at: '2027-03-05T21:00:00-05:00' },
       /2027-03-07T05:00:00-05:00.*"0 21 \*\/3 \* \*"/,
@@ -43,14 +41,15 @@ describe('apply', () => {
     [{ command: 'backup\u00a0--full' }, /no-break space/],
     [{ command: 'cd /srv && curl -s http://app/task' }, /add -f/],
     [{ command: 'docker exec -u www -it app task' }, /no terminal/],
-    [{ command: 'pg_dump shop | gzip > shop.gz' }, /before "\| gzip" fails.*pipefail/],
+    [{ command: 'pg_dump shop | gzip > shop.gz', shell: 'sh' }, /before "\| gzip" fails.*pipefail/],
   ])('prints a note about %j, which passes --strict', async (keys, note) => {
     expect(await applied(keys)).toMatchObject({ exitCode: 0, error: expect.stringMatching(note) });
   });
 
   it.each([
     { starts_at: '2027-03-04T00:00:00-05:00', expires_at: '2027-03-20T23:59:59-04:00' },
-    { starts_at: '2027-03-04', schedule: '0 9 * * *' },
+    { starts_at: '2027-03-04', expires_at: '2027-03-20' },
+    { command: 'pg_dump shop | gzip > shop.gz' },
     { schedule: '0 21 * * 5 every 2 weeks from 2027-03-05' },
     { command: 'date +\\%F' },
     { command: 'echo "5\u00a0kg"' },
@@ -77,7 +76,7 @@ it.each(['rerun', 'import'])('%s works without the word jobs', async (word) => {
 });
 
 it.each([
-  ['2027-03-02T03:00:00+08:00', '', /probably used UTC\+08:00, but this cluster uses UTC/],
+  ['2027-03-02T03:00:00+08:00', '', /This cluster uses UTC, but the former server probably used UTC\+08:00/],
   ['2027-03-02T11:00:00Z', '', /probably used UTC-08:00/],
   ['2027-03-02T03:00:00Z', '', /^$/],
   ['0001-01-01T00:00:00Z', '', /^$/],

@@ -75,8 +75,6 @@ describe('apply', () => {
       'tags: { role: api, rack: except r22 }',
       'the exclusion rack=r22 matches no running node; the nearest value is r21',
     ],
-    ['tags: { role: web, node: "except web-1, gate" }', 'so write "node: except web-1 or gate"'],
-    ['tags: { role: web, node: except web-* }', 'list the values, as in "node: except web-1 or web-2"'],
     ['node: except s1', 'the job runs on each of gate, web-[1–2], and on no outbound agent'],
     ['node: except s1\ntags: { dc: "dc1:1" }', 'the job runs on one of web-[1–2], and on no outbound agent'],
   ])('has a note for %j, which passes --strict', async (lines, note) => {
@@ -91,7 +89,6 @@ describe('apply', () => {
   });
 
   it.each([
-    ['node: web-*', 'tags have no patterns, so list the values, as in "node: [web-1, web-2]"'],
     ['tags: { role: "!db" }', '"!db" is compared literally, so write "role: except db"'],
     ['tags: { role: not db }', 'write "role: except db"'],
     ['tags: { role: "web,api:1" }', 'write "role: web or api:1"'],
@@ -103,7 +100,16 @@ describe('apply', () => {
     expect((await api.cli(['why', 'a'])).out).toContain(hint);
   });
 
-  it('warns if each alternative has a count', async () => {
+  it.each([
+    ['"except web-1, gate"', 'so write "node: except web-1 or gate"'],
+    ['web-*', 'tags have no patterns, so list the values, as in "node: [web-1, web-2]"'],
+    ['except web-*', 'list the values, as in "node: except web-1 or web-2"'],
+  ])('refuses the node %s, which can only be a mistake', async (value, hint) => {
+    const refused = await (await serve()).apply(`tags: { role: web, node: ${value} }`);
+    expect(refused).toMatchObject({ exitCode: 3, error: expect.stringContaining(hint) });
+  });
+
+  it('refuses a count for each alternative', async () => {
     const { apply } = await serve();
     expect((await apply('tags: { role: "web:1 or api:1" }')).error).toContain('write one number at the end');
   });

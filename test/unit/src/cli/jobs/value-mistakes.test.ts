@@ -24,8 +24,8 @@ it("a misspelled key isn't also reported as missing", async () => {
   expect((await apply({ schedule: undefined, schedul: '@daily' })).error.match(/job "a"/g)).toHaveLength(1);
 });
 
-it('retry without retries gets a note', async () => {
-  expect(await apply({ retry: '30s' })).toMatchObject({ exitCode: 0, error: expect.stringContaining('retries: 3') });
+it('retry without retries is refused', async () => {
+  expect(await apply({ retry: '30s' })).toMatchObject({ exitCode: 3, error: expect.stringContaining('retries: 3') });
 });
 
 it('a long delay only needs a maximum if it grows', async () => {

@@ -171,7 +171,7 @@ describe('keys of a job', () => {
     ['concurrencyPolicy: Forbid', { concurrency: 'forbid' }],
     ['max_retries: 3', { retries: 3 }],
     ['backoffLimit: 3', { retries: 3 }],
-    ['retry_delay: 30', { retry: { interval: '30s' } }],
+    ['retries: 1\nretry_delay: 30', { retry: { interval: '30s' } }],
     ['max_active_runs: 2', { max_executions: 2 }],
     ['max_consecutive_failed_dag_runs: 3', { pause_after_failures: 3 }],
     ['description: Saves the day', { metadata: { description: 'Saves the day' } }],
@@ -194,6 +194,7 @@ describe('keys of a job', () => {
     'secrets: [db-password]',
     'parameters: {day: monday}',
   ])('%j causes an error with the right form', async (key) => {
+    await type('pools set default 1');
     const { error } = await applied(`${base}${key}\n`);
     const [, form = ''] = /Write it like this:\n((?: {4}.*\n)+)/.exec(error) ?? [];
     expect(form).not.toBe('');

@@ -148,7 +148,7 @@ it('carillon jobs check finds errors and warnings without a server', async () =>
   expect(good.error).toBe('Note: these parent jobs must exist on the server: elsewhere\n');
   folder.write('b.yaml', 'name: b\nschedule: "@dayly"\ncommand: echo 1\n');
   expect(await type('jobs check .')).toMatchObject({ exitCode: 3, error: expect.stringContaining('b.yaml: job "b"') });
-  folder.write('b.yaml', 'name: b\nschedule: "@daily"\ncommand: echo $HOME\nexecutor_config: {shel: "true"}\n');
+  folder.write('b.yaml', 'name: b\nschedule: "@daily"\nexecutor: shell\nexecutor_config: {command: echo $HOME}\n');
   expect(await type('jobs check .')).toMatchObject({ exitCode: 0, error: expect.stringContaining('Warning: job b: ') });
   expect(await type('jobs check . --strict')).toMatchObject({ exitCode: 3, out: '' });
 });
@@ -158,9 +158,9 @@ it('carillon jobs diff --exit-code reports differences, and --strict changes not
   expect(await type('jobs diff . --exit-code')).toMatchObject({ exitCode: 6, error: '' });
   expect((await type('apply . --strict --yes')).exitCode).toBe(0);
   expect((await type('jobs diff . --exit-code')).exitCode).toBe(0);
-  folder.write('a.yaml', 'name: a\nschedule: "@daily"\ncommand: echo 2\npool: nowhere\n');
+  folder.write('a.yaml', 'name: a\nschedule: "@daily"\ncommand: echo 2\nenv_secrets: {A: nowhere}\n');
   const refused = await type('apply . --strict --yes');
-  expect(refused).toMatchObject({ exitCode: 3, error: expect.stringContaining('the pool nowhere has no size') });
+  expect(refused).toMatchObject({ exitCode: 3, error: expect.stringContaining('the secret nowhere does not exist') });
   expect((await type('jobs get a')).out).toContain('echo 1');
 });
 

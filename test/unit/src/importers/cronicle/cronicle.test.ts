@@ -55,7 +55,6 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     expect(jobs).toEqual([
       {
         name: 'nightly-backup',
-        clock_change: 'wall_clock',
         displayname: 'Nightly Backup',
         schedule: '0 30 2 * * *',
         timezone: 'Europe/Berlin',
@@ -85,7 +84,6 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     ]);
     expect(error).toBe(
       'The file does not say which user runs the jobs, so they run as the user of the Carillon agent. For another one, use --user\n' +
-        'Nightly Backup: as before, it is skipped or runs twice when daylight saving time begins or ends. To run it once, set clock_change to once\n' +
         'nightly-backup: At 02:30, every day (Europe/Berlin). Next: 1970-01-01T02:30:00+01:00, 1970-01-02T02:30:00+01:00, 1970-01-03T02:30:00+01:00\n',
     );
   });

@@ -59,6 +59,7 @@ describe('carillon jobs import', () => {
       schedule: '0 0 9 * * *',
       timezone: 'Europe/Berlin',
       clock_change: 'once',
+      disabled: true,
       tags: { node: 'belfry' },
       executor: 'shell',
     };
@@ -70,7 +71,7 @@ describe('carillon jobs import', () => {
         latest_only: true,
         owner: 'ops',
         notify: { to: ['default', 'output:mail:ops@example.com', 'not_run:mail:ops@example.com'] },
-        metadata: { crontab: 'belfry:ann', crontab_line: line },
+        metadata: { crontab: 'belfry:ann', crontab_hash: line, crontab_line: line },
         executor_config: {
           command: 'export HOSTS=\'a:1,b:2\'; mail -s "100% done" ann',
           shell: 'true',
@@ -85,7 +86,7 @@ describe('carillon jobs import', () => {
         name: 'belfry-echo',
         latest_only: true,
         owner: 'ann',
-        metadata: { crontab: 'belfry:ann', crontab_line: line },
+        metadata: { crontab: 'belfry:ann', crontab_hash: line, crontab_line: line },
         executor_config: {
           command: "export HOSTS='a:1,b:2'; echo $HOSTS | cat",
           shell: '/bin/bash',

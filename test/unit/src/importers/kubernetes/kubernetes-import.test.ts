@@ -123,9 +123,9 @@ describe('carillon jobs import, with Kubernetes CronJobs', () => {
     expect(error).toMatch(/several pods.*\n.*must be Allow, Forbid or Replace.*\n.*spec\.retries/);
   });
 
-  it('keeps what a clock change does to a CronJob, whatever the default of the cluster is', async () => {
-    const { jobs, error } = await imported(simple('a', 'timeZone: Europe/Berlin').replace('*/5 *', '30 2'));
-    expect([jobs[0].clock_change, error]).toEqual(['wall_clock', expect.stringContaining('set clock_change to once')]);
+  it('leaves the effect of a clock change to the safe default', async () => {
+    const { jobs } = await imported(simple('a', 'timeZone: Europe/Berlin').replace('*/5 *', '30 2'));
+    expect(jobs[0]).not.toHaveProperty('clock_change');
   });
 
   it.each([

@@ -89,7 +89,8 @@ describe('an opening', () => {
     ['SAT 22:00-05:00', '2027-01-09T03:00+01:00', '2027-01-09T22:00+01:00', '2027-01-10T05:00+01:00'],
     ['SAT 22:00-05:00', '2027-01-10T05:00+01:00', '2027-01-16T22:00+01:00', '2027-01-17T05:00+01:00'],
     ['SAT 22:00-05:00', '2027-10-30T22:00+02:00', '2027-10-30T22:00+02:00', '2027-10-31T05:00+01:00'],
-    ['SUN 02:00-03:00', '2027-03-27T12:00+01:00', '2027-04-04T02:00+02:00', '2027-04-04T03:00+02:00'],
+    ['SUN 02:00-03:00', '2027-03-27T12:00+01:00', '2027-03-28T03:00+02:00', '2027-03-28T04:00+02:00'],
+    ['SUN 02:00-03:00', '2027-03-28T04:00+02:00', '2027-04-04T02:00+02:00', '2027-04-04T03:00+02:00'],
     ['SUN 02:00-02:30', '2027-10-31T02:30+02:00', '2027-10-31T02:00+01:00', '2027-10-31T02:30+01:00'],
     ['except SUN 02:00-03:00', '2027-03-30T12:00+02:00', '2027-03-21T03:00+01:00', '2027-04-04T02:00+02:00'],
     ['SUN; MON 00:00-06:00', '2027-01-11T01:00+01:00', '2027-01-10T00:00+01:00', '2027-01-11T06:00+01:00'],
@@ -136,6 +137,15 @@ describe('compared with a search that goes minute by minute', () => {
     return parts.every((each) => each.isExcept) || parts.some(matches);
   }
 
+  /** Returns the length of the first opening that ends after `fromMs`, if all of it is within these local times. */
+  function skippedLengthMs(parts: readonly Part[], fromMs: number, untilMs: number): number {
+    let beginMs = fromMs;
+    while (beginMs < untilMs && !isAllowed(parts, beginMs)) beginMs += MINUTE_MS;
+    let endMs = beginMs;
+    while (endMs <= untilMs && isAllowed(parts, endMs)) endMs += MINUTE_MS;
+    return endMs > untilMs || isAllowed(parts, beginMs - MINUTE_MS) ? 0 : endMs - beginMs;
+  }
+
   it.each([
     ['Europe/Berlin', '2027-03-28T01:00Z'],
     ['Europe/Berlin', '2027-10-31T01:00Z'],
@@ -162,10 +172,15 @@ describe('compared with a search that goes minute by minute', () => {
       const openMs = search(true, Math.floor(atMs / MINUTE_MS) * MINUTE_MS, 1);
       const text = parts.map(write).join(';');
       if (openMs === Infinity) return void expect(errorOf(text)).toMatch(/never open/);
-      expect(openingAt(hoursOf(text), zone, atMs)).toEqual({
-        fromMs: search(false, openMs, -1) + MINUTE_MS,
-        untilMs: search(false, openMs, 1),
-      });
+      const shown = { fromMs: search(false, openMs, -1) + MINUTE_MS, untilMs: search(false, openMs, 1) };
+      const skippedMs = skippedLengthMs(
+        parts,
+        changeMs + zone.offsetMs(changeMs - 1),
+        changeMs + zone.offsetMs(changeMs),
+      );
+      const moved = { fromMs: changeMs, untilMs: changeMs + skippedMs };
+      const isMovedNext = skippedMs > 0 && atMs < moved.untilMs && moved.untilMs < shown.fromMs;
+      expect(openingAt(hoursOf(text), zone, atMs)).toEqual(isMovedNext ? moved : shown);
     });
     fc.assert(property, { numRuns: 60 });
   });

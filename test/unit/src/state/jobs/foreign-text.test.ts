@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { placeholderWarnings } from '../../../../../src/state/jobs/definition/placeholder-warnings.ts';
+import {
+  placeholderRefusals,
+  placeholderRemarks,
+} from '../../../../../src/state/jobs/definition/placeholder-warnings.ts';
 import { fillEnvironment, fillPlaceholders } from '../../../../../src/state/jobs/params.ts';
 import type { ExecutionStart } from '../../../../../src/state/machine/changes.ts';
 import {
@@ -31,7 +34,7 @@ describe('a job with placeholders: off', () => {
     expect(resolvePlaceholders(startOf(executorConfig), cluster).problem).toBeNull();
     expect(fillPlaceholders(executorConfig, () => 'leaked', 'http').body).toBe(body);
     expect(fillEnvironment({ placeholders: 'off', env: `A=${written('var.a')}` }, () => 'leaked')).toEqual({});
-    expect(placeholderWarnings(job, () => false)).toEqual([]);
+    expect([...placeholderRefusals(job), ...placeholderRemarks(job, () => false)]).toEqual([]);
   });
 });
 

@@ -7,7 +7,6 @@ const rules: JobRules = {
   calendarDays: () => new Set(),
   scheduleError: ({ schedule }) => (schedule === '@daily' ? null : 'bad spec'),
   defaultClockChange: () => 'wall_clock',
-  affectingClockChange: () => null,
   defaultTimezone: () => 'UTC',
   timezoneError: (zone) => (zone === 'UTC' ? null : `unknown time zone ${zone}`),
   duration: (text) => (text === '5s' ? 5_000_000_000n : text === '-5s' ? -5_000_000_000n : null),

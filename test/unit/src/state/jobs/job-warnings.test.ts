@@ -86,18 +86,6 @@ describe('job warnings', () => {
     expect(warned({ notify: { to: ['slack:team'] }, processors: { slack: {} } })).toEqual([]);
   });
 
-  it('report a pool that has no size', () => {
-    const api = new ApiHarness();
-    const body = JSON.stringify({ name: 'a', ...shell, pool: 'disks' });
-    const warnings = () =>
-      api.send('POST', '/v1/jobs?check', { body }).headers.filter(([name]) => name === 'Carillon-Warning');
-    expect(warnings()).toEqual([
-      ['Carillon-Warning', expect.stringMatching(/^the pool disks has no size, so it limits/)],
-    ]);
-    api.state.apply({ type: 'setPool', name: 'disks', size: 1 });
-    expect(warnings()).toEqual([]);
-  });
-
   it.each([
     ['0 0 6 31 4,6,9,11 *', /has no future run times/],
     ['@at 2020-01-01T00:00:00Z', /has no future run times/],
@@ -182,7 +170,7 @@ describe('job warnings', () => {
     const command = 'echo $HOME';
     for (const shell of ['yes', 'on', 'production', './sh', 'bash | cat'])
       expect(configured({ command, shell })).toEqual([
-        `executor_config.shell ${JSON.stringify(shell)} is not a known shell, so the command runs without a shell: use "true", the name of a shell such as bash, or a path`,
+        `executor_config.shell ${JSON.stringify(shell)} is not a known shell: use "true", the name of a shell such as bash, or a path`,
       ]);
     for (const shell of ['bash', 'sh', '/bin/bash -eo pipefail', 'zsh -c', 'true', 'false', '/usr/bin/env bash'])
       expect(configured({ command, shell })).toEqual([]);
@@ -207,10 +195,8 @@ describe('job warnings', () => {
   it('report invalid headers, statuses, URLs and options of the http executor', () => {
     const request = { method: 'GET', url: 'http://x/', expectCode: '200' };
     const http = (config: object) => configured({ ...request, ...config }, 'http');
-    expect(http({ headers: 'X-Token: 1' })).toEqual([
-      expect.stringContaining('is ignored: did you mean ["X-Token: 1"]?'),
-    ]);
-    expect(http({ headers: '{"X-Token":"1"}' })).toEqual([expect.stringContaining('did you mean ["Name: value"]?')]);
+    for (const headers of ['X-Token: 1', '{"X-Token":"1"}'])
+      expect(http({ headers })).toEqual([expect.stringContaining('such as ["Name: value"]')]);
     expect(http({ expectCode: 'ok' })).toEqual([expect.stringMatching(/must be a list of statuses .*, but is "ok"/)]);
     for (const expectCode of ['', '2xx', '2XX,404', '200, 204']) expect(http({ expectCode })).toEqual([]);
     expect(http({ url: '127.0.0.1:80/' })).toEqual([expect.stringMatching(/url must start with http:/)]);
@@ -338,12 +324,10 @@ describe('POST /v1/jobs', () => {
         .send(method, path, { body: JSON.stringify({ name: 'a', ...shell, ...fields }) })
         .headers.filter(([name]) => name === 'Carillon-Warning')
         .map(([, value]) => value);
-    const unknown = { shedule: '@hourly', urgency: 5, command: 'date', TimeZone: 'UTC', expiresAt: null };
+    const unknown = { urgency: 5, command: 'date', TimeZone: 'UTC', expiresAt: null };
     const expected = [
-      'unknown key "shedule" is ignored: did you mean schedule?',
       'unknown key "urgency" is ignored',
       'unknown key "command" is ignored: did you mean executor_config.command?',
-      'unknown key "expiresAt" is ignored: did you mean expires_at?',
     ];
     expect(warnings('POST', '/v1/jobs?check', unknown)).toEqual(expected);
     expect(warnings('POST', '/v1/jobs', unknown)).toEqual(expected);
@@ -364,12 +348,12 @@ describe('POST /v1/jobs', () => {
       name: 'a',
       ...shell,
       tags: { city: 'Zürich' },
-      executor_config: { command: 'a & b' },
+      executor_config: { command: 'rm *' },
     });
     const { status, headers } = api.send('POST', '/v1/jobs', { body });
     expect([status, headers.filter(([name]) => name === 'Carillon-Warning').map(([, value]) => value)]).toEqual([
       201,
-      [expect.stringMatching(/ends before "& b"/), expect.stringContaining('city=Z\\u00fcrich')],
+      [expect.stringMatching(/is not expanded/), expect.stringContaining('city=Z\\u00fcrich')],
     ]);
   });
 });
