@@ -1,15 +1,18 @@
 import { createHash } from 'node:crypto';
 import type { JsonObject } from '../../encoding/json-object.ts';
+import { pipelinesOf } from '../../encoding/shell-commands.ts';
+import { readShellTokens } from '../../encoding/shell-tokens.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { hasUnknownSunday, sixFieldsOfBusybox } from '../../schedule/busybox.ts';
 import { descriptors, sixFields } from '../../schedule/parse.ts';
 import { crontabKey } from '../../state/crontabs/crontab-key.ts';
 import { hashKey, lineKey } from '../../state/crontabs/crontab-switches.ts';
 import { conditionStart, falseConditionCode, guardedCondition } from '../../state/crontabs/line-conditions.ts';
+import { withNeededPipefail } from '../../state/jobs/definition/script-failures.ts';
 import { jobLimits } from '../../state/jobs/limits.ts';
 import { copiedCommandNotes } from '../../state/jobs/spelling/command-notes.ts';
-import { hiddenFailureOf } from '../../state/jobs/spelling/pipe-notes.ts';
 import { hasSetE } from '../../state/jobs/spelling/script-lists.ts';
+import { hiddenFailureNotes } from '../../state/jobs/spelling/script-notes.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
 import { DEFAULT } from '../../state/notifications/job-recipients.ts';
 import { readRecipient } from '../../state/notifications/recipients.ts';
@@ -23,7 +26,6 @@ import { carriageReturn, opensSession, splitAtPercent } from './crontab.ts';
 import { bytesOf, hasForeignBytes, readable, shellWord } from './foreign-bytes.ts';
 import { defaultOwner, type OwnerRule, ownerByRules } from './job-owners.ts';
 import { withAnacronLock, withLock } from './machine-lock.ts';
-import { andListOf } from './simple-commands.ts';
 
 /** Home directories of the machine's accounts, by account name. */
 export type Homes = ReadonlyMap<string, string>;
@@ -71,8 +73,8 @@ export interface CrontabOrigin {
   readonly isMissing: (folder: string) => boolean;
   /** Why cron doesn't run the lines of a user. Undefined if it does. */
   readonly whyIgnored?: (user: string) => string | undefined;
-  /** Whether the jobs are created disabled, because cron still runs the lines. `--switch` enables the jobs later. */
-  readonly isDisabled: boolean;
+  /** Whether it is the very file that cron reads, instead of a copy. */
+  readonly isInstalled: boolean;
 }
 
 export type IdentifiedCrontab = Pick<CrontabOrigin, 'host' | 'source' | 'contentHash'>;
@@ -83,6 +85,18 @@ export const crontabId = ({ host, source, contentHash = '' }: IdentifiedCrontab)
 /** Converts the schedule of a line to six fields, or returns why that is impossible. */
 export const translateSchedule = (schedule: readonly string[], kind: CronKind): ReturnType<typeof sixFields> =>
   kind === 'busybox' ? sixFieldsOfBusybox(schedule) : sixFields(schedule);
+
+/**
+ * Splits a line at each `&&` outside of groups and quotes. It stays whole if it has other operators than pipes there,
+ * because then it doesn't end when one of the parts fails.
+ */
+function andListOf(line: string): readonly string[] {
+  const outer = pipelinesOf(line).filter(({ isSubstituted, isGrouped }) => !isSubstituted && !isGrouped);
+  const inner = outer.filter(({ end, endAt }) => end !== '' && (end !== ';' || line.slice(endAt + 1).trim() !== ''));
+  if (inner.some(({ end }) => end !== '&&')) return [line];
+  const starts = [0, ...inner.map(({ endAt }) => endAt + '&&'.length)];
+  return starts.map((start, at) => line.slice(start, inner[at]?.endAt));
+}
 
 /**
  * Lets a line such as `[ -x /srv/report ] && /srv/report` end with `falseConditionCode` if its condition is false. A test
@@ -115,7 +129,7 @@ export function jobOf(
   line.at('prefix').harmless('a hyphen before the schedule only turns off the log of cron');
   if (line.at('endsWithCarriageReturn').flag()) {
     // A copy of a crontab may have got its line endings from an editor, so this only applies to those that cron reads.
-    if (origin.isDisabled) throw new Refusal(carriageReturn);
+    if (origin.isInstalled) throw new Refusal(carriageReturn);
     line.note(
       `${source} has Windows line endings (CR LF). The jobs ignore them, but cron doesn't, so the jobs may run commands that have never worked in cron`,
     );
@@ -129,7 +143,8 @@ export function jobOf(
   // Anacron and BusyBox give `%` no special meaning.
   const work =
     isAnacron(line) || cron.kind === 'busybox' ? { command: written, input: null } : splitAtPercent(written, cron.kind);
-  const notes = [...percentNotes(work), ...copiedCommandNotes(work.command), ...pipeNotes(work.command)];
+  const ofScript = hiddenFailureNotes(withNeededPipefail({ command: work.command, shell: 'true' }));
+  const notes = [...percentNotes(work), ...[...copiedCommandNotes(work.command), ...ofScript].map(({ text }) => text)];
   for (const note of notes) line.note(`${source}, line ${place.number}: ${note}`);
   const comments = textsIn(line.at('comments'));
   const what = line.at('anacron', 'name').text() || cronJobName({ command: readable(work.command), source, comments });
@@ -144,14 +159,15 @@ export function jobOf(
     // Cron never repeats a run either.
     latest_only: true,
     ...(owner === '' ? {} : { owner: readable(owner) }),
-    ...(origin.isDisabled ? { disabled: true } : {}),
+    // Cron still runs the line.
+    disabled: true,
     tags: { [nodeTag]: host },
     ...notifyOf(line, user, cron.kind),
     ...catchup,
     metadata: {
       [crontabKey]: crontabId(origin),
       [lineKey]: place.id,
-      ...(origin.isDisabled ? { [hashKey]: place.hash } : {}),
+      [hashKey]: place.hash,
       ...(description === '' ? {} : { description }),
     },
     executor: 'shell',
@@ -163,18 +179,9 @@ export function jobOf(
 function percentNotes({ command, input }: ReturnType<typeof splitAtPercent>): readonly string[] {
   if (input === null) return [];
   const isInArgument = /(?:\s\+|:\/\/)\S*$|\$[({][^)}]*$/.test(command.slice(-200));
-  const isInQuotes = /["'`]/.test(command.replace(/\\.|"[^"]*"|'[^']*'|`[^`]*`/g, ''));
-  if (!isInArgument && !isInQuotes) return [];
+  if (!isInArgument && readShellTokens(command).isComplete) return [];
   return [
     'cron ends the command at its first %, and so does the job. If the rest belongs to the command, write \\% in the crontab, and import it again',
-  ];
-}
-
-function pipeNotes(command: string): readonly string[] {
-  const fault = hiddenFailureOf({ command, shell: 'true' });
-  if (fault === null) return [];
-  return [
-    `${fault}, as in cron. To let the job fail, set SHELL=/bin/bash, and begin the command with set -o pipefail;`,
   ];
 }
 
@@ -354,7 +361,8 @@ function configOf(
   const ofCron = cron.kind === 'busybox' && !isCsh ? withLock(prepared, user, id) : prepared;
   return {
     command: isAnacron(line) ? withAnacronLock(prepared) : ofCron,
-    shell: shell === '/bin/sh' ? true : shell,
+    // Unlike in cron, a failed dump in a pipe lets the job fail.
+    shell: withNeededPipefail({ command: written, shell: shell === '/bin/sh' ? 'true' : shell }).shell,
     su: user,
     cwd: folderOf(line, user, home, origin),
     env: env.join(','),

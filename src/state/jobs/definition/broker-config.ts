@@ -48,11 +48,3 @@ export function withStoredPartitioner<Job extends BrokerJob>(job: Job, stored: (
   const kept = keepPartitioner(job);
   return kept !== null && stored()?.executorConfig?.partitioner === 'default' ? { ...job, ...kept } : job;
 }
-
-export function* partitionerWarnings({ executor, executorConfig }: BrokerJob) {
-  if (executor !== 'kafka') return;
-  const { partitioner = '' } = executorConfig ?? {};
-  const field = 'executor_config';
-  if (partitioner !== '' && !isPartitioner(partitioner) && !partitioner.includes('${'))
-    yield { text: `executor_config.${describePartitioners(partitioner)}, so every run will fail`, field };
-}

@@ -1,4 +1,5 @@
 import { executionId, wallMsOf } from '../../../common/units.ts';
+import { withCurrentDefaults } from '../../conversion/previous-settings.ts';
 import { withBrokerDefaults } from '../../jobs/definition/broker-config.ts';
 import { interpreterFor } from '../../jobs/definition/script-config.ts';
 import type { JobRecord } from '../../jobs/records.ts';
@@ -82,7 +83,7 @@ export function executionStart(
   if (demand !== undefined) Object.assign(start, { demand }, job.savedByOperator === true && { savedByOperator: true });
   const complete = record.input === undefined ? start : addInput(start, record.input);
   // This is decided together with reading the job, which the upgrade changes when it adopts the defaults.
-  return isUpgradingFrom013(rules) ? complete : withBrokerDefaults(complete);
+  return isUpgradingFrom013(rules) ? complete : withCurrentDefaults(withBrokerDefaults(complete));
 }
 
 function addInput(start: ExecutionStart, { params, command, env, delivery, isData }: RunInput): ExecutionStart {

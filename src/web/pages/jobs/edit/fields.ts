@@ -1,4 +1,5 @@
 import type { Job } from '../../../../../dist/api-types.d.ts';
+import { defaultExpectCode } from '../../../../state/jobs/definition/http-config.ts';
 import { endOfHours } from '../../../../state/jobs/job-fields.ts';
 import { headerRows, type Row, variableRows } from '../../../../state/jobs/spelling/rows.ts';
 import { catchupCap, executionsPerJob } from '../../../api/server-limits.ts';
@@ -166,7 +167,7 @@ export const shellField: Field = {
     ['bash -eo pipefail', 'bash, stops at the first failing command'],
     ['false', 'None: run the program directly'],
   ],
-  hint: 'Automatic: the #! line, or sh if needed',
+  hint: 'Automatic: the #! line, or bash -eo pipefail if needed',
   words: (shell) => ({ true: 'with sh', false: 'no shell' })[shell] ?? `with ${shell}`,
 };
 
@@ -356,7 +357,7 @@ const sections: readonly Section[] = [
         path: 'executor_config.expectCode',
         label: 'Expected status codes',
         width: 'half',
-        empty: 'any status, even an error',
+        empty: defaultExpectCode,
         example: '2xx or 200,404',
       },
     ],
@@ -545,11 +546,10 @@ const sections: readonly Section[] = [
         kind: 'choice',
         width: 'half',
         options: [
+          ['', 'Follow if the request stays the same'],
+          ['follow', 'Follow all, even to a login page'],
           ['off', "Don't follow"],
-          ['keep_body', 'Follow, but fail if a 301 drops the body'],
-          ['', 'Follow'],
         ],
-        hint: 'If followed, even a login page counts as a success',
       },
       {
         path: 'executor_config.sign',
@@ -742,7 +742,12 @@ const sections: readonly Section[] = [
     title: 'History and labels',
     none: `The last ${executionsPerJob} runs are stored`,
     fields: [
-      { path: 'retention.count', label: 'Stored runs', kind: 'number', empty: `${executionsPerJob}` },
+      {
+        path: 'retention.count',
+        label: 'Stored runs',
+        kind: 'number',
+        empty: `${executionsPerJob}, unless an age is set`,
+      },
       { path: 'retention.age', label: 'Stored for', kind: 'duration', empty: 'no limit', example: '30 days' },
       { path: 'owner_email', label: "Owner's email", words: (address) => address },
       { path: 'displayname', label: 'Display name', empty: "the job's name" },

@@ -55,7 +55,6 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     expect(jobs).toEqual([
       {
         name: 'nightly-backup',
-        clock_change: 'wall_clock',
         displayname: 'Nightly Backup',
         schedule: '0 30 2 * * *',
         timezone: 'Europe/Berlin',
@@ -85,7 +84,6 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     ]);
     expect(error).toBe(
       'The file does not say which user runs the jobs, so they run as the user of the Carillon agent. For another one, use --user\n' +
-        'Nightly Backup: as before, it is skipped or runs twice when daylight saving time begins or ends. To run it once, set clock_change to once\n' +
         'nightly-backup: At 02:30, every day (Europe/Berlin). Next: 1970-01-01T02:30:00+01:00, 1970-01-02T02:30:00+01:00, 1970-01-03T02:30:00+01:00\n',
     );
   });
@@ -114,7 +112,7 @@ describe('carillon jobs import, with an export of Cronicle', () => {
         queue_limit: 5,
         metadata: { imported_disabled: 'true' },
         executor: 'http',
-        executor_config: { headers: '["A: 1","B: 2"]', body: 'x', expectCode: '2xx,3xx', timeout: '20' },
+        executor_config: { headers: '["A: 1","B: 2"]', body: 'x', timeout: '20' },
       },
     ]);
     expect(error).toContain('Start the nodes of the server group "All Servers" with this tag: web1, web2');
@@ -246,16 +244,14 @@ describe('carillon jobs import, with an export of Cronicle', () => {
     expect(exitCode).toBe(0);
   });
 
-  it('sends no body with GET, has no time limit of its own, and says that redirects are followed', async () => {
+  it('sends no body with GET, has no time limit of its own, and keeps the default for redirects', async () => {
     const params = { method: 'GET', data: 'old', timeout: '0', follow: 0 };
-    const { jobs, error } = await imported(exported(event(request(params))));
+    const { jobs } = await imported(exported(event(request(params))));
     expect(jobs[0].executor_config).toEqual({
       url: 'https://example.com/',
       method: 'GET',
       timeout: '0',
-      expectCode: '2xx,3xx',
     });
-    expect(error).toContain('Carillon follows redirects');
     const limited = await imported(exported(event(request({ timeout: '600', follow: 1 }, { timeout: 60 }))));
     expect(limited.jobs).toMatchObject([{ executor_config: { timeout: '60' } }]);
     expect(limited.error).not.toContain('redirects');

@@ -59,6 +59,7 @@ describe('carillon jobs import', () => {
       schedule: '0 0 9 * * *',
       timezone: 'Europe/Berlin',
       clock_change: 'once',
+      disabled: true,
       tags: { node: 'belfry' },
       executor: 'shell',
     };
@@ -70,7 +71,7 @@ describe('carillon jobs import', () => {
         latest_only: true,
         owner: 'ops',
         notify: { to: ['default', 'output:mail:ops@example.com', 'not_run:mail:ops@example.com'] },
-        metadata: { crontab: 'belfry:ann', crontab_line: line },
+        metadata: { crontab: 'belfry:ann', crontab_hash: line, crontab_line: line },
         executor_config: {
           command: 'export HOSTS=\'a:1,b:2\'; mail -s "100% done" ann',
           shell: 'true',
@@ -85,7 +86,7 @@ describe('carillon jobs import', () => {
         name: 'belfry-echo',
         latest_only: true,
         owner: 'ann',
-        metadata: { crontab: 'belfry:ann', crontab_line: line },
+        metadata: { crontab: 'belfry:ann', crontab_hash: line, crontab_line: line },
         executor_config: {
           command: "export HOSTS='a:1,b:2'; echo $HOSTS | cat",
           shell: '/bin/bash',
@@ -195,7 +196,11 @@ describe('carillon jobs import', () => {
   });
 });
 
-it('a line whose pipe hides a failure gets a note', async () => {
-  const { error } = await imported('0 3 * * * pg_dump shop | gzip > shop.gz\n');
-  expect(error).toMatch(/line 1: if a command before "\| gzip" fails.*pipefail/);
+it.each([
+  ['0 3 * * * pg_dump shop | gzip > shop.gz', '/bin/sh -o pipefail'],
+  ['SHELL=/bin/bash\n0 3 * * * pg_dump shop | gzip > shop.gz', '/bin/bash -o pipefail'],
+  ['0 3 * * * ls | head -1', 'true'],
+])('the job of %j has the shell %s', async (crontab, shell) => {
+  const { jobs } = await imported(`${crontab}\n`);
+  expect(jobs).toMatchObject([{ executor_config: { shell } }]);
 });

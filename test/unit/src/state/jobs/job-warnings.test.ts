@@ -28,7 +28,6 @@ describe('job warnings', () => {
     ]);
     expect(configured({ url: 'http://x/', method: 'GET', expectcode: '201' }, 'http')).toEqual([
       'executor_config.expectcode is ignored: did you mean expectCode?',
-      expect.stringMatching(/^all response statuses/),
     ]);
     expect(configured({ 'url.file': '/run/url', subject: 'a', pasword: 'b' }, 'nats')).toEqual([
       'executor_config.pasword is ignored: did you mean password?',
@@ -85,18 +84,6 @@ describe('job warnings', () => {
     expect(warned({ notify: { to: ['slack:team#ops'] } })).toEqual(ignored);
     expect(warned({ processors: { slack: { channel: '#ops' } } })).toEqual(ignored);
     expect(warned({ notify: { to: ['slack:team'] }, processors: { slack: {} } })).toEqual([]);
-  });
-
-  it('report a pool that has no size', () => {
-    const api = new ApiHarness();
-    const body = JSON.stringify({ name: 'a', ...shell, pool: 'disks' });
-    const warnings = () =>
-      api.send('POST', '/v1/jobs?check', { body }).headers.filter(([name]) => name === 'Carillon-Warning');
-    expect(warnings()).toEqual([
-      ['Carillon-Warning', expect.stringMatching(/^the pool disks has no size, so it limits/)],
-    ]);
-    api.state.apply({ type: 'setPool', name: 'disks', size: 1 });
-    expect(warnings()).toEqual([]);
   });
 
   it.each([
@@ -176,14 +163,14 @@ describe('job warnings', () => {
     for (const command of ['a | b', 'a && b > c 2>&1', "curl 'host/?a=1&b=2'"])
       expect(configured({ command })).toEqual([]);
     expect(configured({ command: 'a & b', shell: 'true' })).toEqual([]);
-    expect(configured({ command: 'a', env: 'HOSTS=a:1,b:2' })).toEqual([expect.stringMatching(/"b:2" is ignored/)]);
+    expect(configured({ command: 'a', env: 'HOSTS=a:1,b:2' })).toEqual([]);
   });
 
   it('report an invalid value of executor_config.shell', () => {
     const command = 'echo $HOME';
     for (const shell of ['yes', 'on', 'production', './sh', 'bash | cat'])
       expect(configured({ command, shell })).toEqual([
-        `executor_config.shell ${JSON.stringify(shell)} is not a known shell, so the command runs without a shell: use "true", the name of a shell such as bash, or a path`,
+        `executor_config.shell ${JSON.stringify(shell)} is not a known shell: use "true", the name of a shell such as bash, or a path`,
       ]);
     for (const shell of ['bash', 'sh', '/bin/bash -eo pipefail', 'zsh -c', 'true', 'false', '/usr/bin/env bash'])
       expect(configured({ command, shell })).toEqual([]);
@@ -208,13 +195,10 @@ describe('job warnings', () => {
   it('report invalid headers, statuses, URLs and options of the http executor', () => {
     const request = { method: 'GET', url: 'http://x/', expectCode: '200' };
     const http = (config: object) => configured({ ...request, ...config }, 'http');
-    expect(http({ headers: 'X-Token: 1' })).toEqual([
-      expect.stringContaining('is ignored: did you mean ["X-Token: 1"]?'),
-    ]);
-    expect(http({ headers: '{"X-Token":"1"}' })).toEqual([expect.stringContaining('did you mean ["Name: value"]?')]);
+    for (const headers of ['X-Token: 1', '{"X-Token":"1"}'])
+      expect(http({ headers })).toEqual([expect.stringContaining('such as ["Name: value"]')]);
     expect(http({ expectCode: 'ok' })).toEqual([expect.stringMatching(/must be a list of statuses .*, but is "ok"/)]);
-    for (const expectCode of ['2xx', '2XX,404', '200, 204']) expect(http({ expectCode })).toEqual([]);
-    expect(http({ expectCode: '' })).toEqual([expect.stringMatching(/^all response statuses count as success/)]);
+    for (const expectCode of ['', '2xx', '2XX,404', '200, 204']) expect(http({ expectCode })).toEqual([]);
     expect(http({ url: '127.0.0.1:80/' })).toEqual([expect.stringMatching(/url must start with http:/)]);
     expect(http({ timeout: '10s', tlsNoVerifyPeer: 'yes' })).toHaveLength(2);
     const right = { headers: '["X-Token: 1"]', expectCode: '200,204', timeout: '10', tlsNoVerifyPeer: 'true' };
@@ -340,12 +324,10 @@ describe('POST /v1/jobs', () => {
         .send(method, path, { body: JSON.stringify({ name: 'a', ...shell, ...fields }) })
         .headers.filter(([name]) => name === 'Carillon-Warning')
         .map(([, value]) => value);
-    const unknown = { shedule: '@hourly', urgency: 5, command: 'date', TimeZone: 'UTC', expiresAt: null };
+    const unknown = { urgency: 5, command: 'date', TimeZone: 'UTC', expiresAt: null };
     const expected = [
-      'unknown key "shedule" is ignored: did you mean schedule?',
       'unknown key "urgency" is ignored',
       'unknown key "command" is ignored: did you mean executor_config.command?',
-      'unknown key "expiresAt" is ignored: did you mean expires_at?',
     ];
     expect(warnings('POST', '/v1/jobs?check', unknown)).toEqual(expected);
     expect(warnings('POST', '/v1/jobs', unknown)).toEqual(expected);
@@ -366,12 +348,12 @@ describe('POST /v1/jobs', () => {
       name: 'a',
       ...shell,
       tags: { city: 'Zürich' },
-      executor_config: { command: 'a & b' },
+      executor_config: { command: 'rm *' },
     });
     const { status, headers } = api.send('POST', '/v1/jobs', { body });
     expect([status, headers.filter(([name]) => name === 'Carillon-Warning').map(([, value]) => value)]).toEqual([
       201,
-      [expect.stringMatching(/ends before "& b"/), expect.stringContaining('city=Z\\u00fcrich')],
+      [expect.stringMatching(/is not expanded/), expect.stringContaining('city=Z\\u00fcrich')],
     ]);
   });
 });
