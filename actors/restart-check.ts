@@ -1,10 +1,10 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { runCli } from '../src/cli/program/run.ts';
 import { CliError, type Recover, type RunAgent } from '../src/cli/program/types.ts';
-import { openPortsRefusal } from '../src/config/cluster-settings.ts';
+import { systemConfigHost } from '../src/config/host.ts';
+import { closedPortsRefusal } from '../src/config/node-ports.ts';
 import { withDkronPlugins } from '../src/config/plugins.ts';
 import { readServiceFacts, serviceWarnings } from '../src/config/service-warnings.ts';
-import { hasLegacyOpenPorts } from '../src/store/data-directory.ts';
 
 /** The package scripts run `carillon check-restart PID` before they restart a node. It is no command for users. */
 export const RESTART_CHECK_COMMAND = 'check-restart';
@@ -26,7 +26,7 @@ export async function checkRestart(pid: string, recover: Recover): Promise<numbe
   }
   const runAgent: RunAgent = async (settings) => {
     const { config } = withDkronPlugins(settings);
-    const refusal = hasLegacyOpenPorts(config.dataDirectory) ? null : openPortsRefusal(config);
+    const refusal = closedPortsRefusal(config, systemConfigHost());
     if (refusal !== null) throw new CliError(refusal);
     for (const { message } of serviceWarnings(config, readServiceFacts(pid, args)))
       process.stderr.write(`WARNING: ${message}\n`);

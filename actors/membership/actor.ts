@@ -284,8 +284,6 @@ export interface MembershipConfig extends OwnTagsConfig {
 export interface GossipConfig {
   /** Where the node listens. An empty host stands for all interfaces. */
   readonly bind: { readonly host: string; readonly port: number };
-  /** If the port can't be opened: true if the node must stop, false if it may run alone. */
-  readonly isNeeded: boolean;
   readonly profile: ProfileName;
   /** Failed nodes are removed from the member list after this time. */
   readonly forgetFailedMs: number;
@@ -387,8 +385,6 @@ class MembershipActor implements Actor<MembershipCommand> {
     const remembered = this.#known?.read() ?? [];
     this.#joiner = new Joiner(context, gossip.join, remembered, this.#gossip, events);
     this.#open(gossip, ports.networks);
-    // If this node doesn't expect other nodes, it starts without waiting until its port is open.
-    if (!gossip.isNeeded && remembered.length === 0) this.#tried();
   }
 
   receive(message: MembershipCommand, reply: ReplyToken | null): void {
@@ -490,19 +486,14 @@ class MembershipActor implements Actor<MembershipCommand> {
   }
 
   #open(gossip: GossipConfig, networks: GossipNetworks): void {
-    const { host, port } = gossip.bind;
     networks.open(gossip.bind, this.#gossip, (network) =>
       this.#context.enter(() => {
         if (!(network instanceof Error)) {
           this.#gossip.opened(network);
           this.#joiner?.begin();
-        } else if (gossip.isNeeded) {
+        } else {
           const way = listenAdvice(network.message, { host: '--bind-addr', port: '--bind-addr' });
           this.#context.stopNode(exitCodes.gossipAddress, `can't listen for other nodes: ${network.message}; ${way}`);
-        } else {
-          const fields = { address: `${host}:${port}`, reason: network.message };
-          this.#context.log.info('no other node can join this one, because it cannot listen on its address', fields);
-          this.#tried();
         }
       }),
     );

@@ -1,5 +1,6 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { MEMBERS_FILE } from '../../src/common/servers.ts';
 import { formatAddress, parseAddress } from '../../src/config/addresses.ts';
 import { type ClusterKey, isClusterKey, Keyring, keyIdText } from '../../src/security/keyring.ts';
 import type { MembershipConfig, MembershipPorts } from './actor.ts';
@@ -40,8 +41,6 @@ export function saveKeys(directory: string, given: readonly ClusterKey[], keys: 
 
 const idsOf = (keys: readonly ClusterKey[]): string => keys.map(keyIdText).join(' ');
 
-/** File in the data directory with the last known addresses of the other nodes, one per line. */
-const MEMBERS_FILE = 'members';
 const MEMBER_LIST_FILE = 'member-list';
 
 function replaceFile(path: string, content: string | Uint8Array): void {

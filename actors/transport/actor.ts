@@ -4,7 +4,6 @@ import { monoMs, nodeName } from '../../src/common/units.ts';
 import { type Address, formatAddress, parseAddress } from '../../src/config/addresses.ts';
 import { DecodeError } from '../../src/encoding/msgpack.ts';
 import { listenAdvice } from '../../src/platform/listen-errors.ts';
-import { isLoopback } from '../../src/platform/loopback.ts';
 import type { Carry, Envelope } from '../../src/runtime/envelope.ts';
 import { exitCodes } from '../../src/runtime/exit-codes.ts';
 import { RepeatedWarnings } from '../../src/runtime/log.ts';
@@ -36,8 +35,8 @@ import type { ListeningSocket, SocketListener, SocketPort } from './sockets.ts';
 export interface TransportConfig extends NodeSecurity {
   /** The address at which other nodes reach this one. An empty host stands for all interfaces. */
   readonly address: Address;
-  /** True if the node expects other nodes. If it can't open its port, it then stops. */
-  readonly isNeeded: boolean;
+  /** False if the node opens no port for other nodes. */
+  readonly listens: boolean;
   /** Maximum number of bytes that may wait until another node receives them. */
   readonly backlogBytes: number;
   /** Messages are encrypted with the first key. If there are no keys, messages are not encrypted. */
@@ -72,12 +71,8 @@ const LOOK_MS = 250;
  * should rarely wake up.
  */
 const SETTLED_LOOK_MS = 1_000;
-/**
- * Opening the port is tried again after this time. The port may still be used by the previous process of this node, or
- * by another node on this machine.
- */
+/** Opening the port is tried again after this time, because the previous process of this node may still use it. */
 const LISTEN_RETRY_MS = 1_000;
-const MAX_LISTEN_RETRY_MS = 60_000;
 const LISTEN_TRIES = 4;
 const EARLY_MESSAGES = 1_024;
 const ABOUT_NODE = 'node ';
@@ -132,7 +127,7 @@ class TransportActor implements Actor<TransportCommand> {
     this.#ports = ports;
     this.#gateway = context.gateway;
     this.#warnings = new RepeatedWarnings(context);
-    const isOpen = config.join === null && config.keys.length === 0 && !isLoopback(config.address.host);
+    const isOpen = config.listens && config.join === null && config.keys.length === 0;
     context.gauge('node_ports_open', isOpen ? 1 : 0);
     this.#keyring = new Keyring(config.join === null ? config.keys : []);
     const { certificate } = ports;
@@ -146,7 +141,7 @@ class TransportActor implements Actor<TransportCommand> {
       });
     this.#lookAtCertificate();
     this.#links = this.#makeLinks(this.#keyring);
-    this.#listen();
+    if (config.listens) this.#listen();
     context.ready();
   }
 
@@ -464,20 +459,13 @@ class TransportActor implements Actor<TransportCommand> {
   #listenFailed(why: string): void {
     const address = formatAddress(this.#config.address);
     this.#listenFailures += 1;
-    if (this.#config.isNeeded && this.#listenFailures >= LISTEN_TRIES) {
+    if (this.#listenFailures >= LISTEN_TRIES) {
       const advice = listenAdvice(why, { host: '--bind-addr', port: '--rpc-port' });
       const message = `can't listen for other nodes on ${address} (${why}); ${advice}`;
       this.#context.stopNode(exitCodes.gossipAddress, message);
       return;
     }
-    if (this.#listenFailures === 1) {
-      this.#context.log.info('no other node can connect to this one: trying the port again', { address, why });
-    }
-    const pauseMs = Math.min(
-      MAX_LISTEN_RETRY_MS,
-      LISTEN_RETRY_MS * 2 ** Math.max(0, this.#listenFailures - LISTEN_TRIES),
-    );
-    this.#context.arm(LISTEN_TIMER, monoMs(this.#context.monoNow() + pauseMs));
+    this.#context.arm(LISTEN_TIMER, monoMs(this.#context.monoNow() + LISTEN_RETRY_MS));
   }
 }
 

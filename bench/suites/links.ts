@@ -93,7 +93,7 @@ async function startOne(
   const transport: TransportConfig = {
     nodeName: nodeName(name),
     address,
-    isNeeded: true,
+    listens: true,
     backlogBytes,
     keys,
     join: null,

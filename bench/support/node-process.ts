@@ -111,10 +111,12 @@ export class NodeProcess {
   /** Starts the process with the same ports and data. Returns immediately. */
   spawn(): void {
     const [command = '', ...args] = [...this.#program.command, 'agent', ...this.#flags()];
+    // Like those of Dkron, the nodes of a cluster need no key.
+    const isOpen = args.some((flag) => flag.startsWith('--retry-join'));
     const child = spawn(command, args, {
       cwd: this.#program.directory ?? this.#scope.parentDirectory,
       // `bin/carillon.cjs` also sets MALLOC_ARENA_MAX.
-      env: { PATH: process.env.PATH, TZ: 'UTC', MALLOC_ARENA_MAX: '1' },
+      env: { PATH: process.env.PATH, TZ: 'UTC', MALLOC_ARENA_MAX: '1', DKRON_INSECURE_OPEN: String(isOpen) },
       stdio: ['ignore', 'ignore', 'pipe'],
       // The node leads its own process group, so that its child processes can be ended with it.
       detached: true,

@@ -8,6 +8,9 @@ export const limits = {
 /** File in the data directory that contains the name with which the node was last started. */
 export const NODE_NAME_FILE = 'node-name';
 
+/** File in the data directory with the last known addresses of the other nodes, one per line. */
+export const MEMBERS_FILE = 'members';
+
 /** Whether this is a valid node name. Names are part of storage keys and of comma-separated lists. */
 export function isNodeName(name: string): boolean {
   const bytes = Buffer.byteLength(name);

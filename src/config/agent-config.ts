@@ -76,10 +76,7 @@ export interface AgentConfig {
   /** Host names under which a proxy forwards requests to the API, in lower case. */
   readonly httpNames: readonly string[];
   readonly httpServer: HttpServerChoice;
-  /**
-   * Whether the node may start even if other machines can access its API without a token, or its cluster ports without
-   * a key.
-   */
+  /** Whether the API needs no token, and other nodes need no key. */
   readonly insecureOpen: boolean;
   /** Certificate and key for the HTTP API. Null if the API doesn't use TLS. */
   readonly httpTls: KeyPairPaths | null;
@@ -87,8 +84,6 @@ export interface AgentConfig {
   /** Port for connections between nodes, on the host of `bindAddress`. */
   readonly rpcPort: number;
   readonly advertiseRpcPort: number;
-  /** Whether the node expects other nodes. In this case, it doesn't start if it can't listen for their connections. */
-  readonly expectsOthers: boolean;
   readonly join: {
     /** Addresses of nodes that are contacted to join the cluster. Host names are resolved again for each attempt. */
     readonly targets: readonly Address[];

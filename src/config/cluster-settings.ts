@@ -54,39 +54,6 @@ export function readClusterKey(settings: Settings, refuse: Refuse): string {
   return written === '' || !isKey ? '' : key.toString('base64');
 }
 
-/** Whether the settings indicate that there are other nodes. If not, this node only listens on a loopback address. */
-export function hasOtherNodes(settings: Settings, join: AgentConfig['join'], key: string): boolean {
-  return key !== '' || join.targets.length > 0 || settings.integer('bootstrap-expect') > 1;
-}
-
-type Ports = Pick<AgentConfig, 'bindAddress' | 'rpcPort' | 'clusterKey' | 'connect'>;
-
-/** Returns the addresses for connections between nodes if other machines can use them without a key, otherwise null. */
-function openPorts({ bindAddress: bind, rpcPort, clusterKey, connect }: Ports): readonly [string, string] | null {
-  if (clusterKey !== '' || connect !== null || isLoopback(bind.host)) return null;
-  return [formatAddress(bind), formatAddress({ host: bind.host, port: rpcPort })];
-}
-
-const wayToClose =
-  'start all nodes with the same --encrypt KEY, from `carillon keys generate`, or start each node with its own --join-token-file, from `carillon certs`';
-
-export function openPortsNotice(config: Ports): Notice | null {
-  const ports = openPorts(config);
-  return (
-    ports && {
-      level: 'warn',
-      message: `THE CLUSTER PORTS ${ports.join(' AND ')} ARE NOT PROTECTED: anyone who can connect to them can run any command on all machines of the cluster. To protect them, ${wayToClose}.`,
-    }
-  );
-}
-
-/** Returns the reason why the node must not start with unprotected cluster ports. Null if it may start. */
-export function openPortsRefusal(config: Ports & Pick<AgentConfig, 'insecureOpen'>): string | null {
-  const ports = openPorts(config);
-  if (ports === null || config.insecureOpen) return null;
-  return `the cluster ports ${ports.join(' and ')} are not protected: anyone who can connect to them could run any command on all machines of the cluster. To protect them, ${wayToClose}. To leave them open, use --insecure-open (DKRON_INSECURE_OPEN=true)`;
-}
-
 /** Returns a warning if this node advertises a loopback address but joins nodes on other machines. */
 export function unreachableNotice(advertised: Address, targets: readonly Address[]): Notice | null {
   const elsewhere = targets.find(({ host }) => isIP(host) > 0 && !isLoopback(host));

@@ -21,8 +21,6 @@ import {
 import type { AgentConfig } from './agent-config.ts';
 import {
   gossipKeyOf,
-  hasOtherNodes,
-  openPortsNotice,
   readClusterKey,
   readEtcd,
   readHttpTls,
@@ -40,6 +38,7 @@ import { readInbound } from './inbound.ts';
 import { jobDirectoryNotice } from './job-directory.ts';
 import { readJobEnv } from './job-env.ts';
 import { loginNotices, readLogin } from './login.ts';
+import { openPortsNotice } from './node-ports.ts';
 import { pluginDirectories, readPlugins } from './plugins.ts';
 import {
   configPath,
@@ -164,7 +163,7 @@ class ConfigReader {
     const connect = readConnect(this.#host, settings, refuse);
     const join = readJoin(this.#host, settings, refuse);
     const clusterKey = given === null ? readClusterKey(settings, refuse) : gossipKeyOf(given.token);
-    const needsOthers = hasOtherNodes(settings, join, clusterKey);
+    const needsOthers = clusterKey !== '' || join.targets.length > 0 || settings.integer('bootstrap-expect') > 1;
     const bindAddress =
       connect === null ? await resolveBound(this.#host, this.#bindAddress(needsOthers)) : { host: '', port: 0 };
     const rpcPort = this.#integer('rpc-port', 0, 65_535);
@@ -193,7 +192,6 @@ class ConfigReader {
       insecureOpen: settings.boolean('insecure-open'),
       rpcPort,
       advertiseRpcPort: advertisedRpcPort > 0 ? advertisedRpcPort : rpcPort,
-      expectsOthers: needsOthers,
       connect,
       join,
       joinToken: given?.token ?? null,
@@ -310,7 +308,7 @@ class ConfigReader {
 
   #bindAddress(needsOthers: boolean): Address {
     const unset = this.#settings.source('bind-addr') === null;
-    // If no other nodes are expected, the node only listens on a loopback address.
+    // If no other nodes are expected, the node has a loopback address.
     if (unset && !needsOthers) return { host: '127.0.0.1', port: defaultGossipPort };
     const result = resolveAddress(this.#host, this.#settings.text('bind-addr'), defaultGossipPort);
     // If the machine has no private address, the node listens on all interfaces, as in Dkron.

@@ -44,7 +44,6 @@ const settingNames: Readonly<Record<keyof AgentConfig, SettingName>> = {
   login: 'the settings for company login',
   rpcPort: 'rpc-port',
   advertiseRpcPort: 'advertise-rpc-port',
-  expectsOthers: 'the settings for joining a cluster',
   join: 'the settings for joining a cluster',
   connect: 'connect',
   joinToken: 'join-token-file',

@@ -110,7 +110,7 @@ cluster() {
   nodes=
   for number in 1 2 3; do
     chroot "$root" "$1" agent --server --bootstrap-expect 3 --node-name "s$number" --data-dir "/tmp/s$number" \
-      --bind-addr "127.0.0.$number" --http-addr "127.0.0.$number:8080" --retry-join 127.0.0.1 >"$root/log" 2>&1 &
+      --bind-addr "127.0.0.$number" --http-addr "127.0.0.$number:8080" --retry-join 127.0.0.1 --encrypt AAECAwQFBgcICQoLDA0ODw== >"$root/log" 2>&1 &
     nodes="$nodes $!"
   done
   until debian "$1" raft list-peers 2>/dev/null | grep -q s3; do

@@ -50,7 +50,7 @@ export const metricHelp: ReadonlyMap<string, string> = new Map(
     members_alive: 'Nodes of the cluster that are alive.',
     outbound_connections: 'Outbound agents that are connected to this server.',
     outbound_refused: 'Connections of outbound agents that this server has refused, by reason.',
-    node_ports_open: '1 if other hosts can connect to the ports for nodes without a key.',
+    node_ports_open: '1 if the ports for other nodes are open without a key.',
     notifications: 'Notifications that were sent or have failed.',
     notifications_waiting: 'Notifications that have not been sent yet.',
     outputs_unprocessed: 'Outputs that were stored without their processors, because too many were waiting.',

@@ -56,27 +56,10 @@ export function findUnimportedDkronData(directory: string): string | null {
  */
 export const storeNodeName = (directory: string, name: string): void => note(directory, NODE_NAME_FILE, name);
 
-/**
- * Name of a file that only exists if nodes require a key for connections. It is missing in directories that an old
- * release created, because nodes accepted connections without a key at that time. Newer nodes require a key or
- * `--insecure-open` if other machines can reach them.
- */
-const CLOSED_FILE = 'closed-ports';
 /** Files and folders that only exist if a node has been started with this directory before. */
 const BEGUN = [NODE_NAME_FILE, 'log', 'work'];
 
 export const wasUsedBefore = (directory: string): boolean => BEGUN.some((name) => existsSync(join(directory, name)));
-
-/**
- * Whether the directory was created by an old release, whose nodes accepted connections without a key. A node with such
- * a directory continues to accept them.
- */
-export const hasLegacyOpenPorts = (directory: string): boolean =>
-  wasUsedBefore(directory) && !existsSync(join(directory, CLOSED_FILE));
-
-/** Records that the node's ports require a key. Must be called at the first start of a node. */
-export const markPortsClosed = (directory: string): void =>
-  note(directory, CLOSED_FILE, 'Needs a key, or --insecure-open');
 
 /** Name of a file that exists if the node last ran as an agent. Its log, if there is one, is then out of date. */
 const AGENT_FILE = 'ran-as-agent';

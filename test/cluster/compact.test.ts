@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { type NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { acceptsNodes, type NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { needsProc } from '../support/processes/programs.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
@@ -41,7 +41,7 @@ describe('a node with --threads=grouped', { timeout: 90_000 }, () => {
   });
 
   it('an agent whose actors share threads runs jobs', async () => {
-    await withNode({ flags: [...flags, '--profile=local'] }, async (server) => {
+    await withNode({ flags: [...flags, acceptsNodes, '--profile=local'] }, async (server) => {
       const join = `--retry-join=${server.gossipAddress}`;
       const agent = { name: 'a1', isAgent: true, flags: [...flags, '--profile=local', join] };
       await withNode(agent, async () => {

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { needs } from '../support/processes/programs.ts';
 import { KubernetesCluster, kubernetesPrograms } from '../support/services/kubernetes.ts';
 import { KubernetesRuns, resultOf } from '../support/services/kubernetes-runs.ts';
@@ -184,7 +184,7 @@ describe('a Kubernetes job', needs(...kubernetesPrograms), () => {
     let nodes: readonly NodeProcess[] = [];
     let dkron: DkronClient;
     beforeAll(async () => {
-      const common = [fewThreads, '--profile=local'];
+      const common = [fewThreads, acceptsNodes, '--profile=local'];
       const server = await NodeProcess.start({ name: 's1', flags: common });
       const flags = [
         ...[...common, `--retry-join=${server.gossipAddress}`],

@@ -34,7 +34,10 @@ async function isConnected(server: NodeProcess, hosts: readonly SimulatedHost[])
 it(`the crontabs of ${count} hosts are planned, switched, checked and returned`, { timeout: 900_000 }, async () => {
   const folder = new TemporaryFolder();
   let simulated: ChildProcess | undefined;
-  const server = await NodeProcess.start({ name: 's1', flags: isCampaign ? [] : [fewThreads] });
+  const server = await NodeProcess.start({
+    name: 's1',
+    flags: ['--insecure-open', ...(isCampaign ? [] : [fewThreads])],
+  });
   try {
     const file = join(folder.path, 'hosts.mjs');
     const bundle = await rolldown({

@@ -3,7 +3,13 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { cli } from '../support/cli/cli.ts';
-import { fewThreads, type NodeOptions, NodeProcess, withNode } from '../support/processes/node-process.ts';
+import {
+  acceptsNodes,
+  fewThreads,
+  type NodeOptions,
+  NodeProcess,
+  withNode,
+} from '../support/processes/node-process.ts';
 import { onlyInFull } from '../support/sample.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -53,7 +59,7 @@ it('a server that was restarted as an agent of another cluster gets no jobs unti
     await dkron.run('own');
     await dkron.untilEnded('own', 1);
   });
-  await withNode({ name: 's1', flags: [fewThreads] }, async (server) => {
+  await withNode({ name: 's1', flags: [fewThreads, acceptsNodes] }, async (server) => {
     const flags = [fewThreads, '--profile=local', '--retry-interval=500ms', `--retry-join=${server.gossipAddress}`];
     const agent = await NodeProcess.start({ name: 'a1', isAgent: true, dataArchive, flags });
     try {
@@ -70,7 +76,7 @@ it('a server that was restarted as an agent of another cluster gets no jobs unti
       // As a server, the node would return to its old cluster, so it refuses to start until its old log is set aside.
       await agent.stop();
       const address = `--bind-addr=${agent.gossipAddress}`;
-      const asServer = ['agent', '--server', '--node-name=a1', '--data-dir=data', address, ...flags];
+      const asServer = ['agent', '--server', '--node-name=a1', '--data-dir=data', address, acceptsNodes, ...flags];
       const advice = 'carillon recover --rejoin --data-dir ';
       expect(await run(agent, agent.dataDir, asServer)).toMatchObject({
         code: 1,

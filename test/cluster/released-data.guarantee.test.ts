@@ -3,7 +3,7 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
 import { oldestCompatibleRelease } from '../../src/common/version.ts';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
 
@@ -63,7 +63,11 @@ async function untilResultsAreKnown(
 it('a server can open data of the first release, and then form a cluster with two new servers', {
   timeout: 180_000,
 }, async () => {
-  const first = await NodeProcess.start({ name: 'n0', dataArchive: path.join(folder, 'data.tar.gz') });
+  const first = await NodeProcess.start({
+    name: 'n0',
+    dataArchive: path.join(folder, 'data.tar.gz'),
+    flags: [acceptsNodes],
+  });
   const nodes = [first];
   try {
     expect(lasting(await jobsOf(first))).toEqual(lasting(written));

@@ -35,16 +35,14 @@ interface Start {
   readonly join?: JoinConfig;
   readonly name?: string;
   readonly tags?: MembershipConfig['tags'];
-  readonly isNeeded?: boolean;
   readonly isServer?: boolean;
 }
 
 /** Starts a node that only has the actor `membership`. */
 function start(id: string, options: Start): SimulatedNode {
-  const { host, join = nobody, name = id, tags = {}, isNeeded = true, isServer = true } = options;
+  const { host, join = nobody, name = id, tags = {}, isServer = true } = options;
   const gossipConfig: GossipConfig = {
     bind: { host, port },
-    isNeeded,
     profile: 'lan',
     forgetFailedMs: 3_600_000,
     join,
@@ -382,14 +380,12 @@ describe('the gossip encryption key', () => {
 });
 
 describe('a gossip port that is already in use', () => {
-  it("if the gossip port is already in use, a node that other nodes must reach doesn't start, but a single node does", () => {
+  it('keeps the node from starting', () => {
     start('n1', { host: '127.0.0.1' });
     simulation.runFor(100);
     const needed = start('n2', { host: '127.0.0.1' });
-    const alone = start('n3', { host: '127.0.0.1', isNeeded: false });
     simulation.runFor(1_000);
     expect(needed.exitCode).toBe(exitCodes.gossipAddress);
-    expect(seenBy(alone)).toBe('n3 alive');
   });
 });
 

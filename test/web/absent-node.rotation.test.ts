@@ -1,14 +1,14 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { scriptStart } from '../../src/web/pages/jobs/edit/script.ts';
 import { call } from '../cluster/support/outbound.ts';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
 
 describe('jobs whose node cannot run them', needsBrowser, () => {
-  const { node, visit, create } = startInterface();
+  const { node, visit, create } = startInterface(() => [acceptsNodes]);
 
   /** Starts an agent with the tag `kind=NAME`, and waits until it takes runs. */
   async function startAgent(name: string, env: Readonly<Record<string, string>> = {}): Promise<NodeProcess> {

@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { onlyInFull } from '../support/sample.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
@@ -22,7 +22,10 @@ import {
 import { takeAllLooks } from './support/pictures.ts';
 
 describe('the job form', needsBrowser, () => {
-  const { node, visit, create } = startInterface(() => [`--secrets-key=${Buffer.alloc(16, 7).toString('base64')}`]);
+  const { node, visit, create } = startInterface(() => [
+    acceptsNodes,
+    `--secrets-key=${Buffer.alloc(16, 7).toString('base64')}`,
+  ]);
   let agent: NodeProcess | undefined;
   beforeAll(async () => {
     const flags = [fewThreads, `--retry-join=${node().gossipAddress}`, '--tag=role=gpu'];

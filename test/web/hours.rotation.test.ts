@@ -1,6 +1,6 @@
 import type { Locator, Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
@@ -12,7 +12,7 @@ import { takePicture } from './support/pictures.ts';
 const inHours = (hours: number): string => `${String((new Date().getUTCHours() + hours) % 24).padStart(2, '0')}:00`;
 
 describe('hours and queued runs', needsBrowser, () => {
-  const { node, visit, create } = startInterface();
+  const { node, visit, create } = startInterface(() => [acceptsNodes]);
   const get = async (path: string) => JSON.parse((await node().request({ method: 'GET', path })).text);
   const count = async (job: string, state: string): Promise<number> =>
     (await get(`/v1/executions?job=${job}&state=${state}`)).length;

@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JobNodes } from '../../dist/api-types.d.ts';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
@@ -9,7 +9,7 @@ import { startInterface } from './support/interface.ts';
 import { takeAllLooks } from './support/pictures.ts';
 
 describe('the table of nodes', needsBrowser, () => {
-  const { node, visit, create } = startInterface();
+  const { node, visit, create } = startInterface(() => [acceptsNodes]);
   let agent: NodeProcess | undefined;
   const ask = async (method: string, path: string) => JSON.parse((await node().request({ method, path })).text);
   const totalsOf = async (job: string): Promise<JobNodes['totals']> =>

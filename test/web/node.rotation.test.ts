@@ -1,6 +1,6 @@
 import type { Locator } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser, showAs } from './support/browser.ts';
@@ -8,7 +8,7 @@ import { startInterface } from './support/interface.ts';
 import { allLooks, takePicture } from './support/pictures.ts';
 
 describe('the page of a node', needsBrowser, () => {
-  const { node, visit, create } = startInterface();
+  const { node, visit, create } = startInterface(() => [acceptsNodes]);
 
   it('finds a job, and repeats its failed run', async () => {
     const job = { name: 'import', latest_only: false, retries: 2, retry: { interval: '1ms' } };

@@ -1,7 +1,7 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, NodeProcess } from '../support/processes/node-process.ts';
 import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
@@ -17,6 +17,7 @@ describe('from an email to the rerun in three clicks', { ...needsBrowser, timeou
   const receivers = new MessageReceivers();
   beforeAll(() => receivers.start());
   const { node, visit, create } = startInterface(() => [
+    acceptsNodes,
     '--mail-host=127.0.0.1',
     `--mail-port=${receivers.mailPort}`,
     '--public-url=https://jobs.example.com/',

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Execution } from '../../dist/api-types.d.ts';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
 import { startInterface } from './support/interface.ts';
@@ -9,7 +9,7 @@ import { open } from './support/job-form.ts';
 import { takePicture } from './support/pictures.ts';
 
 describe('a job that runs on several nodes', needsBrowser, () => {
-  const { node, visit, create } = startInterface();
+  const { node, visit, create } = startInterface(() => [acceptsNodes]);
   let agent: NodeProcess | undefined;
   beforeAll(async () => {
     const flags = [fewThreads, `--retry-join=${node().gossipAddress}`];

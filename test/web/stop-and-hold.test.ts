@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { call } from '../cluster/support/outbound.ts';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { needsBrowser } from './support/browser.ts';
@@ -13,7 +13,7 @@ const hanging = { tags: { dc: 'dc1' }, executor_config: { command: 'sleep 300' }
 const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).first().click();
 
 describe('stopping and holding work', needsBrowser, () => {
-  const { node, visit, create } = startInterface();
+  const { node, visit, create } = startInterface(() => [acceptsNodes]);
   let agent: NodeProcess | undefined;
   beforeAll(async () => {
     const flags = [fewThreads, `--retry-join=${node().gossipAddress}`];

@@ -1,6 +1,7 @@
 // `npm run demo`: starts a server and an agent with made-up months of history in a temporary folder, and removes it at
 // the end.
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -93,7 +94,7 @@ async function demonstrate(folder) {
   await Promise.all(reserved.map(({ release }) => release()));
   const [http, gossip, rpc, agentGossip, agentRpc] = reserved.map(({ port }) => port);
   const config = join(folder, 'carillon.json');
-  writeFileSync(config, '{}');
+  writeFileSync(config, JSON.stringify({ encrypt: randomBytes(32).toString('base64') }));
   const common = ['agent', `--config=${config}`, '--drain-timeout=0s', '--stop-grace=1s'];
   const server = [
     ...['--server', '--bootstrap-expect=1', `--node-name=${node}`, '--data-dir=data'],

@@ -55,7 +55,7 @@ export class LinkedNode {
     this.#config = {
       nodeName: nodeName(name),
       address: { host: '127.0.0.1', port: 0 },
-      isNeeded: true,
+      listens: true,
       backlogBytes: limits.linkBacklogBytes,
       keys: [],
       join: null,

@@ -81,7 +81,7 @@ function startHost({ name, root, gossipPort, rpcPort }: SimulatedHost, server: n
   const transportConfig = {
     ...own,
     address: { host: loopback, port: rpcPort },
-    isNeeded: true,
+    listens: true,
     backlogBytes: limits.linkBacklogBytes,
     keys: [],
     join: null,
@@ -107,7 +107,6 @@ function startHost({ name, root, gossipPort, rpcPort }: SimulatedHost, server: n
     keys: [],
     gossip: {
       bind: { host: loopback, port: gossipPort },
-      isNeeded: true,
       profile: 'lan',
       forgetFailedMs: 86_400_000,
       join,

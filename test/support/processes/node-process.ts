@@ -17,6 +17,8 @@ const builtProgram = path.join(repository, 'dist/bundle/actors/main.js');
  * start, and less while it waits.
  */
 export const fewThreads = '--threads=compact';
+/** For a server that other nodes join. Nodes with addresses to join get this key, unless they have another protection. */
+export const acceptsNodes = '--encrypt=Y2FyaWxsb24tdGVzdC1rZXktZm9yLWFsbC1ub2Rlcy4=';
 /** How much of a node's log is stored for error messages. */
 const keptLogBytes = 200_000;
 const startTries = 3;
@@ -163,6 +165,10 @@ export class NodeProcess {
     return `${this.#host}:${this.#ports.bind}`;
   }
 
+  get ports(): Ports {
+    return this.#ports;
+  }
+
   get httpPort(): number {
     return this.#ports.http;
   }
@@ -204,7 +210,7 @@ export class NodeProcess {
     if (!existsSync(program)) throw new Error(`${program} is missing: run npm run build`);
     const { stderrFile, startedBy = [] } = this.#options;
     const stderr = stderrFile === undefined ? 'pipe' : openSync(stderrFile, 'a');
-    const [command = '', ...args] = [...startedBy, process.execPath, program, 'agent', ...this.#flags(), ...moreFlags];
+    const [command = '', ...args] = [...startedBy, process.execPath, program, 'agent', ...this.#flags(moreFlags)];
     const child = spawn(command, args, {
       cwd: this.dataDir,
       env: {
@@ -327,7 +333,10 @@ export class NodeProcess {
     return [...found].filter((pid) => pid !== this.#child?.pid);
   }
 
-  #flags(): string[] {
+  #flags(moreFlags: readonly string[]): string[] {
+    const given = [...(this.#options.flags ?? []), ...moreFlags];
+    const joins = given.some((flag) => /^--(?:retry-)?join=/.test(flag));
+    const isProtected = given.some((flag) => /^--(?:encrypt|join-token-file|insecure-open)/.test(flag));
     const server = this.#options.isAgent === true ? [] : ['--server', '--bootstrap-expect=1'];
     return [
       ...server,
@@ -336,7 +345,8 @@ export class NodeProcess {
       `--bind-addr=${this.#host}:${this.#ports.bind}`,
       `--rpc-port=${this.#ports.rpc}`,
       `--data-dir=${path.join(this.dataDir, 'data')}`,
-      ...(this.#options.flags ?? []),
+      ...(joins && !isProtected ? [acceptsNodes] : []),
+      ...given,
     ];
   }
 

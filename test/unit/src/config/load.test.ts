@@ -82,7 +82,6 @@ describe('the default settings', () => {
       login: tokensOnly,
       rpcPort: 6868,
       advertiseRpcPort: 6868,
-      expectsOthers: false,
       untaggedJobs: 'all',
       clockChange: 'once',
       catchupWindow: 'half_interval',
@@ -172,13 +171,13 @@ describe('the configuration', () => {
     [{ 'advertise-addr': '192.0.2.7' }, { advertiseAddress: { host: '192.0.2.7', port: 8946 } }],
     [{ 'advertise-rpc-port': '7000' }, { rpcPort: 6868, advertiseRpcPort: 7000 }],
     [{ 'raft-multiplier': '10' }, { raftMultiplier: 10 }],
-    [{ 'bootstrap-expect': '3' }, { bootstrapExpect: 3, expectsOthers: true }],
+    [{ 'bootstrap-expect': '3' }, { bootstrapExpect: 3 }],
     [{ join: ['a', '[::1]:7'] }, { bootstrapExpect: 0, join: { targets: [{ host: 'a' }, { port: 7 }], retry: null } }],
     [
       { join: ['a'], 'retry-join': ['b:1'], 'retry-max': '3', 'retry-interval': '5s' },
       { join: { targets: [{ host: 'b', port: 1 }], retry: { everyMs: 5_000, most: 3 } } },
     ],
-    [{ encrypt: 'AAECAwQFBgcICQoLDA0ODw==' }, { clusterKey: 'AAECAwQFBgcICQoLDA0ODw==', expectsOthers: true }],
+    [{ encrypt: 'AAECAwQFBgcICQoLDA0ODw==' }, { clusterKey: 'AAECAwQFBgcICQoLDA0ODw==' }],
     [{ 'serf-reconnect-timeout': '1h' }, { forgetFailedMs: 3_600_000 }],
     [{ 'bootstrap-expect': '1' }, { bootstrapExpect: 1 }],
     [{ profile: 'wan' }, { profile: 'wan' }],
@@ -287,19 +286,14 @@ describe('the bind address', () => {
     expect(config.advertiseAddress).toEqual({ host: '127.0.0.1', port: 8946 });
   });
 
-  it('by default, a node listens on loopback, or on a private address if it is part of a cluster', async () => {
-    const listens = async (flagsGiven: Flags): Promise<readonly [string, boolean]> => {
-      const { config, notices } = await load(flagsGiven);
-      const warns = notices.some(({ level, message }) => level === 'warn' && message.includes('ARE NOT PROTECTED'));
-      return [config.bindAddress.host, warns];
-    };
-    const key = 'AAECAwQFBgcICQoLDA0ODw==';
-    expect(await listens({})).toEqual(['127.0.0.1', false]);
-    expect(await listens({ 'bootstrap-expect': '3' })).toEqual(['10.1.2.3', true]);
-    expect(await listens({ 'retry-join': ['a'] })).toEqual(['10.1.2.3', true]);
-    expect(await listens({ encrypt: key })).toEqual(['10.1.2.3', false]);
-    expect(await listens({ 'bind-addr': '10.9.9.9' })).toEqual(['10.9.9.9', true]);
-    expect(await listens({ 'bind-addr': '127.0.0.3', join: ['127.0.0.2'] })).toEqual(['127.0.0.3', false]);
+  it('by default, a node has a loopback address, or a private one if it is part of a cluster', async () => {
+    const hostOf = async (flagsGiven: Flags): Promise<string> => (await load(flagsGiven)).config.bindAddress.host;
+    expect(await hostOf({})).toBe('127.0.0.1');
+    expect(await hostOf({ 'insecure-open': 'true' })).toBe('127.0.0.1');
+    expect(await hostOf({ 'bootstrap-expect': '3' })).toBe('10.1.2.3');
+    expect(await hostOf({ 'retry-join': ['a'] })).toBe('10.1.2.3');
+    expect(await hostOf({ encrypt: 'AAECAwQFBgcICQoLDA0ODw==' })).toBe('10.1.2.3');
+    expect(await hostOf({ 'bind-addr': '10.9.9.9' })).toBe('10.9.9.9');
   });
 
   it('a loopback address causes a warning if the node joins another machine', async () => {

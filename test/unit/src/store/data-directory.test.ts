@@ -10,10 +10,7 @@ import {
   checkRoomForConversion,
   DataDirectoryError,
   findUnimportedDkronData,
-  hasLegacyOpenPorts,
   isInMemory,
-  markPortsClosed,
-  storeNodeName,
   storeOldestRelease,
   takeDataDirectory,
 } from '../../../../src/store/data-directory.ts';
@@ -120,15 +117,6 @@ describe('the data directory', () => {
     mkdirSync(join(directory, 'log'));
     writeFileSync(join(directory, 'log', 'data.mdb'), '');
     expect(findUnimportedDkronData(directory)).toBe(null);
-  });
-
-  it('records whether it was created by an old release, which required no key for its ports', () => {
-    expect(hasLegacyOpenPorts(join(directory, 'none'))).toBe(false);
-    expect(hasLegacyOpenPorts(directory)).toBe(false);
-    storeNodeName(directory, 'n0');
-    expect(hasLegacyOpenPorts(directory)).toBe(true);
-    markPortsClosed(directory);
-    expect(hasLegacyOpenPorts(directory)).toBe(false);
   });
 
   it('mentions --data-dir in the error if it cannot be created', () => {
