@@ -11,8 +11,6 @@ if [ "${1-}" = agent ] && [ -d "$jobs" ]; then
   [ -e carillon.data/oldest-release ] || touch carillon.data/has-job-dir 2>/dev/null
   if [ -e carillon.data/has-job-dir ] || [ ! -e carillon.data/oldest-release ]; then
     export DKRON_JOB_DIR="${DKRON_JOB_DIR:-$jobs}"
-  elif [ -z "${CARILLON_JOB_DIR-}${DKRON_JOB_DIR-}" ]; then
-    echo "carillon: jobs start in $PWD, where a job that cleans up can delete the data. Set CARILLON_JOB_DIR=$jobs" >&2
   fi
   # This is the home of a user who isn't in /etc/passwd, and it contains the data.
   [ "${HOME:-/}" != / ] || export HOME="$jobs"

@@ -25,6 +25,7 @@ import {
   maxExecutionsTag,
   type OwnTag,
   onlyTag,
+  riskyFolderTag,
   secretKeysTag,
   sharedSettingsTag,
   shortLivedTag,
@@ -171,6 +172,7 @@ interface OwnTagsConfig {
   readonly managesCrontabs?: boolean;
   /** Whether this agent owes nothing while it is away. Default: false. */
   readonly isShortLived?: boolean;
+  readonly riskyJobDirectory?: string | null;
   /** Describes the settings that must be the same on all servers. Absent on agents. */
   readonly sharedSettings?: string;
   /** Where outbound agents reach this server. Absent or empty if they can't. */
@@ -206,6 +208,7 @@ class Tags {
     if (config.kubernetes === 'only') this.#own.set(onlyTag, kubernetesTag);
     if (config.managesCrontabs === true) this.#own.set(crontabsTag, 'on');
     if (config.isShortLived === true) this.#own.set(shortLivedTag, 'true');
+    if (config.riskyJobDirectory) this.#own.set(riskyFolderTag, config.riskyJobDirectory);
   }
 
   /** All tags of this node, sorted by key as in Dkron. */

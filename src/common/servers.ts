@@ -8,6 +8,12 @@ export const limits = {
 /** File in the data directory that contains the name with which the node was last started. */
 export const NODE_NAME_FILE = 'node-name';
 
+/** Files and folders that only exist if a node has been started with a data directory before. */
+export const STARTED_FILES = [NODE_NAME_FILE, 'log', 'work'];
+
+/** File in the data directory with the release that has created it. Releases before 0.14 didn't write it. */
+export const FIRST_RELEASE_FILE = 'first-release';
+
 /** File in the data directory with the last known addresses of the other nodes, one per line. */
 export const MEMBERS_FILE = 'members';
 

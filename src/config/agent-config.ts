@@ -130,6 +130,8 @@ export interface AgentConfig {
   readonly executorMode: 'auto' | 'spawn' | 'none';
   /** The directory in which shell jobs start. Null for the working directory of the node. */
   readonly jobDirectory: string | null;
+  /** The directory in which shell jobs start, if it contains the data and nobody has chosen it. */
+  readonly riskyJobDirectory: string | null;
   /** The variables of the node that shell jobs get besides the usual ones, as `NAME` or `PREFIX*`. */
   readonly jobEnv: readonly string[];
   /** Socket of Docker or Podman. Empty for the default locations. */

@@ -1,11 +1,13 @@
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
+import { findNearest } from '../common/nearest-word.ts';
 import { describeJsonError } from '../encoding/json-reader.ts';
 import { describePastedCharacters } from '../encoding/pasted-text.ts';
 import { type ReadAs, YamlFault, YamlText } from '../encoding/yaml.ts';
-import { inEtc } from '../platform/system.ts';
+import { inEtc, system } from '../platform/system.ts';
 import { fileOnlyKeys, flags } from './flag-table.ts';
-import type { ConfigHost } from './host.ts';
+import { type ConfigHost, exists } from './host.ts';
+import { isEarlyNode } from './node-age.ts';
 import { ConfigError, type Notice, scalarText } from './values.ts';
 
 /** Thrown if a configuration file is invalid. `line` starts at 1, or is 0 if unknown. */
@@ -173,7 +175,9 @@ export function readConfigFile(host: ConfigHost, explicitPath: string): ConfigFi
   for (const candidate of candidates) {
     const content = lookFor(host, candidate, closed);
     if (content === undefined) continue;
-    found = parse(candidate, content);
+    const file = parse(candidate, content);
+    if (givesWayToDkron(host, file, candidates)) continue;
+    found = file;
     break;
   }
   const notices = [...closed].map(
@@ -186,6 +190,26 @@ export function readConfigFile(host: ConfigHost, explicitPath: string): ConfigFi
   return { ...found, notices: [...notices, ...found.notices, ...unused] };
 }
 
+/** The settings in the file that the Debian and RPM packages install, including those of earlier releases. */
+const packagedValues: ReadonlyMap<string, unknown> = new Map<string, unknown>([
+  ['server', true],
+  ['log-format', 'text'],
+  ['untagged-jobs', 'one'],
+  ['clock-change', 'once'],
+  ['catchup-window', 'half_interval'],
+]);
+
+/** Nobody has chosen the unchanged file of a package, so it doesn't hide one that somebody has written for Dkron. */
+function givesWayToDkron(host: ConfigHost, { path, values }: ConfigFile, candidates: readonly string[]): boolean {
+  if (!inEtc('carillon/carillon.yml').some((packaged) => packaged === path)) return false;
+  const isUnchanged =
+    values.has('log-format') && [...values].every(([key, value]) => packagedValues.get(key) === value);
+  return isUnchanged && findDkronFiles(host, candidates).length > 0 && !isEarlyNode(host, system.serviceData);
+}
+
+const findDkronFiles = (host: ConfigHost, candidates: readonly string[]): readonly string[] =>
+  candidates.filter((path) => basename(path).startsWith('dkron.') && exists(host, path));
+
 /** Many programs read their file from the working directory, so users expect this here too. */
 function misplacedFileNotices(host: ConfigHost, used: string | null): readonly Notice[] {
   const folder = join(host.workingDirectory, 'config');
@@ -195,29 +219,13 @@ function misplacedFileNotices(host: ConfigHost, used: string | null): readonly N
     .map((path) => ({ level: 'warn', message: `${path} is not used: move it to ${folder}, or pass it with --config` }));
 }
 
-/**
- * Returns a warning for each of Dkron's configuration files that is ignored because there is a file with Carillon's
- * name. Carillon's package installs such a file. Without the warning, nobody would notice that the settings from Dkron
- * no longer apply.
- */
+/** Returns a warning for each of Dkron's configuration files that is ignored, because there is one with Carillon's name. */
 function unusedFileNotices(host: ConfigHost, used: string | null, candidates: readonly string[]): readonly Notice[] {
   if (used === null || !basename(used).startsWith('carillon.')) return [];
-  return candidates
-    .filter((path) => basename(path).startsWith('dkron.') && exists(host, path))
-    .map((path) => ({
-      level: 'warn',
-      message: `${path} is not used, because ${used} exists: copy its settings to that file, or remove one of the files`,
-    }));
-}
-
-function exists(host: ConfigHost, path: string): boolean {
-  try {
-    return host.readFile(path) !== undefined;
-  } catch (error) {
-    // `readFile` first calls `stat`. If `stat` fails, it is unknown whether the file exists. After any other error, it
-    // does exist.
-    return !(error instanceof Error && 'syscall' in error && error.syscall === 'stat');
-  }
+  return findDkronFiles(host, candidates).map((path) => ({
+    level: 'warn',
+    message: `${path} is not used, because ${used} exists: copy its settings to that file, or remove one of the files`,
+  }));
 }
 
 /** Returns the default locations of the configuration file, in the order in which they are searched. */
@@ -294,6 +302,9 @@ function lowerKeys(path: string, written: ReadonlyMap<string, unknown>): ConfigF
     const key = writtenKey.toLowerCase();
     if (values.has(key)) throw new ConfigError([`${path}: key ${key} occurs twice; remove one of them`]);
     if (!knownKeys.has(key)) {
+      // Without the setting that was meant, the node could put its data elsewhere, or start another cluster.
+      const meant = findNearest(key, [...knownKeys]);
+      if (meant !== undefined) throw new ConfigError([`${path}: unknown key ${writtenKey}; did you mean ${meant}?`]);
       notices.push({ level: 'warn', message: `${path}: ignoring unknown key ${writtenKey}` });
     } else if (value !== null && value !== undefined) {
       values.set(key, value);

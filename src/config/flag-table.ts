@@ -341,7 +341,7 @@ export const flagTable = [
     'job-dir',
     '',
     'path',
-    'Directory in which shell jobs start, and at which a relative `cwd` begins. It is created if necessary. Default: the working directory of the node.',
+    'Directory in which shell jobs start, and at which a relative `cwd` begins. It is created if necessary. Default: the working directory of the node or, if that contains the data directory, `carillon.jobs` beside the data.',
   ),
   list(
     'job-env',

@@ -31,6 +31,17 @@ export interface ConfigHost {
   lookUp(host: string): Promise<readonly string[]>;
 }
 
+/** Whether a file or folder is known to exist. */
+export function exists(host: ConfigHost, path: string): boolean {
+  try {
+    return host.readFile(path) !== undefined;
+  } catch (error) {
+    // `readFile` first calls `stat`. If `stat` fails, it is unknown whether the file exists. After any other error, it
+    // does exist.
+    return !(error instanceof Error && 'syscall' in error && error.syscall === 'stat');
+  }
+}
+
 export function systemConfigHost(): ConfigHost {
   return {
     environment: process.env,

@@ -1,44 +1,31 @@
-import { dirname, isAbsolute, relative, sep } from 'node:path';
-import { system } from '../platform/system.ts';
+import { dirname, isAbsolute, join, relative, sep } from 'node:path';
 import type { AgentConfig } from './agent-config.ts';
 import type { ConfigHost } from './host.ts';
+import { isEarlyNode } from './node-age.ts';
 import type { Notice } from './values.ts';
 
-type JobSettings = Pick<AgentConfig, 'jobDirectory' | 'dataDirectory' | 'executorMode' | 'kubernetes'>;
+type JobFolders = Pick<AgentConfig, 'jobDirectory' | 'riskyJobDirectory'>;
 
 /**
- * Warns if a job that cleans up its working directory or its home would delete the node's data. The folders above the
- * data and that of the configuration only count for a service, because `npm start` has its data in the current folder.
+ * Chooses where jobs start if `--job-dir` isn't set. In a folder that contains the data, a job that cleans up would
+ * delete it. But the jobs of an existing node may have files there.
  */
-export function jobDirectoryNotice(
-  host: Pick<ConfigHost, 'workingDirectory' | 'homeDirectory'>,
-  { jobDirectory, dataDirectory, executorMode, kubernetes }: JobSettings,
-  configPath: string | null,
-): Notice | null {
-  if (executorMode === 'none' || kubernetes.mode === 'only') return null;
-  const isService = relative(dataDirectory, system.serviceData) === '';
-  const serviceFolders = [dirname(dataDirectory), ...(configPath === null ? [] : [dirname(configPath)])];
-  const isUnsafe = (folder: string): boolean =>
-    isWithin(folder, dataDirectory) || (isService && serviceFolders.some((own) => isWithin(own, folder)));
-  const start = jobDirectory ?? host.workingDirectory;
-  const home = host.homeDirectory;
-  const hasUnsafeStart = isUnsafe(start);
-  const hasUnsafeHome = home !== null && isUnsafe(home);
-  if (!hasUnsafeStart && !hasUnsafeHome) return null;
-  const findings = [
-    ...(hasUnsafeStart ? [`jobs start in ${start}`] : []),
-    ...(hasUnsafeHome ? [`the home of jobs is ${home}`] : []),
-  ];
-  const steps = [
-    'stop the node',
-    'create another folder that belongs to its user',
-    'move the files of your jobs there',
-    ...(hasUnsafeStart ? ['set `job-dir: FOLDER` in the configuration'] : []),
-    ...(hasUnsafeHome ? ['run `usermod --home FOLDER USER`'] : []),
-  ];
+export function defaultJobFolders(host: ConfigHost, dataDirectory: string): JobFolders {
+  const { workingDirectory } = host;
+  if (!isWithin(dataDirectory, workingDirectory)) return { jobDirectory: null, riskyJobDirectory: null };
+  if (isEarlyNode(host, dataDirectory)) return { jobDirectory: null, riskyJobDirectory: workingDirectory };
+  return { jobDirectory: join(dirname(dataDirectory), 'carillon.jobs'), riskyJobDirectory: null };
+}
+
+export const startsProcesses = ({ executorMode, kubernetes }: AgentConfig): boolean =>
+  executorMode !== 'none' && kubernetes.mode !== 'only';
+
+/** The home is a property of the user, so no default of the node can move it. */
+export function homeNotice({ homeDirectory: home }: ConfigHost, config: AgentConfig): Notice | null {
+  if (home === null || !startsProcesses(config) || !isWithin(home, config.dataDirectory)) return null;
   return {
     level: 'warn',
-    message: `A JOB THAT CLEANS UP CAN DELETE THE FILES OF THIS NODE, because ${findings.join(' and ')}. To prevent this, ${steps.join(', ')}, and start the node again (docs/operate/upgrade.md#a-separate-folder-for-jobs)`,
+    message: `A JOB THAT CLEANS UP CAN DELETE THE FILES OF THIS NODE, because the home of jobs is ${home}. Move it with \`usermod --home FOLDER USER\` (docs/operate/upgrade.md#a-separate-folder-for-jobs)`,
   };
 }
 

@@ -35,7 +35,7 @@ import { type ConfigFile, readConfigFile, resolvePath, textMap } from './file.ts
 import type { FlagNameOf } from './flag-table.ts';
 import type { ConfigHost } from './host.ts';
 import { readInbound } from './inbound.ts';
-import { jobDirectoryNotice } from './job-directory.ts';
+import { defaultJobFolders, homeNotice } from './job-directory.ts';
 import { readJobEnv } from './job-env.ts';
 import { loginNotices, readLogin } from './login.ts';
 import { openPortsNotice } from './node-ports.ts';
@@ -177,6 +177,7 @@ class ConfigReader {
       httpTls: readHttpTls(this.#host, settings, refuse),
       login: readLogin(this.#host, settings, refuse),
     };
+    const dataDirectory = resolvePath(this.#host, this.#required('data-dir'));
     const config: AgentConfig = {
       nodeName: nodeName(this.#nodeName(connect?.name ?? given?.token.identity.name ?? null)),
       server: isServer,
@@ -206,7 +207,7 @@ class ConfigReader {
       clockChange: this.#choice('clock-change', clockChangeRules),
       catchupWindow: this.#choice('catchup-window', catchupWindows),
       etcd: readEtcd(this.#host, settings, { isWanted: keepsLogInEtcd, isServer }, refuse),
-      dataDirectory: resolvePath(this.#host, this.#required('data-dir')),
+      dataDirectory,
       datacenter: settings.text('datacenter'),
       region: settings.text('region'),
       tags: this.#tags(),
@@ -215,7 +216,9 @@ class ConfigReader {
       ui: settings.boolean('ui'),
       threads: this.#choice('threads', ['actors', 'grouped', 'compact']),
       executorMode: this.#executorMode(isServer),
-      jobDirectory: settings.text('job-dir') === '' ? null : resolvePath(this.#host, settings.text('job-dir')),
+      ...(settings.text('job-dir') === ''
+        ? defaultJobFolders(this.#host, dataDirectory)
+        : { jobDirectory: resolvePath(this.#host, settings.text('job-dir')), riskyJobDirectory: null }),
       jobEnv: readJobEnv(settings.list('job-env'), this.#problems),
       containerSocket: settings.text('container-socket'),
       kubernetes: {
@@ -244,7 +247,7 @@ class ConfigReader {
     for (const notice of [
       openPortsNotice(config),
       unreachableNotice(config.advertiseAddress, join.targets),
-      jobDirectoryNotice(this.#host, config, this.#file.path),
+      homeNotice(this.#host, config),
     ]) {
       if (notice !== null) this.notices.push(notice);
     }

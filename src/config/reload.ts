@@ -68,6 +68,7 @@ const settingNames: Readonly<Record<keyof AgentConfig, SettingName>> = {
   threads: 'threads',
   executorMode: 'executor-mode',
   jobDirectory: 'job-dir',
+  riskyJobDirectory: 'job-dir',
   jobEnv: 'job-env',
   containerSocket: 'container-socket',
   kubernetes: 'the settings for Kubernetes',

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
-import { NODE_NAME_FILE } from '../common/servers.ts';
+import { FIRST_RELEASE_FILE, NODE_NAME_FILE, STARTED_FILES } from '../common/servers.ts';
 import { oldestCompatibleRelease, version } from '../common/version.ts';
 import { readBootId } from '../platform/boot-id.ts';
 import { lockFiles, openToLock } from '../platform/file-lock.ts';
@@ -56,10 +56,13 @@ export function findUnimportedDkronData(directory: string): string | null {
  */
 export const storeNodeName = (directory: string, name: string): void => note(directory, NODE_NAME_FILE, name);
 
-/** Files and folders that only exist if a node has been started with this directory before. */
-const BEGUN = [NODE_NAME_FILE, 'log', 'work'];
+export const wasUsedBefore = (directory: string): boolean =>
+  STARTED_FILES.some((name) => existsSync(join(directory, name)));
 
-export const wasUsedBefore = (directory: string): boolean => BEGUN.some((name) => existsSync(join(directory, name)));
+/** Must be called before anything else is stored in the directory. */
+export function storeFirstRelease(directory: string): void {
+  if (!wasUsedBefore(directory)) note(directory, FIRST_RELEASE_FILE, version);
+}
 
 /** Name of a file that exists if the node last ran as an agent. Its log, if there is one, is then out of date. */
 const AGENT_FILE = 'ran-as-agent';

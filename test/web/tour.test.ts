@@ -77,7 +77,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
   afterAll(() => void hook.close());
   const { node, visit, create } = startInterface(() => {
     const { port } = hook.address() as AddressInfo;
-    return [`--secrets-key=${secretsKey}`, `--webhook-endpoint=http://127.0.0.1:${port}/`];
+    return [acceptsNodes, `--secrets-key=${secretsKey}`, `--webhook-endpoint=http://127.0.0.1:${port}/`];
   });
   let agent: NodeProcess | undefined;
   const post = async (target: string, body?: object): Promise<void> => {

@@ -9,9 +9,16 @@ import {
   wallMsOf,
 } from '../../../src/common/units.ts';
 import type { MetricsSource } from '../../../src/runtime/counters.ts';
+import { isUpgradingFrom013 } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { awaySinceMsOf } from '../../../src/state/nodes/absence.ts';
-import { outboundTag, silentKeeperTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
+import {
+  outboundTag,
+  riskyFolderTag,
+  silentKeeperTag,
+  tagsWithName,
+  uploadErrorTag,
+} from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
@@ -197,6 +204,7 @@ export class ProblemWatch {
               reports: [
                 ...changedReports(stored, members),
                 ...changedKeepers(stored, members),
+                ...(isUpgradingFrom013(sources.state) ? [] : changedRisks(stored, members)),
                 ...changedReport(reportedCause(stored, 'long_shutdown'), null),
                 ...endedRemovals(open, settledMs),
                 ...ofNodes,
@@ -365,6 +373,12 @@ function changedKeepers(
   const found = findTagged(members, silentKeeperTag);
   const cause = found && causeOf('silent_keeper', { pid: found.value, node: found.node, nodes: found.nodes }, '');
   return changedReport(reportedCause(stored, 'silent_keeper'), cause ?? null);
+}
+
+function changedRisks(stored: readonly ProblemWithJobs[], members: readonly ClusterMember[]): readonly ReportFinding[] {
+  const found = findTagged(members, riskyFolderTag);
+  const cause = found && causeOf('risky_folder', { folder: found.value, node: found.node, nodes: found.nodes }, '');
+  return changedReport(reportedCause(stored, 'risky_folder'), cause ?? null);
 }
 
 const reportedCause = (

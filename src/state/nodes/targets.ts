@@ -44,6 +44,9 @@ export const uploadErrorTag = 'carillon_upload_error';
 /** The tag in which a node announces the PID of a keeper, as long as that doesn't respond. */
 export const silentKeeperTag = 'carillon_silent_keeper';
 
+/** The tag in which a node announces the folder in which its jobs start, if that contains its data by accident. */
+export const riskyFolderTag = 'carillon_risky_folder';
+
 /** The tags in which a node announces the last day of a certificate, while that is near. */
 export const endDateTags = {
   nodes: 'carillon_token_end',
@@ -85,6 +88,7 @@ const reservedTags = [
   kubernetesTag,
   onlyTag,
   outboundTag,
+  riskyFolderTag,
   sharedSettingsTag,
   'carillon_started',
   shortLivedTag,

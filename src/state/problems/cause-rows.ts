@@ -17,6 +17,7 @@ export const problemKinds = [
   'keeper',
   'planned',
   'unaccounted',
+  'risk',
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
 
@@ -88,6 +89,8 @@ export const causeRows = {
   refusing_host: { kind: 'refusal', values: ['host', 'job'] },
   /** `pid` is that of a keeper on `node`, the first of the `nodes` that have one which doesn't respond. */
   silent_keeper: { kind: 'keeper', values: ['pid', 'node', 'nodes'] },
+  /** Jobs start in a `folder` that contains the data of `node`, the first of the `nodes` on which they do. */
+  risky_folder: { kind: 'risk', values: ['folder', 'node', 'nodes'] },
   /** All trouble of a job's planned runs. `flow`: see `PlanFlow`. */
   planned_runs: { kind: 'planned', values: ['job', 'notDone', 'flow'] },
   /** The leader waits for its running jobs before it stops, and due runs have waited for long. */

@@ -219,6 +219,8 @@ export class NodeProcess {
         TZ: 'UTC',
         // Tests must not use the container engine of this machine.
         CARILLON_CONTAINER_SOCKET: path.join(this.dataDir, 'no-engine'),
+        // Tests find the files of their jobs here.
+        CARILLON_JOB_DIR_DEFAULT: this.dataDir,
         ...this.#options.env,
       },
       stdio: ['ignore', 'pipe', stderr],

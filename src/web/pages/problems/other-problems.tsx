@@ -54,7 +54,10 @@ export function NodeProblems({ nodes }: Pick<Problems, 'nodes'>) {
   const ofEndDates = nodes.filter(({ kind }) => kind === 'expiry');
   const ofHosts = nodes.filter(({ kind }) => kind === 'refusal');
   const ofKeepers = nodes.filter(({ kind }) => kind === 'keeper');
-  const ofNodes = nodes.filter(({ kind }) => !['delivery', 'channel', 'expiry', 'refusal', 'keeper'].includes(kind));
+  const ofRisks = nodes.filter(({ kind }) => kind === 'risk');
+  const ofNodes = nodes.filter(
+    ({ kind }) => !['delivery', 'channel', 'expiry', 'refusal', 'keeper', 'risk'].includes(kind),
+  );
   return (
     <>
       <Lines title="Problems of channels" lines={linesOf(ofChannels, 'Its recipients get no alerts')} />
@@ -62,6 +65,7 @@ export function NodeProblems({ nodes }: Pick<Problems, 'nodes'>) {
       <Lines title="Hosts that refuse calls" lines={linesOf(ofHosts, 'Runs are waiting')} />
       <Lines title="Running out" lines={linesOf(ofEndDates, 'It must be renewed')} />
       <Lines title="Keepers that don't respond" lines={linesOf(ofKeepers, 'New runs use another keeper')} />
+      <Lines title="Data at risk" lines={linesOf(ofRisks, 'Nothing is lost yet')} />
       <Lines title="Problems of nodes" lines={linesOf(ofNodes, 'No job is affected')} />
     </>
   );

@@ -350,6 +350,7 @@ function effectOf({
       ? 'The runs start when the host accepts calls again.'
       : 'No run waits for the host any more.';
   if (kind === 'expiry') return resolvedAt === null ? 'It must be renewed.' : 'It was renewed, or is no longer used.';
+  if (kind === 'risk') return resolvedAt === null ? 'Nothing is lost yet.' : 'The data is no longer at risk.';
   if (kind === 'keeper')
     return resolvedAt === null ? 'New runs use another keeper.' : 'The keeper has resumed or ended.';
   // If several nodes were down, their jobs may be listed under the problem of another one.

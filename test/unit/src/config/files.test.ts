@@ -1,8 +1,10 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { candidatePaths } from '../../../../src/config/file.ts';
 import type { ConfigHost } from '../../../../src/config/host.ts';
 import { type LoadedConfig, loadConfig } from '../../../../src/config/load.ts';
 import { ConfigError } from '../../../../src/config/values.ts';
+import { system } from '../../../../src/platform/system.ts';
 import { type FakeMachine, fakeConfigHost, given } from '../../../support/fakes/config-host.ts';
 
 const flags = given({ server: 'true' });
@@ -67,10 +69,22 @@ describe('a configuration file', () => {
     expect(notices).toContainEqual({ level: 'warn', message: '/etc/dkron/dkron.yml: the file is empty' });
   });
 
-  it('each unknown key in a configuration file causes a warning', async () => {
-    const { notices } = await load({ files: { '/etc/dkron/dkron.yml': 'Servr: true\nwebhook: {url: x}\n' } });
+  it.each([
+    ['datadir', 'data-dir'],
+    ['data_dir', 'data-dir'],
+    ['Servr', 'server'],
+    ['retryJoin', 'retry-join'],
+    ['encrpyt', 'encrypt'],
+  ])('the key %s is refused, because it resembles %s', async (written, meant) => {
+    expect(await problemOf('/c.yaml', `${written}: x\n`)).toBe(
+      `/c.yaml: unknown key ${written}; did you mean ${meant}?`,
+    );
+  });
+
+  it('each other unknown key in a configuration file causes a warning', async () => {
+    const { notices } = await load({ files: { '/etc/dkron/dkron.yml': 'Colour: red\nwebhook: {url: x}\n' } });
     expect(notices.filter(({ level }) => level === 'warn').map(({ message }) => message)).toEqual([
-      '/etc/dkron/dkron.yml: ignoring unknown key Servr',
+      '/etc/dkron/dkron.yml: ignoring unknown key Colour',
       '/etc/dkron/dkron.yml: ignoring unknown key webhook',
     ]);
   });
@@ -97,6 +111,19 @@ describe('configuration file locations', () => {
   it('the search for a configuration file ends when the first one is found', async () => {
     const files = { '/etc/dkron/dkron.yml': 'region: second\n', '/work/config/carillon.yml': 'region: first\n' };
     expect((await load({ files })).config.region).toBe('first');
+  });
+
+  it("Dkron's file applies beside the unchanged file of a package, unless a node of an earlier release has ignored it", async () => {
+    const packaged = readFileSync(new URL('../../../../src/packaging/debian/carillon.yml', import.meta.url), 'utf8');
+    const regionWith = async (others: Record<string, string>): Promise<string> => {
+      const files = { '/etc/carillon/carillon.yml': packaged, '/etc/dkron/dkron.yml': 'region: eu\n', ...others };
+      return (await load({ files })).config.region;
+    };
+    const started = { [`${system.serviceData}/node-name`]: 'n0' };
+    expect(await regionWith({})).toBe('eu');
+    expect(await regionWith({ ...started, [`${system.serviceData}/first-release`]: '0.14.0' })).toBe('eu');
+    expect(await regionWith(started)).toBe('global');
+    expect(await regionWith({ '/etc/carillon/carillon.yml': `${packaged}ui: false\n` })).toBe('global');
   });
 
   it("each of Dkron's files that is not used causes a warning that names it", async () => {

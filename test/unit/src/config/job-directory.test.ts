@@ -1,42 +1,32 @@
-import { dirname } from 'node:path';
 import { expect, it } from 'vitest';
-import { jobDirectoryNotice } from '../../../../src/config/job-directory.ts';
-import { system } from '../../../../src/platform/system.ts';
+import { loadConfig } from '../../../../src/config/load.ts';
+import { type FakeMachine, fakeConfigHost, given } from '../../../support/fakes/config-host.ts';
 
-const data = system.serviceData;
-const ofService = {
-  workingDirectory: `${data}-jobs`,
-  homeDirectory: `${data}-jobs`,
-  dataDirectory: data,
-  jobDirectory: null,
-  executorMode: 'auto',
-  kubernetes: { mode: 'off', kubeconfig: '', namespace: '' },
-} as const;
+const load = (flags: Record<string, string>, machine: FakeMachine) =>
+  loadConfig(given({ server: 'true', ...flags }), fakeConfigHost(machine));
 
-function warningFor(changes: object): string {
-  const settings = { ...ofService, ...changes };
-  return jobDirectoryNotice(settings, settings, '/etc/carillon/carillon.yml')?.message ?? '';
-}
+const early = { '/work/carillon.data/node-name': 'n0' };
+const restarted = { ...early, '/work/carillon.data/first-release': '0.14.0' };
 
-it.each([
-  ['a new service', {}],
-  ['a service with job-dir', { workingDirectory: data, jobDirectory: '/srv/jobs' }],
-  ['a server that runs no jobs', { workingDirectory: data, executorMode: 'none' }],
-  ['npm start', { workingDirectory: '/home/a/b', homeDirectory: '/home/a', dataDirectory: '/home/a/b/carillon.data' }],
-])('there is no warning about the directory of jobs for %s', (_, changes) => {
-  expect(warningFor(changes)).toBe('');
+it.each<[string, Record<string, string>, Record<string, string>, string | null, string | null]>([
+  ['a new node', {}, {}, '/work/carillon.jobs', null],
+  ['this node after a restart', {}, restarted, '/work/carillon.jobs', null],
+  ['a new node with its data further down', { 'data-dir': 'a/data' }, {}, '/work/a/carillon.jobs', null],
+  ['a new node that starts in its data', { 'data-dir': '/work' }, {}, '/carillon.jobs', null],
+  ['a node with its data elsewhere', { 'data-dir': '/work-data' }, {}, null, null],
+  ['a node of an earlier release', {}, early, null, '/work'],
+  ['such a node with another folder', { 'job-dir': 'jobs' }, early, '/work/jobs', null],
+  ['such a node whose folder was chosen', { 'job-dir': '/work' }, early, '/work', null],
+])('the folder of jobs on %s', async (_, flags, files, jobDirectory, riskyJobDirectory) => {
+  expect((await load(flags, { files })).config).toMatchObject({ jobDirectory, riskyJobDirectory });
 });
 
-it.each([data, `${data}/work`, dirname(data), '/etc/carillon', '/'])(
-  'a service warns if jobs start in %s',
-  (folder) => {
-    const warning = warningFor({ workingDirectory: folder });
-    expect(warning).toContain(`because jobs start in ${folder}. `);
-    expect([warning.includes('job-dir'), warning.includes('usermod')]).toEqual([true, false]);
-  },
-);
-
-it('a node warns if its data directory is the home of jobs', () => {
-  const warning = warningFor({ dataDirectory: '/srv/data', homeDirectory: '/srv/data' });
-  expect(warning).toMatch(/the home of jobs is \/srv\/data\. .*usermod --home/);
+it('a node that runs jobs warns if its data directory is their home', async () => {
+  const warns = async (flags: Record<string, string>): Promise<boolean> => {
+    const { notices } = await load(flags, { homeDirectory: '/srv/data' });
+    return notices.some(({ message }) => /the home of jobs is \/srv\/data\. .*usermod --home/.test(message));
+  };
+  expect(await warns({ 'data-dir': '/srv/data' })).toBe(true);
+  expect(await warns({ 'data-dir': '/srv/data', 'executor-mode': 'none' })).toBe(false);
+  expect(await warns({ 'data-dir': '/srv/data/carillon.data' })).toBe(false);
 });

@@ -57,7 +57,7 @@ describe('process 1 of the container', () => {
     image.write('carillon/carillon.data/oldest-release', '0.9.0');
     expect(start('/home/node')).toEqual([`${jobs} /home/node\n`, '']);
     image.delete('carillon/carillon.data/has-job-dir');
-    expect(start('/home/node')).toEqual(['undefined /home/node\n', expect.stringContaining('Set CARILLON_JOB_DIR=')]);
+    expect(start('/home/node')).toEqual(['undefined /home/node\n', '']);
   });
 
   it('forwards signals to the node, and waits for the node to end', async () => {
