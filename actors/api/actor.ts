@@ -1,6 +1,6 @@
 import { assertNever } from '../../src/common/assert.ts';
 import { type LogIndex, logIndex, type MonoMs, monoMs, type NodeName } from '../../src/common/units.ts';
-import { type Address, describeServedAddresses, formatAddress } from '../../src/config/addresses.ts';
+import { type Address, describeServedAddresses, formatAddress, localUrl } from '../../src/config/addresses.ts';
 import type { LoginConfig } from '../../src/config/login.ts';
 import type { CalendarReader } from '../../src/importers/calendars/calendar-reader.ts';
 import { listenAdvice } from '../../src/platform/listen-errors.ts';
@@ -35,9 +35,11 @@ import type { MembersEvent, MembershipCommand } from '../membership/protocol.ts'
 import type { StateCommand, StateTextEvent } from '../state/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import { TokenRateLimiter } from './access/authentication.ts';
+import { OpenStreams } from './access/open-streams.ts';
+import { OwnToken, type TokenSecretStore } from './access/own-token.ts';
 import type { LoginProvider } from './access/sso/provider.ts';
 import { Sessions } from './access/sso/sessions.ts';
-import { OwnToken, TokenRequirement, type TokenSecretStore } from './access/token-requirement.ts';
+import { type AccessPorts, TokenRequirement } from './access/token-requirement.ts';
 import { Api } from './api.ts';
 import { HostCrontabs } from './crontabs/host-crontabs.ts';
 import { RefusedDeliveries } from './inbound/refused-deliveries.ts';
@@ -234,15 +236,16 @@ export interface ApiConfig {
   readonly encrypted: boolean;
   /** Host names under which a proxy reaches this server, in lower case. */
   readonly httpNames: readonly string[];
-  /** `--insecure-open`: other machines may use the API without a token. */
+  /** `--insecure-open`: nobody needs a token. */
   readonly insecureOpen: boolean;
-  readonly runsAsRoot: boolean;
+  /** Whether the log goes to a terminal, where it may contain a secret for the person who has started the node. */
+  readonly logsToTerminal: boolean;
   /** The files of the certificate. Null for plain HTTP. */
   readonly tls: KeyPairPaths | null;
   readonly login: LoginConfig;
 }
 
-export interface ApiPorts {
+export interface ApiPorts extends AccessPorts {
   /** Opens the state, which the `state` actor has already opened for writing. Calls `onRecord` before each read. */
   readonly state: (onRecord: () => void) => StateReads;
   readonly server: HttpServerFactory;
@@ -260,8 +263,6 @@ export interface ApiPorts {
   readonly secretKeys: SecretKeys;
   readonly metrics: MetricsSource;
   readonly webFiles: ReadonlyMap<string, WebFile>;
-  /** Returns the secret of a new token. It must not be predictable. */
-  readonly newSecret: () => string;
   readonly ownToken: TokenSecretStore;
   /** Null if single sign-on is not configured. */
   readonly loginProvider: LoginProvider | null;
@@ -329,6 +330,7 @@ class ApiActor implements Actor<ApiCommand> {
   readonly #access: TokenRequirement;
   readonly #defaultZone: StoredDefaultZone;
   readonly #ownToken: OwnToken;
+  readonly #checkStreams: () => void;
   readonly #outputs: OutputSubscription;
   readonly #problems: OpenProblems;
   readonly #outcomes: PreparedOutcomes;
@@ -363,7 +365,7 @@ class ApiActor implements Actor<ApiCommand> {
       context.arm(LISTING_TIMER, monoMs(context.monoNow() + afterMs));
     });
     this.#timers = new Timers(context);
-    this.#access = new TokenRequirement(context, this.#state.access, config, ports.newSecret);
+    this.#access = new TokenRequirement(context, this.#state.access, config, ports);
     this.#proposer = new Proposer(context, config.nodeName, { mayForward: true, state: this.#state });
     this.#consistency = new Consistency(context, this.#timers, this.#appliedIndex);
     this.#cluster = new KnownCluster(
@@ -425,6 +427,7 @@ class ApiActor implements Actor<ApiCommand> {
       announce: () => this.#secretKeys.announce(),
     });
     const services = this.#services(ports);
+    this.#checkStreams = () => services.openStreams.check(services);
     this.#problemWatch = new ProblemWatch(services);
     this.#nodeMatching = new NodeMatching(services);
     this.#nodeRecords = new NodeRecords(services);
@@ -466,7 +469,6 @@ class ApiActor implements Actor<ApiCommand> {
       case 'leadership':
         this.#cluster.update(message);
         this.#consistency.leadershipChanged();
-        this.#access.leadershipChanged(message);
         this.#proposer.leadershipChanged(message);
         this.#events.leadership(message.leader, message.isLeader);
         this.#outputs.leadershipChanged(message, this.#events);
@@ -483,7 +485,7 @@ class ApiActor implements Actor<ApiCommand> {
         // If the `state` actor has not reported this log index yet, it has restarted, and doesn't send its changes to
         // this actor at the moment. The caches may therefore lack the change that was just applied.
         if (message.index > this.#appliedIndex) this.#stateSubscription.changesMissed();
-        this.#access.invalidateRule();
+        this.#access.stateChanged();
         this.#defaultZone.invalidate();
         this.#proposer.receive(message);
         return;
@@ -585,7 +587,7 @@ class ApiActor implements Actor<ApiCommand> {
     this.#standstill.tick(this.#context.monoNow());
     this.#lanes.sweep();
     this.#refusedDeliveries.store();
-    this.#access.warnIfOpen();
+    this.#checkStreams();
     this.#inboundWatch.check();
     this.#ownToken.ensure();
     this.#certificate?.look();
@@ -652,7 +654,7 @@ class ApiActor implements Actor<ApiCommand> {
     const missedSome = event.type === 'following' || event.after !== this.#appliedIndex;
     this.#appliedIndex = event.appliedIndex;
     this.#state.refresh();
-    this.#access.invalidateRule();
+    this.#access.stateChanged();
     this.#defaultZone.invalidate();
     this.#cluster.stateChanged();
     if (event.type === 'following') this.#events.following(event.appliedIndex);
@@ -687,6 +689,11 @@ class ApiActor implements Actor<ApiCommand> {
     const where = describeServedAddresses(address, this.#config);
     const { engine, packageName = engine } = this.#server;
     this.#context.log.info(`Carillon ${this.#config.version} is ready: ${where}`, { engine, package: packageName });
+    const { ui, tls, logsToTerminal, insecureOpen } = this.#config;
+    if (ui && logsToTerminal && !insecureOpen) {
+      const link = `${localUrl(address, tls !== null)}/ui/#login=${this.#ownToken.newLinkSecret()}`;
+      this.#context.log.info(`this link logs a browser in as an admin, and works once: ${link}`);
+    }
     this.#context.ready();
   }
 
@@ -704,15 +711,17 @@ class ApiActor implements Actor<ApiCommand> {
       isInbound: (method, target) => api.isInbound(method, target),
       isBodyCut: (method, target) => api.isBodyCut(method, target),
       findJobUrl: (method, target) => api.findJobUrl(method, target),
+      localSockets: () => this.#access.localSockets(),
       refuseBody: (reason, limitBytes, line) => counted(api.refuseBody(reason, limitBytes, line)),
       failed: (error) => counted(api.failed(error)),
-      handle: ({ request, answer, stream, address, upgrade, onAborted }) =>
+      handle: ({ request, answer, stream, address, isFromOwnUser, upgrade, onAborted }) =>
         this.#context.enter(() =>
           api.handle({
             request,
             answer: (given) => answer(counted(given)),
             stream: (head) => streamInTurns(this.#context, stream(counted(head))),
             address,
+            isFromOwnUser,
             upgrade:
               upgrade === null
                 ? null
@@ -793,6 +802,7 @@ class ApiActor implements Actor<ApiCommand> {
       refusedDeliveries: new RefusedDeliveries({ ...clock, state: this.#state, writes: this.#writes, warn }),
       access: this.#access,
       ownToken: this.#ownToken,
+      openStreams: new OpenStreams(),
       nodeCounts: deadline.shared(new NodeCounts()),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: this.#sessions(ports),

@@ -3,7 +3,16 @@ import { jobName } from '../../src/common/units.ts';
 import { secondOf } from '../../src/encoding/json-time.ts';
 import { isJobName } from '../../src/state/jobs/definition/job-rules.ts';
 import { currentName } from '../../src/state/jobs/former-names.ts';
-import { accessRules, admit, type Caller, isCrossSite, mayAccessJob, secretIn } from './access/authentication.ts';
+import { keepLoggedIn } from './access/access.ts';
+import {
+  accessRules,
+  admit,
+  type Caller,
+  isCrossSite,
+  local,
+  mayAccessJob,
+  secretIn,
+} from './access/authentication.ts';
 import { limitOfRequester } from './reruns/passed-pauses.ts';
 import { routes } from './routes.ts';
 import {
@@ -249,7 +258,7 @@ export class Api implements HttpHandler {
       );
     } else if (!isInbound(match.route) && isCrossSite(request)) {
       exchange.answer(emptyError('foreign_page', sentenceOf('foreign_page')));
-    } else if (!isInbound(match.route) && !this.#services.access.isKnownHost(request.headers.host)) {
+    } else if (!isInbound(match.route) && !this.#isKnownHost(request)) {
       exchange.answer(jsonError('foreign_name'));
     } else if (match.route.pattern !== '/health' && this.#services.state.isConverting()) {
       exchange.answer(jsonError('not_ready', converting));
@@ -262,6 +271,12 @@ export class Api implements HttpHandler {
       else if (this.#services.sessions?.isDue(secret) === true) this.#whenConfirmed(secret, routed);
       else this.#serve(routed);
     }
+  }
+
+  /** During the first steps, a forwarded request needs a token, so its client should learn that instead. */
+  #isKnownHost({ headers }: HttpRequest): boolean {
+    const { access } = this.#services;
+    return access.isKnownHost(headers.host) || (headers.isForwarded && !access.isOpenToAll);
   }
 
   /** With the status 404, the user of a sender would look for an error in the URL. */
@@ -314,10 +329,8 @@ export class Api implements HttpHandler {
       exchange.answer(jsonError(admission.failure.code, messageOf(admission.failure, this.#services.cluster)));
     } else {
       const headers = route.hasNodeHeader ? this.#groupHeaders() : [];
-      if (admission.value?.isTokenIgnored && route.access !== 'anybody')
-        headers.push(['Carillon-Token-Ignored', 'true']);
       const caller = admission.value;
-      const call = new Call(exchange, query, headers, caller, (failure) =>
+      const call = new Call(this.#exchangeOf(exchange, route, caller), query, headers, caller, (failure) =>
         this.#describe(failure, parameters[0] ?? '', caller),
       );
       const serve = (): void => route.serve(call, parameters, this.#servicesFor(exchange, route, caller));
@@ -325,6 +338,14 @@ export class Api implements HttpHandler {
       if (route.isQueryStrict && dropped !== null) call.refuse({ code: 'query_invalid', message: unreadable(dropped) });
       else this.#withDeadline(route, call, serve);
     }
+  }
+
+  /** Returns the exchange of an admitted request, which follows changes of the caller's access. */
+  #exchangeOf(exchange: Exchange, { method }: Route, caller: Caller | null): Exchange {
+    if (caller === null || caller.isProxied === true) return exchange;
+    if (caller === local) return method === 'GET' ? exchange : keepLoggedIn(this.#services, exchange);
+    if (method !== 'GET') return exchange;
+    return this.#services.openStreams.watch(this.#services, secretIn(exchange.request.headers), exchange);
   }
 
   /** A viewer's POST, such as the plan of a rerun, changes nothing either. Only such requests can be ended halfway. */

@@ -15,6 +15,7 @@ import type { HttpServerChoice } from '../../src/config/agent-config.ts';
 import { CalendarReader } from '../../src/importers/calendars/calendar-reader.ts';
 import { callS3 } from '../../src/notifications/senders.ts';
 import type { S3Account } from '../../src/notifications/settings.ts';
+import { LocalSockets } from '../../src/platform/local-sockets.ts';
 import { connectionLimit, openFileLimit } from '../../src/platform/open-files.ts';
 import { watchProcessorWaits } from '../../src/runtime/threads/hang-watch.ts';
 import type { PortsContext } from '../../src/runtime/threads/module.ts';
@@ -252,6 +253,7 @@ const portsOf = (config: ApiPortsConfig, world: PortsContext): Omit<ApiPorts, 'l
   metrics: world.metrics,
   waitedMs: watchProcessorWaits(),
   newSecret,
+  openLocalSockets: LocalSockets.open,
   ownToken: new OwnTokenFile(config.dataDirectory),
   webFiles: config.ui ? readWebFiles(import.meta.url) : new Map(),
   calendarReader: new CalendarReader(readerThread),

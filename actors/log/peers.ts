@@ -7,7 +7,7 @@ import type { StoreWrite } from '../../src/store/port.ts';
 import type { Member, MembershipCommand } from '../membership/protocol.ts';
 import type { TransportCommand } from '../transport/protocol.ts';
 import { ClusterBootstrap } from './bootstrap.ts';
-import { type BootstrapOffer, clusterIdOf, initialUntaggedRule, isInitiallyClosed } from './core/bootstrap.ts';
+import { type BootstrapOffer, clusterIdOf, initialUntaggedRule } from './core/bootstrap.ts';
 import { clusterProblem } from './core/cluster-problems.ts';
 import type { MembershipChange } from './core/configuration.ts';
 import type { Leadership, Membership } from './core/io.ts';
@@ -99,7 +99,6 @@ export class LeadershipPublisher {
       clusterId !== null && initialUntaggedRule(clusterId) === 'one' ? ({ untagged: 'one' } as const) : {};
     const cluster = clusterId === null ? {} : { clusterId };
     const copy = core.isOldCopy === true ? { isOldCopy: true } : {};
-    const access = clusterId === null ? {} : ({ access: isInitiallyClosed(clusterId) ? 'closed' : 'open' } as const);
     return {
       type: 'leadership',
       term,
@@ -111,7 +110,6 @@ export class LeadershipPublisher {
       ...copy,
       ...(isLeader && this.#facts.hasOneServer?.() === true ? { isOnlyServer: true } : {}),
       ...untagged,
-      ...access,
       ...cluster,
     };
   }

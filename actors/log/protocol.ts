@@ -217,8 +217,6 @@ export interface LeadershipEvent {
   readonly commandLevel?: number;
   /** Where jobs without `tags` run by default. They run on all nodes if this is absent. */
   readonly untagged?: 'one';
-  /** Whether the API requires a token by default. Absent if this server has no cluster yet. */
-  readonly access?: 'open' | 'closed';
   /** The ID of this server's cluster. Absent if it has no cluster yet. */
   readonly clusterId?: string;
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { request } from 'undici';
+import { system } from '../../src/platform/system.ts';
 import type { Scope } from '../frame/scope.ts';
 import { freePorts } from './free-ports.ts';
 import { memoryOf } from './processes.ts';
@@ -111,8 +112,8 @@ export class NodeProcess {
   /** Starts the process with the same ports and data. Returns immediately. */
   spawn(): void {
     const [command = '', ...args] = [...this.#program.command, 'agent', ...this.#flags()];
-    // Like those of Dkron, the nodes of a cluster need no key.
-    const isOpen = args.some((flag) => flag.startsWith('--retry-join'));
+    // Like those of Dkron, the nodes of a cluster need no key. Outside Linux, the API would also need a token.
+    const isOpen = args.some((flag) => flag.startsWith('--retry-join')) || !system.tellsSocketOwners;
     const child = spawn(command, args, {
       cwd: this.#program.directory ?? this.#scope.parentDirectory,
       // `bin/carillon.cjs` also sets MALLOC_ARENA_MAX.

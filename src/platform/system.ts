@@ -11,6 +11,8 @@ export interface System {
   readonly hasProcessGroups: boolean;
   /** Whether a socket has a file descriptor, which a child process can inherit. */
   readonly hasSocketDescriptors: boolean;
+  /** Whether the kernel tells which user is at the other end of a TCP connection on this machine. */
+  readonly tellsSocketOwners: boolean;
   /** Whether the mode of a file shows who may read it. */
   readonly hasFileModes: boolean;
   readonly canFlushDirectories: boolean;
@@ -33,6 +35,7 @@ const linux: System = {
   reportsEndOfPipes: true,
   hasProcessGroups: true,
   hasSocketDescriptors: true,
+  tellsSocketOwners: true,
   hasFileModes: true,
   canFlushDirectories: true,
   stopSignals: ['SIGTERM'],
@@ -42,7 +45,13 @@ const linux: System = {
   hasCodePages: false,
 };
 
-const otherUnix: System = { ...linux, hasHelperShells: false, hasKeepers: false, logSocket: null };
+const otherUnix: System = {
+  ...linux,
+  hasHelperShells: false,
+  hasKeepers: false,
+  tellsSocketOwners: false,
+  logSocket: null,
+};
 
 /** On macOS, kqueue reports no event when the last writer closes a named pipe. Go doesn't poll them for this reason. */
 const macOs: System = { ...otherUnix, reportsEndOfPipes: false, serviceData: '/var/db/carillon' };
@@ -54,6 +63,7 @@ const windows: System = {
   reportsEndOfPipes: true,
   hasProcessGroups: false,
   hasSocketDescriptors: false,
+  tellsSocketOwners: false,
   // Node.js reports each file as readable by all users, whatever its access control list says.
   hasFileModes: false,
   // The attempt fails with EPERM. NTFS logs changes of directories in order, and writes this log when a file is flushed.

@@ -4,6 +4,7 @@ import { createRoot } from 'react-dom/client';
 import { Router } from 'wouter';
 import { ApiError, uiBase } from './api/client.ts';
 import { stream } from './api/live.ts';
+import { loginWithLink } from './api/session.ts';
 import { App } from './layout/app.tsx';
 import { guardedNavigation } from './layout/leave-guard.tsx';
 import { currentAddressOf } from './layout/old-links.ts';
@@ -29,6 +30,7 @@ const queries = new QueryClient({
   },
 });
 
+await loginWithLink();
 stream.start();
 stream.watchConnection(() => {
   if (stream.connection().state !== 'live') return;

@@ -7,8 +7,9 @@ import { limits } from '../../actors/api/access/authentication.ts';
 import { roles } from '../../src/state/access/records.ts';
 import type { DocumentedOperation, OpenApiDocument } from '../support/api/openapi.ts';
 import { hasLoopbackRange, needsLoopbackRange } from '../support/processes/loopback.ts';
-import { fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { checksTokens, fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
+import { waitUntil } from '../support/wait-until.ts';
 import { ThreadFaults } from './support/thread-faults.ts';
 
 type Operation = DocumentedOperation & { readonly 'x-access'?: string };
@@ -41,17 +42,17 @@ async function createToken(node: NodeProcess, admin: string, wanted: object): Pr
 }
 
 beforeAll(async () => {
-  nodes = await NodeProcess.startCluster({ servers: 2, flags: [fewThreads] });
+  nodes = await NodeProcess.startCluster({ servers: 2, flags: [fewThreads, checksTokens] });
   const [first] = nodes;
   if (first === undefined) throw new Error('there is no node');
-  const required = await first.request({ method: 'PUT', path: '/v1/settings', body: '{"tokens":"everywhere"}' });
-  expect(required.status, required.text).toBe(200);
+  await first.request({ method: 'PUT', path: '/v1/settings', body: '{"tokens":"everywhere"}' });
   const admin = await first.ownToken();
   tokens.set('admin', admin);
   tokens.set('viewer', await createToken(first, admin, { name: 'viewer', role: 'viewer' }));
   tokens.set('operator', await createToken(first, admin, { name: 'operator', role: 'operator', jobs: 'theirs-' }));
-  const expires = '2020-01-01T00:00:00Z';
+  const expires = new Date(Date.now() + 3_000);
   tokens.set('expired', await createToken(first, admin, { name: 'expired', role: 'admin', expires_at: expires }));
+  await waitUntil(() => Date.now() > expires.getTime(), { what: 'the token has expired' });
   const { text } = await first.request({ method: 'GET', path: '/v1/openapi.json', headers: bearer(admin) });
   const document: OpenApiDocument = JSON.parse(text);
   routes = Object.entries(document.paths).flatMap(([path, operations]) =>
@@ -216,30 +217,33 @@ it('no log or API response reveals a password, key or token', { timeout: 240_000
     `--mail-password=${password}`,
   ];
   try {
-    await withNode({ env, flags: [...flags, `--encrypt=${key}`, ...mail], servesWithinMs: 60_000 }, async (node) => {
-      await node.request({ method: 'PUT', path: '/v1/settings', body: '{"tokens":"everywhere"}' });
-      const own = await node.ownToken();
-      const made = await createToken(node, own, { name: 'made', role: 'admin' });
-      const wrong = 'marked-wrong-token';
-      for (const token of [made, wrong]) {
-        const cookie = `carillon_token=${token}`;
-        for (const headers of [bearer(token), { 'x-dkron-token': token }, { cookie }]) {
-          await node.request({ method: 'GET', path: '/v1/jobs', headers });
-          await node.request({ method: 'POST', path: '/v1/jobs', headers, body: '{' });
+    await withNode(
+      { env, flags: [...flags, checksTokens, `--encrypt=${key}`, ...mail], servesWithinMs: 60_000 },
+      async (node) => {
+        await node.request({ method: 'PUT', path: '/v1/settings', body: '{"tokens":"everywhere"}' });
+        const own = await node.ownToken();
+        const made = await createToken(node, own, { name: 'made', role: 'admin' });
+        const wrong = 'marked-wrong-token';
+        for (const token of [made, wrong]) {
+          const cookie = `carillon_token=${token}`;
+          for (const headers of [bearer(token), { 'x-dkron-token': token }, { cookie }]) {
+            await node.request({ method: 'GET', path: '/v1/jobs', headers });
+            await node.request({ method: 'POST', path: '/v1/jobs', headers, body: '{' });
+          }
+          await node.request({ method: 'POST', path: '/v1/login', body: JSON.stringify({ token }) });
         }
-        await node.request({ method: 'POST', path: '/v1/login', body: JSON.stringify({ token }) });
-      }
-      await faults.strike(node, ['dispatcher'], 'throw');
-      const paths = ['backup', 'audit', 'tokens', 'settings', 'members', 'servers', 'keys', 'whoami', ''];
-      const shown = ['/metrics', '/debug/vars', ...paths.map((path) => `/v1/${path}`)].map(async (path) => {
-        const answer = await node.request({ method: 'GET', path, headers: bearer(made) });
-        expect([path, answer.status]).toEqual([path, 200]);
-        return answer.bytes.toString('latin1');
-      });
-      const everything = [node.log, ...(await Promise.all(shown))].join('\n');
-      expect(node.log).toContain('dispatcher');
-      for (const secret of [own, made, wrong, key, password]) expect(everything.includes(secret), secret).toBe(false);
-    });
+        await faults.strike(node, ['dispatcher'], 'throw');
+        const paths = ['backup', 'audit', 'tokens', 'settings', 'members', 'servers', 'keys', 'whoami', ''];
+        const shown = ['/metrics', '/debug/vars', ...paths.map((path) => `/v1/${path}`)].map(async (path) => {
+          const answer = await node.request({ method: 'GET', path, headers: bearer(made) });
+          expect([path, answer.status]).toEqual([path, 200]);
+          return answer.bytes.toString('latin1');
+        });
+        const everything = [node.log, ...(await Promise.all(shown))].join('\n');
+        expect(node.log).toContain('dispatcher');
+        for (const secret of [own, made, wrong, key, password]) expect(everything.includes(secret), secret).toBe(false);
+      },
+    );
   } finally {
     faults.close();
   }

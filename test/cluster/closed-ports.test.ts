@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { acceptsNodes, fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
+import { acceptsNodes, checksTokens, fewThreads, NodeProcess, withNode } from '../support/processes/node-process.ts';
 import { run } from './support/cli-process.ts';
 
 const ways = /^Error: .*opens no port for other nodes.*--join-token-file.*--encrypt KEY.*--insecure-open/;
@@ -16,7 +16,7 @@ const isListening = (port: number): Promise<boolean> =>
 it('a server without a key opens no port for other nodes, and no longer starts once it has had peers', {
   timeout: 120_000,
 }, async () => {
-  await withNode({ flags: [fewThreads] }, async (node) => {
+  await withNode({ flags: [fewThreads, checksTokens] }, async (node) => {
     const openPorts = () => Promise.all([node.ports.bind, node.ports.rpc].map(isListening));
     expect(await openPorts()).toEqual([false, false]);
     const join = `--join=${node.gossipAddress}`;

@@ -9,11 +9,13 @@ import {
   text,
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
+import { SESSION_COOKIE } from '../../../src/state/access/access.ts';
 import type { Call } from '../server/call.ts';
 import { setCookie } from '../server/documentation.ts';
 import { describeError } from '../server/errors.ts';
+import type { Exchange, Header, HttpRequest } from '../server/http.ts';
 import { Refusal, reject } from '../server/refusals.ts';
-import { route } from '../server/route.ts';
+import { type Reply, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import {
   type AuthServices,
@@ -22,7 +24,7 @@ import {
   isSessionSecret,
   JOBS_COOKIE,
   lackOfRole,
-  SESSION_COOKIE,
+  local,
   secretIn,
 } from './authentication.ts';
 import { loginLimits } from './limits.ts';
@@ -32,7 +34,7 @@ const callerSchema = objectOf({
   name: { ...nullable(text), description: 'Name of the token or person; null if there is none.' },
   role: orNull(roleSchema),
   jobs: orNull(jobsSchema),
-  tokens_needed: { ...flag, description: 'Whether this server requires tokens.' },
+  tokens_needed: { ...flag, description: 'Whether the caller needs a token.' },
   open_to_network: { ...flag, description: 'Whether this server can be reached over the network without a token.' },
   single_sign_on: optional({ ...flag, description: 'True if people can log in with single sign-on.' }),
   grants: optional({
@@ -51,14 +53,14 @@ const callerSchema = objectOf({
 type Login = Pick<Services, 'access' | 'sessions'>;
 
 function callerJson({ access, sessions }: Login, caller: Caller | null): ValueOf<typeof callerSchema> {
-  const areNeeded = access.areTokensRequired() !== false;
+  const areNeeded = access.areTokensRequired() || (caller === null && !access.isOpenToAll);
   const { name = null, role = null, jobs = null, grants, isProxied } = caller ?? {};
   return {
     name,
     role,
     jobs,
     tokens_needed: areNeeded,
-    open_to_network: !areNeeded && access.isReachable,
+    open_to_network: access.isOpenToAll && access.isReachable,
     grants,
     proxied: isProxied,
     single_sign_on: sessions === null ? undefined : true,
@@ -106,23 +108,49 @@ const chooseJobs = route('PUT /v1/whoami', {
 const login = route('POST /v1/login', {
   id: 'login',
   tag: 'access',
-  summary: 'Log in from a browser, which starts a session.',
+  summary: 'Log in from a browser, which starts a session. A caller who needs no token yet may leave it out.',
   access: 'anybody',
   worksWithoutLeader: true,
   bodyBytes: 1_024,
   body: { ...objectOf({ token: text }), read: (given) => ({ token: tokenIn(given) }) },
   answers: { 200: ['The session has started.', callerSchema, setCookie] },
   errors: ['token_unknown', 'too_many_tries'],
-  handle({ body: { token: secret }, call }, services: Login & AuthServices) {
-    const token = checkSecret(services, secret, call.address);
-    if (!token.ok) throw new Refusal(token.failure);
-    // Browsers send `Origin` with each POST request. This header contains the scheme that the browser uses, even if a
-    // proxy forwards the request without HTTPS.
-    const isSecure = call.request.headers.origin.startsWith('https:');
-    return ({ answer }) =>
-      answer(callerJson(services, token.value), {
-        headers: [['Set-Cookie', sessionCookie(services, secret, isSecure)]],
-      });
+  handle({ body: { token }, call, caller }, services: Login & AuthServices & Pick<Services, 'ownToken'>) {
+    const { access, ownToken } = services;
+    const start =
+      (secret: string): Reply<ValueOf<typeof callerSchema>> =>
+      ({ answer }) => {
+        const checked = checkSecret(services, secret, call.address);
+        if (!checked.ok) throw new Refusal(checked.failure);
+        answer(callerJson(services, checked.value), { headers: [cookieHeader(services, secret, call.request)] });
+      };
+    const isOwnUser = token === '' ? caller === local && !access.isOpenToAll : ownToken.useLinkSecret(token);
+    if (!isOwnUser) return start(token);
+    return ({ reply }) => ownToken.provide((secret) => reply(() => start(secret ?? '')));
+  },
+});
+
+/** `Origin`, which browsers send with each change, has their scheme, even if a proxy forwards the request without HTTPS. */
+const cookieHeader = (services: Pick<Services, 'access'>, secret: string, { headers }: HttpRequest): Header => [
+  'Set-Cookie',
+  sessionCookie(services, secret, headers.origin.startsWith('https:')),
+];
+
+/**
+ * For a change by a caller who needed no token. If it ends the first steps, the response waits for the server's own
+ * token, and has it as a cookie, so that the caller can go on working.
+ */
+export const keepLoggedIn = (services: Pick<Services, 'access' | 'ownToken'>, exchange: Exchange): Exchange => ({
+  ...exchange,
+  answer(answer) {
+    if (!services.access.areTokensRequired()) {
+      exchange.answer(answer);
+      return;
+    }
+    services.ownToken.provide((secret) => {
+      const added = secret === null ? [] : [cookieHeader(services, secret, exchange.request)];
+      exchange.answer({ ...answer, headers: [...answer.headers, ...added] });
+    });
   },
 });
 

@@ -1,8 +1,8 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { WallMs } from '../../../src/common/units.ts';
-import { hasExpired } from '../../../src/state/access/access.ts';
-import type { AccessToken, LoginSession, Role, TokenRule } from '../../../src/state/access/records.ts';
+import { hasExpired, isOwnTokenName, SESSION_COOKIE } from '../../../src/state/access/access.ts';
+import type { AccessToken, LoginSession, Role } from '../../../src/state/access/records.ts';
 import { grantsOf, hasRole, type Permissions, selectGrant } from '../../../src/state/access/sessions.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
@@ -26,10 +26,10 @@ export const limits = {
 
 /** Decides whether this server requires tokens. */
 export interface AccessView {
-  /** Whether clients need a token. Null if that isn't known yet. */
-  areTokensRequired(): boolean | null;
-  /** The cluster's setting for which servers require tokens. */
-  rule(): TokenRule | 'off';
+  /** False with `--insecure-open`, and during the first steps, in which root and the node's user need no token. */
+  areTokensRequired(): boolean;
+  /** `--insecure-open`: nobody needs a token. */
+  readonly isOpenToAll: boolean;
   /** Whether other machines can reach the API. */
   readonly isReachable: boolean;
   /** Whether the API uses HTTPS. */
@@ -43,9 +43,6 @@ export interface AccessView {
   /** The URL under which browsers reach this server, ending in a slash. Empty if it isn't configured. */
   readonly publicUrl: string;
 }
-
-/** Name of the cookie that contains a browser's token. */
-export const SESSION_COOKIE = 'carillon_token';
 
 /**
  * Name of the cookie that contains a prefix of job names. If a person has permissions for several prefixes, lists only
@@ -114,7 +111,7 @@ function personOf({ state }: AuthServices, name: string, groups: readonly string
 }
 
 /** Returns the caller who owns this token or session. Returns undefined if it doesn't exist, or is no longer valid. */
-function callerOf(services: AuthServices, secret: string, hash: string): Result<Caller> | undefined {
+export function callerOf(services: AuthServices, secret: string, hash: string): Result<Caller> | undefined {
   if (isSessionSecret(secret)) {
     const session = sessionOf(services, hash);
     return session && personOf(services, session.name, session.groups);
@@ -209,24 +206,28 @@ export function admit(
   // assign the first roles.
   const secret = secretIn(proxied === null ? headers : { ...headers, authorization: '', dkronToken: '' });
   if (proxied !== null && secret === '') return isForAnybody ? { ok: true, value: null } : proxied;
-  const areRequired = services.access.areTokensRequired();
-  if (areRequired === false) {
-    // No token is required. A valid one still limits the client, so that people can try its permissions.
-    const caller = secret === '' ? undefined : callerOf(services, secret, hashOf(secret));
-    if (caller?.ok === true) return ifAllowed(caller.value, rule, { job, chosen });
-    // `secret` is also empty for a malformed token, such as one with spaces. That client needs the warning too.
-    const hasSentToken = secret !== '' || /^bearer /i.test(headers.authorization);
-    return { ok: true, value: hasSentToken ? { ...local, isTokenIgnored: true } : local };
-  }
-  if (secret === '' && isForAnybody) return { ok: true, value: null };
-  if (areRequired === null && !isForAnybody) return failure('not_ready');
-  if (secret === '') return failure('token_needed');
+  if (isLocal(services, exchange, secret)) return { ok: true, value: local };
+  if (secret === '') return isForAnybody ? { ok: true, value: null } : failure('token_needed');
   const token = checkSecret(services, secret, exchange.address(), isCurrent);
   if (!token.ok) {
     const mayBeNew = !isCurrent && token.failure.code === 'token_unknown';
     return isForAnybody && !mayBeNew ? { ok: true, value: null } : token;
   }
   return ifAllowed(token.value, rule, { job, chosen });
+}
+
+/** Whether the client needs no token, and has sent none that decides instead. */
+function isLocal(services: AuthServices, exchange: Exchange, secret: string): boolean {
+  const { access } = services;
+  if (access.areTokensRequired()) return false;
+  const { headers } = exchange.request;
+  const known = secret === '' ? undefined : callerOf(services, secret, hashOf(secret));
+  if (known !== undefined) return known.ok && isOwnTokenName(known.value.name);
+  // Browsers send a cookie to all ports of a host, so an unknown one is usually that of another installation.
+  const sent = /^bearer /i.test(headers.authorization) ? headers.authorization : headers.dkronToken;
+  // Clients of an open server may send a token that is meant for Dkron Pro or for a proxy.
+  if (access.isOpenToAll) return !sent.includes('carillon_');
+  return sent === '' && !headers.isForwarded && exchange.isFromOwnUser();
 }
 
 /**
@@ -309,11 +310,9 @@ export interface Caller extends Permissions {
   readonly others?: readonly string[];
   /** Whether a proxy has authenticated the person. Only the proxy can log them out. */
   readonly isProxied?: boolean;
-  /** Whether the client has sent an invalid token to a server that requires none. */
-  readonly isTokenIgnored?: boolean;
 }
 
-/** The caller if no tokens are required. */
+/** A caller who needs no token. */
 export const local: Caller = { name: 'local', role: 'admin', jobs: '' };
 
 /**

@@ -19,7 +19,7 @@ import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { type Caller, hashOf, mayAccessJob } from './authentication.ts';
+import { type AuthServices, type Caller, hashOf, mayAccessJob } from './authentication.ts';
 
 const limits = {
   /** Maximum number of API tokens. Creating one reads all of them. */
@@ -131,13 +131,16 @@ const revokeToken = route('DELETE /v1/tokens/:token', {
   access: 'admin of their jobs',
   answers: { 200: ['The token was revoked.', tokenSchema] },
   errors: ['token_not_found', 'servers_too_old', ...writeCodes],
-  handle({ path, caller }, services: Pick<Services, 'state' | 'writes'>) {
+  handle({ path, caller }, services: AuthServices & Pick<Services, 'writes' | 'openStreams'>) {
     const token = tokensOf(services, caller).find(({ name }) => name === path.token) ?? refuse('token_not_found');
     const { hash, name } = token;
     return ({ whenDone }) =>
       services.writes.changeAccess(
         { type: 'revokeToken', hash, name },
-        whenDone(() => tokenJson(token)),
+        whenDone(() => {
+          services.openStreams.check(services);
+          return tokenJson(token);
+        }),
       );
   },
 });

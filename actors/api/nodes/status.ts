@@ -1,25 +1,27 @@
 import { named, objectOf, stringMap } from '../../../src/encoding/json-schema.ts';
 import { sortedMap } from '../../../src/encoding/json-writer.ts';
 import type { MemberStatus } from '../../membership/protocol.ts';
-import { route } from '../server/route.ts';
+import { type Input, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { findMissingKeyIds } from './cluster-view.ts';
 import { shownTags } from './members.ts';
 
 const status = {
-  access: 'viewer',
+  access: 'anybody',
   tag: 'default',
   needsCurrentState: false,
-  summary: 'Get the name, version and tags of the node, and the number of nodes in the cluster.',
+  summary:
+    'Get the name, version and tags of the node, and the number of nodes in the cluster. The tags require a token.',
   answers: { 200: ['The node.', named('Status', objectOf({ agent: stringMap, serf: stringMap, tags: stringMap }))] },
   /** Counters that only exist in Serf are 0. */
   handle(
-    _: unknown,
+    { caller }: Pick<Input, 'caller'>,
     { node, cluster, secretKeys, state }: Pick<Services, 'node' | 'cluster' | 'secretKeys' | 'state'>,
   ) {
     const members = cluster.members();
     const count = (status: MemberStatus): string => String(members.filter((each) => each.status === status).length);
-    const lacking = cluster.isReady() ? [...new Set(findMissingKeyIds(secretKeys, state))].join() : '';
+    const lacking =
+      caller !== null && cluster.isReady() ? [...new Set(findMissingKeyIds(secretKeys, state))].join() : '';
     return {
       agent: {
         ...(lacking === '' ? {} : { missing_secrets_key: lacking }),
@@ -40,7 +42,7 @@ const status = {
         encrypted: String(node.encrypted),
         coordinate_resets: '0',
       }),
-      tags: shownTags(members.find(({ name }) => name === node.name)?.tags ?? {}),
+      tags: caller === null ? {} : shownTags(members.find(({ name }) => name === node.name)?.tags ?? {}),
     };
   },
 } as const;

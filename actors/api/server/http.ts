@@ -1,4 +1,5 @@
 import type { ProxyHeaders } from '../../../src/config/login.ts';
+import type { LocalSockets } from '../../../src/platform/local-sockets.ts';
 import type { KeyPairPaths } from '../../../src/security/tls-files.ts';
 
 /** A request as routes see it. The body is complete and has a limited size. */
@@ -36,7 +37,12 @@ export interface RequestHeaders {
    */
   readonly forwardedUser: string;
   readonly forwardedGroups: string;
+  /** Whether there is a header with which proxies mark the requests of their clients. */
+  readonly isForwarded: boolean;
 }
+
+export const isForwardingHeader = (lowerCaseName: string): boolean =>
+  lowerCaseName.startsWith('x-forwarded-') || ['forwarded', 'via', 'x-real-ip'].includes(lowerCaseName);
 
 /** Stands for an `Idempotency-Key` that was sent without a readable value, so that it doesn't count as missing. */
 export const unreadableKey = '\ufffd';
@@ -112,6 +118,8 @@ export interface Exchange {
   stream(head: AnswerHead): AnswerStream;
   /** The address of the client. Empty after the response was sent. */
   address(): string;
+  /** Whether root or the node's user has opened the connection. Only known if `HttpHandler.localSockets` has allowed it. */
+  isFromOwnUser(): boolean;
   /** Turns the connection into a WebSocket, instead of calling `answer`. Null if the client has not requested that. */
   readonly upgrade: ((listener: WebSocketListener) => void) | null;
   /** The listener is called if the client disconnects before the response is complete or the WebSocket is open. */
@@ -136,6 +144,8 @@ export interface HttpHandler {
   findJobUrl?(method: string, target: string): string | null;
   /** Whether the end of a body that is too long is passed on, instead of refusing the request. */
   isBodyCut?(method: string, target: string): boolean;
+  /** Finds out who has opened a connection. Null if that doesn't matter. It never matters again afterwards. */
+  localSockets?(): LocalSockets | null;
   refuseBody(reason: BodyRefusal, limitBytes: number, line: RequestLine): HttpAnswer;
   /** Returns the response to send if `handle` has thrown an exception. */
   failed(error: unknown): HttpAnswer;

@@ -19,7 +19,7 @@ import type {
   WebSocketListener,
   WebSocketPort,
 } from './http.ts';
-import { unreadableKey } from './http.ts';
+import { isForwardingHeader, unreadableKey } from './http.ts';
 import { requestLimits } from './limits.ts';
 import { type BodySink, type PendingResponse, RequestIntake, type ResponseTransport } from './request-intake.ts';
 
@@ -228,6 +228,7 @@ export class NodeServer implements HttpServer {
   readonly #upgrading = new Set<Duplex>();
   /** The responses that are being sent in pieces. */
   readonly #streams = new Set<ServerResponse>();
+  readonly #ownConnections = new WeakMap<Socket, boolean>();
 
   constructor(
     handler: HttpHandler,
@@ -312,6 +313,7 @@ export class NodeServer implements HttpServer {
         return begin(response, head);
       },
       address: () => request.socket.remoteAddress ?? '',
+      isFromOwnUser: () => this.#isFromOwnUser(request.socket),
       upgrade,
     });
     response.on('close', () => {
@@ -321,6 +323,12 @@ export class NodeServer implements HttpServer {
     // Errors of a connection need no handling here, because `close` follows each of them.
     request.on('error', () => undefined);
     return pending;
+  }
+
+  #isFromOwnUser(socket: Socket): boolean {
+    const isOwn = this.#ownConnections.get(socket) ?? this.#handler.localSockets?.()?.isFromOwnUser(socket) === true;
+    this.#ownConnections.set(socket, isOwn);
+    return isOwn;
   }
 
   /** Node.js doesn't parse the body of a request for an upgrade, so such a request is refused if it has one. */
@@ -379,6 +387,7 @@ function headOf(request: IncomingMessage, proxyHeaders: ProxyHeaders) {
       dkronToken: header('x-dkron-token'),
       forwardedUser: forwarded(request, proxyHeaders.user),
       forwardedGroups: forwarded(request, proxyHeaders.groups),
+      isForwarded: Object.keys(headers).some(isForwardingHeader),
     },
   };
 }

@@ -1,6 +1,7 @@
 import { version } from '../../../src/common/version.ts';
 import type { Schema } from '../../../src/encoding/json-schema.ts';
-import { type AccessRule, accessRules, SESSION_COOKIE } from '../access/authentication.ts';
+import { SESSION_COOKIE } from '../../../src/state/access/access.ts';
+import { type AccessRule, accessRules } from '../access/authentication.ts';
 import { failures, type Operation, type Responses } from './documentation.ts';
 import type { ApiErrorCode } from './errors.ts';
 

@@ -179,6 +179,7 @@ export interface ResponseTransport {
   begin(head: AnswerHead): BodySink;
   /** The address of the client. Only available until the response is sent. */
   address(): string;
+  isFromOwnUser(): boolean;
   /** Opens a WebSocket and passes its events to the listener. Null if the client has not requested a WebSocket. */
   readonly upgrade: ((listener: WebSocketListener) => void) | null;
 }
@@ -280,6 +281,7 @@ export class PendingResponse {
       answer: (answer) => this.answer(answer),
       stream: (head) => this.stream(head),
       address: () => (this.#isOpen ? shortAddress(this.#transport.address()) : ''),
+      isFromOwnUser: this.#transport.isFromOwnUser,
       upgrade: upgrade === null ? null : (listener) => this.#upgrade(upgrade, listener),
       onAborted: (listener) => this.onAborted(listener),
     };

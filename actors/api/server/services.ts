@@ -15,6 +15,8 @@ import { effectsOfEdit } from '../../../src/state/schedules/edit-effects.ts';
 import type { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { AccessView, TokenRateLimiter } from '../access/authentication.ts';
+import type { OpenStreams } from '../access/open-streams.ts';
+import type { OwnToken } from '../access/own-token.ts';
 import type { Sessions } from '../access/sso/sessions.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
 import type { RefusedDeliveries } from '../inbound/refused-deliveries.ts';
@@ -119,7 +121,8 @@ export interface Services extends Clock {
   readonly refusedDeliveries: RefusedDeliveries;
   readonly access: AccessView;
   /** The token for command line tools on this machine. */
-  readonly ownToken: { readonly isAwaited: boolean };
+  readonly ownToken: Pick<OwnToken, 'isAwaited' | 'provide' | 'useLinkSecret'>;
+  readonly openStreams: OpenStreams;
   readonly tokenRateLimiter: TokenRateLimiter;
   /** Null if single sign-on is not configured. */
   readonly sessions: Sessions | null;

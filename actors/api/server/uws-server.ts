@@ -1,7 +1,9 @@
 import { STATUS_CODES } from 'node:http';
+import { type AddressInfo, createServer, type Server } from 'node:net';
 import { defaultProxyHeaders, type ProxyHeaders } from '../../../src/config/login.ts';
 import { outboundLimits } from '../../../src/outbound/limits.ts';
 import { openFileLimits } from '../../../src/platform/limits.ts';
+import type { LocalSockets } from '../../../src/platform/local-sockets.ts';
 import { FileReserve } from '../../../src/platform/open-files.ts';
 import type { KeyPairPaths } from '../../../src/security/tls-files.ts';
 import type {
@@ -15,7 +17,7 @@ import type {
   WebSocketListener,
   WebSocketPort,
 } from './http.ts';
-import { unreadableKey } from './http.ts';
+import { isForwardingHeader, unreadableKey } from './http.ts';
 import { requestLimits } from './limits.ts';
 import {
   type BodyBuffer,
@@ -60,6 +62,8 @@ interface UwsApp {
   filter(changed: (response: UwsResponse, change: number) => void): UwsApp;
   listen(host: string, port: number, options: number, done: (socket: UwsListenSocket | false) => void): UwsApp;
   listen(port: number, options: number, done: (socket: UwsListenSocket | false) => void): UwsApp;
+  /** Serves a connection that was accepted elsewhere, and closes its descriptor in the end. */
+  adoptSocket(descriptor: number): void;
   getDescriptor(): UwsDescriptor;
   /** After this call, the connections that this app accepts are passed to its child apps in turn. */
   addChildAppDescriptor(child: UwsDescriptor): void;
@@ -258,6 +262,14 @@ interface Head {
   readonly body: DeclaredBody | null;
 }
 
+interface Adopters {
+  readonly ofOwnUser: UwsApp;
+  readonly ofOthers: UwsApp;
+}
+
+/** The queue of connections that aren't accepted yet has the same length as with the library. */
+const BACKLOG = 512;
+
 /**
  * An HTTP server based on uWebSockets.js. Some programming errors would crash the whole process, so this file follows
  * strict rules: each request gets its abort listener before anything else, exceptions never reach the library, a
@@ -280,6 +292,12 @@ export class UwsServer implements HttpServer {
   readonly #intake: RequestIntake;
   readonly #onExit = (): void => this.close();
   #listening: UwsListenSocket | null = null;
+  /**
+   * The library doesn't reveal the connection of a request. So if it matters who has opened that, Node.js listens, and
+   * passes each connection to one of two apps.
+   */
+  #acceptor: Server | null = null;
+  #adopters: Adopters | null = null;
   #connections = 0;
   #isClosed = false;
 
@@ -299,14 +317,17 @@ export class UwsServer implements HttpServer {
       this.#connections += change;
       if (change > 0 && (this.#connections > mostConnections || reserve.isTouched())) response.close();
     };
-    this.#apps.push(this.#makeApp());
+    this.#makeApp(false);
     process.on('exit', this.#onExit);
   }
 
   /** Creates an app with the new certificate. The library never frees the previous app, which needs 37 kB. */
   renewCertificate(): void {
-    const next = this.#makeApp();
-    this.#apps.push(next);
+    if (this.#adopters !== null) {
+      this.#adopters = this.#makeAdopters();
+      return;
+    }
+    const next = this.#makeApp(false);
     const [listener] = this.#apps;
     const descriptor = next.getDescriptor();
     listener?.addChildAppDescriptor(descriptor);
@@ -314,9 +335,14 @@ export class UwsServer implements HttpServer {
     this.#latest = descriptor;
   }
 
-  #makeApp(): UwsApp {
+  #makeAdopters(): Adopters {
+    return { ofOwnUser: this.#makeApp(true), ofOthers: this.#makeApp(false) };
+  }
+
+  #makeApp(isOfOwnUser: boolean): UwsApp {
+    const isFromOwnUser = (): boolean => isOfOwnUser;
     const sockets = socketBehavior(
-      (response, request, upgrade) => this.#serve(response, request, upgrade),
+      (response, request, upgrade) => this.#serve(response, request, upgrade, isFromOwnUser),
       (error) => void this.#handler.failed(error),
       // The library calls the filter when a WebSocket connects, but not when it is closed. So closed WebSockets are
       // counted here.
@@ -328,9 +354,10 @@ export class UwsServer implements HttpServer {
       this.#tls === null
         ? this.#uws.App()
         : this.#uws.SSLApp({ cert_file_name: this.#tls.certFile, key_file_name: this.#tls.keyFile });
+    this.#apps.push(app);
     return app
       .ws('/*', sockets)
-      .any('/*', (response, request) => this.#serve(response, request, null))
+      .any('/*', (response, request) => this.#serve(response, request, null, isFromOwnUser))
       .filter(this.#connected);
   }
 
@@ -338,6 +365,11 @@ export class UwsServer implements HttpServer {
    * Listens exclusively. Otherwise, uWebSockets.js would silently share the port with another process of the same user.
    */
   listen(host: string, port: number, done: (outcome: ListenOutcome) => void): void {
+    const sockets = this.#handler.localSockets?.() ?? null;
+    if (sockets !== null) {
+      this.#listenWithNode(sockets, host, port, done);
+      return;
+    }
     const exclusive = this.#uws.LIBUS_LISTEN_EXCLUSIVE_PORT;
     const listening = (socket: UwsListenSocket | false): void => {
       if (socket === false) {
@@ -352,7 +384,24 @@ export class UwsServer implements HttpServer {
     else app?.listen(host, port, exclusive, listening);
   }
 
+  #listenWithNode(sockets: LocalSockets, host: string, port: number, done: (outcome: ListenOutcome) => void): void {
+    this.#adopters = this.#makeAdopters();
+    const acceptor = createServer({ pauseOnConnect: true }, (accepted) => {
+      for (const descriptor of sockets.takeConnections(acceptor, accepted)) {
+        const isOwn = this.#handler.localSockets?.()?.isFromOwnUser(descriptor) === true;
+        (isOwn ? this.#adopters?.ofOwnUser : this.#adopters?.ofOthers)?.adoptSocket(descriptor);
+      }
+    });
+    this.#acceptor = acceptor;
+    acceptor.on('error', (error) => {
+      // Later errors only concern one connection.
+      if (!acceptor.listening) done({ ok: false, error: error.message });
+    });
+    acceptor.listen(port, host, BACKLOG, () => done({ ok: true, port: (acceptor.address() as AddressInfo).port }));
+  }
+
   drain(done: () => void): void {
+    this.#acceptor?.close();
     if (this.#listening !== null) this.#uws.us_listen_socket_close(this.#listening);
     this.#listening = null;
     this.#intake.drain(done);
@@ -362,14 +411,16 @@ export class UwsServer implements HttpServer {
     if (this.#isClosed) return;
     this.#isClosed = true;
     process.off('exit', this.#onExit);
+    this.#acceptor?.close();
     for (const app of this.#apps) app.close();
   }
 
-  #serve(response: UwsResponse, request: UwsRequest, upgrade: ResponseTransport['upgrade']): void {
+  #serve(response: UwsResponse, request: UwsRequest, upgrade: Upgrade | null, isFromOwnUser: () => boolean): void {
     const pending = this.#intake.open({
       send: (answer, closes) => send(response, answer, head?.method === 'HEAD', closes),
       begin: (answerHead) => begin(response, answerHead),
       address: () => Buffer.from(response.getRemoteAddressAsText()).toString('latin1'),
+      isFromOwnUser,
       upgrade,
     });
     response.onAborted(() => pending.aborted());
@@ -456,8 +507,10 @@ function readHead(request: UwsRequest, proxyHeaders: ProxyHeaders): Head {
   let [lengths, users, groupLists] = [0, 0, 0];
   let [user, groups] = ['', ''];
   let idempotencyKey = '';
+  let isForwarded = false;
   request.forEach((name, value) => {
     if (name === 'idempotency-key') idempotencyKey ||= value || unreadableKey;
+    isForwarded ||= isForwardingHeader(name);
     if (name === 'content-length') lengths += 1;
     if (name === proxyHeaders.user) {
       users += 1;
@@ -488,6 +541,7 @@ function readHead(request: UwsRequest, proxyHeaders: ProxyHeaders): Head {
       // used.
       forwardedUser: users > 1 ? '' : user,
       forwardedGroups: groupLists > 1 ? '' : groups,
+      isForwarded,
     },
     body: declaredBody(lines['content-length'], lengths, lines['transfer-encoding']),
   };

@@ -20,15 +20,15 @@ import { reject } from '../server/refusals.ts';
 import { type Input, propose, type Reply, route } from '../server/route.ts';
 import { type Services, untaggedRule } from '../server/services.ts';
 
-const properties = <Rule extends string>(rules: readonly Rule[]) => ({
+const properties = {
   untagged_jobs: {
     ...oneOf(untaggedRules),
     description: 'Whether jobs without tags run on all nodes, or on one node.',
   },
   tokens: {
-    ...oneOf(rules),
+    ...oneOf(tokenRules),
     description:
-      '`reachable`: only servers that other machines can reach require tokens. `everywhere`: all servers require tokens.',
+      "`everywhere`: from now on, root and the server's user need a token on loopback, too, as they do once a token was created. `reachable` doesn't undo that.",
   },
   timezone: { ...text, description: 'IANA time zone of schedules that do not set one.' },
   clock_change: { ...oneOf(clockChangeRules), description: 'The `clock_change` of jobs that do not set one.' },
@@ -46,10 +46,10 @@ const properties = <Rule extends string>(rules: readonly Rule[]) => ({
     description:
       'Who is notified about jobs without `notify.to` and `owner_email`, written as in `notify.to`. If the caller is not an admin, `***` replaces the secret parts of URLs.',
   },
-});
+};
 
 const settings = objectOf({
-  ...properties(['off', ...tokenRules]),
+  ...properties,
   timezone_rules: optional({
     ...objectOf({
       version: { ...text, description: 'The version of the IANA time zone database, such as `2026f`.' },
@@ -63,7 +63,7 @@ const settings = objectOf({
   }),
 });
 
-type Reads = Pick<Services, 'access' | 'rules' | 'requests' | 'state' | 'cluster'>;
+type Reads = Pick<Services, 'rules' | 'requests' | 'state' | 'cluster'>;
 
 function zoneRulesOf({ state }: Reads): Pick<ValueOf<typeof settings>, 'timezone_rules'> {
   const rules = state.single('zoneRules');
@@ -76,7 +76,7 @@ const currentSettings =
     services.requests.hasMailServer((has) =>
       answer({
         untagged_jobs: untaggedRule(services),
-        tokens: services.access.rule(),
+        tokens: services.state.single('tokens') ?? 'reachable',
         timezone: services.rules.defaultTimezone(),
         clock_change: services.rules.defaultClockChange(),
         catchup_window: catchupWindowOf(services.state.timezone()),
@@ -101,7 +101,7 @@ const setSettings = route('PUT /v1/settings', {
   tag: 'settings',
   summary: 'Change the settings of the cluster.',
   access: 'admin',
-  body: { ...lenient(objectOf(allOptional(properties(tokenRules)))), example: '{"timezone":"Europe/Berlin"}' },
+  body: { ...lenient(objectOf(allOptional(properties))), example: '{"timezone":"Europe/Berlin"}' },
   invalid: 'settings_invalid',
   answers: { 200: ['The settings.', settings] },
   errors: ['servers_too_old', ...writeCodes],

@@ -171,26 +171,11 @@ export class BootstrapAgreement {
  */
 const UNTAGGED_ALL_SUFFIX = '0a110de5';
 
-/**
- * A cluster's id ends with this suffix if its jobs without `tags` run on all nodes by default and its API requires a
- * token from the start. The API of older clusters still doesn't require one.
- */
-const CLOSED_SUFFIX = `c105ed${UNTAGGED_ALL_SUFFIX}`;
-
-/**
- * Like `CLOSED_SUFFIX`, but jobs without `tags` run on one node. Servers older than 0.4.0 don't know this suffix, so
- * their API doesn't require a token.
- */
-const CLOSED_ONE_SUFFIX = 'c105ed0a110de1';
-
-/** `id` must have 32 hexadecimal digits. */
+/** `id` must have 32 hexadecimal digits. Upgrading from 0.13: its servers only require tokens if they find `c105ed`. */
 export function clusterIdOf(id: string, untagged: UntaggedRule): string {
-  const suffix = untagged === 'all' ? CLOSED_SUFFIX : CLOSED_ONE_SUFFIX;
+  const suffix = `c105ed${untagged === 'all' ? UNTAGGED_ALL_SUFFIX : '0a110de1'}`;
   return id.slice(0, -suffix.length) + suffix;
 }
-
-export const isInitiallyClosed = (clusterId: string): boolean =>
-  clusterId.endsWith(CLOSED_SUFFIX) || clusterId.endsWith(CLOSED_ONE_SUFFIX);
 
 export const initialUntaggedRule = (clusterId: string): UntaggedRule =>
   clusterId.endsWith(UNTAGGED_ALL_SUFFIX) ? 'all' : 'one';

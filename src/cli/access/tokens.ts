@@ -1,10 +1,9 @@
-import { randomBytes } from 'node:crypto';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { roles } from '../../state/access/records.ts';
 import type { Listed } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, objectsIn, storeLogin, withApi } from '../client/api-client.ts';
+import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty, parseDurationMs, showList } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
@@ -40,10 +39,10 @@ export function addTokensCommand(program: Command, host: CliHost): void {
   addApiOptions(
     tokens
       .command('require')
-      .description('Make all servers require a token, except on loopback addresses')
+      .description("Require a token from root and the server's user, too, before the first one is created")
       .usage('[options]')
-      .option('--everywhere', 'Also require a token on loopback addresses'),
-  ).action((options: ApiOptions & { readonly everywhere?: true }) => requireTokens(options, host));
+      .addOption(new Option('--everywhere').hideHelp()),
+  ).action((options: ApiOptions) => requireTokens(options, host));
 }
 
 async function createToken(name: string, { api, json, ...options }: CreateOptions, host: CliHost): Promise<void> {
@@ -106,36 +105,12 @@ async function revokeToken(name: string, { api, json }: ApiOptions, host: CliHos
   });
 }
 
-async function requireTokens(
-  { api, json, everywhere }: ApiOptions & { readonly everywhere?: true },
-  host: CliHost,
-): Promise<void> {
+async function requireTokens({ api, json }: ApiOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
-    if (everywhere) await keepAccess(client, host);
-    const body = `{"tokens":"${everywhere ? 'everywhere' : 'reachable'}"}`;
+    const body = '{"tokens":"everywhere"}';
     const answer = await client.ask({ method: 'PUT', path: 'v1/settings', body, about: 'the settings' });
-    const where = everywhere ? 'everywhere' : 'except on loopback addresses';
     host.output.out(
-      json
-        ? `${answer.text}\n`
-        : `All servers now require a token ${where}. The user who runs a server needs none on that machine. To create tokens for others: carillon tokens create\n`,
+      json ? `${answer.text}\n` : 'All servers now require a token. To create one: carillon tokens create\n',
     );
   });
-}
-
-/**
- * Creates and saves a token for a caller who has no admin token. Otherwise, the caller would lose access as soon as tokens are
- * required everywhere. This could happen to root, for example, if the server's data directory isn't in the usual place.
- */
-async function keepAccess(client: ApiClient, host: CliHost): Promise<void> {
-  // The response shows whether the caller may only do this because the server ignores an invalid token.
-  if (client.hasToken) await client.ask({ method: 'GET', path: 'v1/settings', about: 'the settings' });
-  if (client.hasToken && !client.isTokenIgnored) return;
-  const name = `login-${randomBytes(4).toString('hex')}`;
-  const body = JSON.stringify({ name, role: 'admin', jobs: '', expires_at: null });
-  const answer = await client.ask({ method: 'POST', path: 'v1/tokens', body, about: `the token ${name}` });
-  const path = storeLogin(client, textOf(objectIn(answer), 'token'), host.config);
-  host.output.error(
-    `You had no ${client.hasToken ? 'admin ' : ''}token, so the new token ${name} was created for you and saved in ${path}\n`,
-  );
 }

@@ -17,7 +17,7 @@ import { visible } from '../../encoding/visible-text.ts';
 import { isLoopback } from '../../platform/loopback.ts';
 import { inEtc, system } from '../../platform/system.ts';
 import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-files.ts';
-import { OWN_TOKEN_FILE } from '../../state/access/access.ts';
+import { OWN_TOKEN_FILE, SESSION_COOKIE } from '../../state/access/access.ts';
 import { CliError, type CliHost, exitCodes, messageOf } from '../program/types.ts';
 import type { AnswerTo, ItemIn, ObjectIn } from './answer-types.ts';
 import { findMeantJob } from './meant-job.ts';
@@ -42,6 +42,7 @@ const hints: ReadonlyMap<string, string> = new Map([
   ['execution_not_found', "'carillon status JOB' lists the latest attempts"],
   ['run_not_found', "'carillon runs JOB' lists the runs"],
   ['route_not_found', 'check the name and --api'],
+  ['token_unknown', "'carillon logout' forgets a saved token"],
   ['job_disabled', "use 'carillon jobs enable JOB'"],
   ['has_dependents', "'carillon jobs get JOB' names the dependent jobs"],
 ]);
@@ -230,18 +231,21 @@ export const tokenVariable = 'CARILLON_TOKEN';
 
 const isToken = (text: string): boolean => /^[\x21-\x7e]+$/.test(text);
 
-/**
- * Returns the token for a server: from the environment, from `carillon login`, or from the data directory of a server
- * on this machine. Null if there is none.
- */
-function tokenFor(api: URL, host: ConfigHost): string | null {
+interface Credential {
+  readonly token: string;
+  readonly source: 'variable' | 'login' | 'data directory';
+}
+
+/** Returns the token for a server. Null if there is none. */
+function credentialFor(api: URL, host: ConfigHost): Credential | null {
   const given = host.environment[tokenVariable] ?? '';
-  if (given !== '') return given;
+  if (given !== '') return { token: given, source: 'variable' };
   const kept = logins(host)[api.href];
-  if (typeof kept === 'string') return kept;
+  if (typeof kept === 'string') return { token: kept, source: 'login' };
   // The data directory contains the token of this machine's server. It must not be sent to other machines.
   if (!isHere(api, host)) return null;
-  return fromOwnNode(host, OWN_TOKEN_FILE, (text) => (isToken(text.trim()) ? text.trim() : null));
+  const token = fromOwnNode(host, OWN_TOKEN_FILE, (text) => (isToken(text.trim()) ? text.trim() : null));
+  return token === null ? null : { token, source: 'data directory' };
 }
 
 /** Stores the token for the client's servers in a file that only this user can read. */
@@ -381,8 +385,6 @@ export interface ApiAnswer<Body = unknown> {
   readonly warnings: readonly string[];
   /** Value of the header `Carillon-No-Leader-Since`. Empty if there is a leader. */
   readonly leaderlessSince: string;
-  /** Whether the client's token had no effect, because it is invalid, and the server requires none. */
-  readonly isTokenIgnored: boolean;
   /**
    * Value of `X-Total-Count`. If the response is one page of a list, this is the length of the whole list. 0 if it is
    * missing.
@@ -454,9 +456,9 @@ export class ApiClient {
    * `url`.
    */
   readonly servers: readonly URL[];
-  /** Headers of each request: the token, and the URL's user and password for a proxy that requires them. */
-  readonly headers: Readonly<Record<string, string>>;
-  readonly hasToken: boolean;
+  /** The URL's user and password, for a proxy that requires them. Null if it has none. */
+  readonly #forProxy: string | null;
+  #credential: Credential | null;
   readonly #host: ClientHost;
   readonly #pool: Promise<Pool>;
   readonly #closing = new AbortController();
@@ -465,7 +467,6 @@ export class ApiClient {
   readonly trust: Trust;
   /** When the cluster lost its leader, according to the latest response. Empty if there is a leader. */
   leaderlessSince = '';
-  isTokenIgnored = false;
 
   constructor(api: URL, host: ClientHost, servers: readonly URL[] = [api]) {
     this.#host = host;
@@ -473,15 +474,17 @@ export class ApiClient {
     setMaxListeners(0, this.#closing.signal);
     this.url = withoutPassword(api);
     this.servers = servers.map(withoutPassword);
-    const token = tokenFor(this.url, host.config);
-    this.hasToken = token !== null;
-    const forProxy = api.username + api.password !== '';
-    this.headers = {
-      ...(forProxy ? { authorization: basicAuthorization(api) } : {}),
-      ...(token === null ? {} : forProxy ? { 'x-dkron-token': token } : { authorization: `Bearer ${token}` }),
-    };
+    this.#credential = credentialFor(this.url, host.config);
+    this.#forProxy = api.username + api.password === '' ? null : basicAuthorization(api);
     this.trust = trustOf(this.url, host);
     this.#pool = openPool(this.url, this.trust);
+  }
+
+  /** The headers of each request. */
+  get headers(): Readonly<Record<string, string>> {
+    const token = this.#credential?.token;
+    if (this.#forProxy === null) return token === undefined ? {} : { authorization: `Bearer ${token}` };
+    return { authorization: this.#forProxy, ...(token === undefined ? {} : { 'x-dkron-token': token }) };
   }
 
   /** Returns the response if the request was successful. Throws if the server has rejected it or can't be reached. */
@@ -541,7 +544,6 @@ export class ApiClient {
     try {
       const answer = await readWhole<AnswerTo<Used, Path>>(await this.#request(request));
       this.leaderlessSince = answer.leaderlessSince;
-      this.isTokenIgnored ||= answer.isTokenIgnored;
       return answer;
     } catch (error) {
       throw new ConnectionFailedError(this.url, error);
@@ -564,7 +566,32 @@ export class ApiClient {
     }
   }
 
-  async #request(
+  async #request(request: ApiRequest, signal?: AbortSignal): Promise<Dispatcher.ResponseData> {
+    const source = this.#credential?.source;
+    const answer = await this.#dispatch(request, signal);
+    const { 'carillon-error': error = '', 'set-cookie': cookie = '' } = answer.headers;
+    const given = new RegExp(`^${SESSION_COOKIE}=(\\w+)`).exec(String(cookie))?.[1];
+    if (given !== undefined && request.path !== 'v1/login') this.#keepAccess(given);
+    if (source !== 'data directory' || !/^(?:token_unknown|too_many_tries);/.test(String(error))) return answer;
+    // The directory belongs to another node on this machine. The server that was asked may need no token yet.
+    await answer.body.dump();
+    this.#credential = null;
+    return await this.#request(request, signal);
+  }
+
+  /** The server has sent its own token, because the request has ended the time in which this user needed none. */
+  #keepAccess(token: string): void {
+    const { config, output } = this.#host;
+    this.#credential = { token, source: 'login' };
+    if (credentialFor(this.url, config)?.token === token) return;
+    try {
+      output.error(`From now on, you need a token. Yours is saved in ${storeLogin(this, token, config)}\n`);
+    } catch {
+      output.error(`From now on, you need a token, such as the one in the server's file ${OWN_TOKEN_FILE}\n`);
+    }
+  }
+
+  async #dispatch(
     { method, path, body, contentType = 'application/json', timeoutMs = answerTimeoutMs }: ApiRequest,
     signal?: AbortSignal,
   ): Promise<Dispatcher.ResponseData> {
@@ -603,7 +630,6 @@ async function readWhole<Body>({ statusCode, headers, body }: Dispatcher.Respons
     rerun: header('carillon-rerun'),
     warnings: [headers['carillon-warning'] ?? []].flat().map(unescapeHeader),
     leaderlessSince: header('carillon-no-leader-since'),
-    isTokenIgnored: header('carillon-token-ignored') === 'true',
     total: Number(header('x-total-count')) || 0,
     retryAfterMs: /^\d+$/.test(header('retry-after')) ? Number(header('retry-after')) * 1_000 : null,
   };
@@ -655,12 +681,7 @@ export async function withApi<Result>(
   const client = await clientFor(api, host);
   try {
     const result = await work(client);
-    const { leaderlessSince, isTokenIgnored } = client;
-    // Saved tokens may belong to another node on this machine, and nobody expects them to limit anything.
-    if (isTokenIgnored && (host.config.environment[tokenVariable] ?? '') !== '')
-      host.output.error(
-        `Warning: your token was ignored, and this server requires none, so you may do everything. Check that ${tokenVariable} is complete, and has not expired or been revoked\n`,
-      );
+    const { leaderlessSince } = client;
     if (leaderlessSince !== '')
       host.output.error(
         `Warning: the cluster has had no leader since ${visible(leaderlessSince)}. This data may be outdated, and no jobs are started\n`,

@@ -18,7 +18,7 @@ const maxWaiting = 10_000;
 /**
  * Yields the events of `GET /v1/events` (docs/api/events.md) until the signal is aborted. If the connection is lost,
  * yields `lost`, tries to reconnect until it succeeds, and continues after the last event. If the server has dropped
- * events in the meantime, it sends a `missed` message. Throws if the first connection fails.
+ * events in the meantime, it sends a `missed` message. Throws if the first connection fails, or the token is revoked.
  */
 export async function* streamEvents(
   client: ApiClient,
@@ -33,14 +33,16 @@ export async function* streamEvents(
   while (!signal.aborted) {
     const { url, headers } = client;
     const socket = new EventSocket(new undici.WebSocket(addressOf(url, query, last), { headers, dispatcher }), signal);
+    let wasOpen = false;
     for await (const text of socket.messages()) {
       isFirst = false;
+      wasOpen = true;
       const message = parsed(text);
       last = positionIn(message) ?? last;
       yield { type: 'message', message, text };
     }
     if (signal.aborted) return;
-    if (isFirst) throw await reasonOf(client, query);
+    if (!wasOpen) await throwIfFinal(client, query, isFirst);
     if (socket.wasLost) yield { type: 'lost' };
     await host.clock.pause(retryMs, signal);
   }
@@ -71,14 +73,22 @@ function parsed(text: string): JsonObject {
 }
 
 /**
- * Returns why a WebSocket couldn't be opened. The WebSocket itself doesn't report the reason, but a normal request with
- * the same path does.
+ * Throws why a WebSocket couldn't be opened, unless another try may succeed. The WebSocket itself doesn't report the
+ * reason, but a normal request with the same path does.
  */
-async function reasonOf(client: ApiClient, query: URLSearchParams): Promise<CliError> {
-  const about = 'events';
-  const answer = await client.send({ method: 'GET', path: `v1/events?${query}`, about });
-  if (answer.status !== 426) return refusalOf(answer, about);
-  return new ConnectionFailedError(client.url, new Error("the WebSocket connection couldn't be opened"));
+async function throwIfFinal(client: ApiClient, query: URLSearchParams, isFirst: boolean): Promise<void> {
+  const request = { method: 'GET', path: `v1/events?${query}`, about: 'events' } as const;
+  if (!isFirst) {
+    const answer = await client.send(request).catch(() => null);
+    if (answer?.status === 401 || answer?.status === 403) throw refusalOf(answer, request.about);
+    return;
+  }
+  const sent = JSON.stringify(client.headers);
+  const answer = await client.send(request);
+  if (answer.status !== 426) throw refusalOf(answer, request.about);
+  // The request may have shown the client that its token belongs to another server.
+  if (JSON.stringify(client.headers) === sent)
+    throw new ConnectionFailedError(client.url, new Error("the WebSocket connection couldn't be opened"));
 }
 
 function addressOf(api: URL, query: URLSearchParams, from: string | null): URL {

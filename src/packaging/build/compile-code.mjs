@@ -2,7 +2,7 @@
 // starts are faster.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -51,9 +51,12 @@ async function live(program, directory, [http, gossip, rpc], prepare) {
   const signal = AbortSignal.timeout(lifeMs);
   try {
     await until(signal, node, async () => (await fetch(`${api}/health/ready`, { signal })).ok);
-    await prepare(api, signal);
+    // A node only has this token on systems that can't tell who is calling.
+    const tokenFile = join(directory, 'data', 'admin-token');
+    const headers = { 'x-dkron-token': existsSync(tokenFile) ? readFileSync(tokenFile, 'utf8').trim() : '' };
+    await prepare(api, { signal, headers });
     const before = Date.now();
-    for (const job of ['shell', 'http']) await until(signal, node, () => hasRun(api, job, before, signal));
+    for (const job of ['shell', 'http']) await until(signal, node, () => hasRun(api, job, before, { signal, headers }));
     node.send('stop');
     const [exitCode] = await ended;
     if (exitCode !== 0) throw new Error(`a node ended with exit code ${exitCode}`);
@@ -64,18 +67,17 @@ async function live(program, directory, [http, gossip, rpc], prepare) {
   }
 }
 
-async function createJobs(api, signal) {
+async function createJobs(api, options) {
   const executors = { shell: { command: 'echo', shell: 'true' }, http: { url: `${api}/health`, method: 'GET' } };
   for (const [name, settings] of Object.entries(executors)) {
     const body = JSON.stringify({ name, schedule: '@every 1s', executor: name, executor_config: settings });
-    const headers = { 'content-type': 'application/json' };
-    const { ok, status } = await fetch(`${api}/v1/jobs`, { method: 'POST', headers, body, signal });
+    const { ok, status } = await fetch(`${api}/v1/jobs`, { ...options, method: 'POST', body });
     if (!ok) throw new Error(`creating a job returned status ${status}`);
   }
 }
 
-async function hasRun(api, job, afterMs, signal) {
-  const executions = await (await fetch(`${api}/v1/jobs/${job}/executions`, { signal })).json();
+async function hasRun(api, job, afterMs, options) {
+  const executions = await (await fetch(`${api}/v1/jobs/${job}/executions`, options)).json();
   return executions.some(({ success, started_at: startedAt }) => success && Date.parse(startedAt) > afterMs);
 }
 

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -58,17 +58,21 @@ async function carillon(folder, args) {
   if (code !== 0 && !isStopping) throw new Error(`carillon ${args[0]} failed:\n${log}`);
 }
 
-async function announce(url, setUp) {
+async function announce(url, data, setUp) {
+  // The server only has this token on systems that can't tell who is calling.
+  const tokenFile = join(data, 'admin-token');
+  const readToken = () => (existsSync(tokenFile) ? readFileSync(tokenFile, 'utf8').trim() : '');
   const isReady = async () => {
     const { ok } = await fetch(`${url}/health/ready`);
-    const members = await fetch(`${url}/v1/members`);
+    const members = await fetch(`${url}/v1/members`, { headers: { 'x-dkron-token': readToken() } });
     return ok && (await members.json()).length === children.size;
   };
   while (!isStopping && !(await isReady().catch(() => false))) await sleep(100);
   if (isStopping) return;
-  await setUp();
+  const token = readToken();
+  await setUp(token);
   console.log(`
-Open ${url}/ui/
+Open ${url}/ui/${token && `#login=${token}`}
 
 The shop and its history are made up. From now on, its jobs really run, but they only print and sleep.
 Last night, an export failed and the server was down. Open Problems, and repeat the missing runs.
@@ -77,7 +81,7 @@ The job tmp-cleanup runs on each node, independently, and is failing on db1. Its
 The job trial-reminder has a planned run for each customer. The first one starts in five minutes.
 The job office-nas-backup is a heartbeat. Its page has the lines with which you can ping it.
 Alerts go to the channel ops-chat, which is a mock on this machine. This terminal shows when it receives one.
-For the command line: export CARILLON_API=${url}
+For the command line: export CARILLON_API=${url} CARILLON_DATA_DIR=${data}
 
 Press Ctrl-C to stop both nodes and remove their data.`);
 }
@@ -115,8 +119,8 @@ async function demonstrate(folder) {
     carillon(folder, [...common, ...agent]).catch(stopAndThrow),
   ];
   const url = `http://${host}:${http}`;
-  const setUp = () => applySettings(url, mock.url).catch((error) => isStopping || stopAndThrow(error));
-  const tasks = [...nodes, announce(url, setUp)];
+  const setUp = (token) => applySettings(url, token, mock.url).catch((error) => isStopping || stopAndThrow(error));
+  const tasks = [...nodes, announce(url, join(folder, 'data'), setUp)];
   // The folder must not be removed before both nodes have ended.
   await Promise.allSettled(tasks);
   mock.close();

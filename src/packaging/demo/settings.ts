@@ -41,9 +41,9 @@ function shopSettings(alertUrl: string): readonly (readonly [path: string, body:
 }
 
 /** Sets up the running server at `url`. The address of the mock isn't known while the history is made up. */
-export async function applySettings(url: string, alertUrl: string): Promise<void> {
+export async function applySettings(url: string, token: string, alertUrl: string): Promise<void> {
   for (const [path, body] of shopSettings(alertUrl)) {
-    const headers = { 'content-type': 'application/json' };
+    const headers = { 'content-type': 'application/json', 'x-dkron-token': token };
     const response = await fetch(`${url}/v1/${path}`, { method: 'PUT', headers, body: JSON.stringify(body) });
     if (!response.ok) throw new Error(`PUT /v1/${path} failed: ${await response.text()}`);
   }

@@ -1,5 +1,4 @@
-import { createRequire } from 'node:module';
-import { binaryTarget } from '../system.ts';
+import { type Declarations, koffiPackage, loadFunctions } from '../koffi.ts';
 
 /** A handle of a kernel object. 0 means that a call has failed. */
 export type Handle = number;
@@ -21,7 +20,7 @@ export interface Kernel {
   MultiByteToWideChar(page: number, flags: 0, from: Uint8Array, bytes: number, to: Buffer, units: number): number;
 }
 
-const declarations: Readonly<Record<keyof Kernel, readonly [result: string, parameters: string]>> = {
+const declarations: Declarations<Kernel> = {
   CreateJobObjectW: ['intptr_t', 'void *, str16'],
   OpenJobObjectW: ['intptr_t', 'uint32_t, int, str16'],
   AssignProcessToJobObject: ['int', 'intptr_t, intptr_t'],
@@ -37,10 +36,6 @@ const declarations: Readonly<Record<keyof Kernel, readonly [result: string, para
   MultiByteToWideChar: ['int', 'uint32_t, uint32_t, void *, int, void *, int'],
 };
 
-interface Koffi {
-  load(library: string): { func(declaration: string): unknown };
-}
-
 let loaded: Kernel | null = null;
 
 export function kernel(): Kernel {
@@ -49,21 +44,10 @@ export function kernel(): Kernel {
 }
 
 function load(): Kernel {
-  const library = loadKoffi().load('kernel32.dll');
-  const functions = Object.entries(declarations).map(([name, [result, parameters]]) => [
-    name,
-    library.func(`${result} ${name}(${parameters})`),
-  ]);
-  return Object.fromEntries(functions) as Kernel;
-}
-
-/** Only the binary of Koffi is used, because its main package has an install script and is installed on all systems. */
-function loadKoffi(): Koffi {
-  const name = `@koromix/koffi-${binaryTarget}`;
   try {
-    return createRequire(import.meta.url)(name) as Koffi;
+    return loadFunctions('kernel32.dll', declarations);
   } catch (cause) {
     const advice = 'Use a 64-bit Node.js, and install Carillon with its optional dependencies';
-    throw new Error(`the package ${name}, which jobs on Windows need, can't be loaded. ${advice}`, { cause });
+    throw new Error(`the package ${koffiPackage}, which jobs on Windows need, can't be loaded. ${advice}`, { cause });
   }
 }

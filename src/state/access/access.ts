@@ -36,6 +36,9 @@ export const isOwnTokenName = (name: string): boolean => name.startsWith(ownToke
 /** File in the data directory that contains this token. The command line reads it. */
 export const OWN_TOKEN_FILE = 'admin-token';
 
+/** Name of the cookie that contains a browser's token. */
+export const SESSION_COOKIE = 'carillon_token';
+
 /**
  * Returns ` by` with the name of the user who made a change. Empty if no token was required, because the user is then
  * unknown.
@@ -106,8 +109,8 @@ export interface AccessReads {
   token(hash: string): AccessToken | undefined;
   /** Returns all tokens in arbitrary order. */
   tokens(): readonly AccessToken[];
-  /** Returns where tokens are required, or null if this was never set. */
-  rule(): TokenRule | null;
+  /** Whether the time is over in which root and the node's user need no token. */
+  hasEndedFirstSteps(): boolean;
   readonly audit: AuditReads;
 }
 
@@ -135,6 +138,10 @@ export const accessChangeFields: Shape<{ readonly change: AccessChange }> = {
   read: (plain, here) => ({ change: accessChange.read(plain, here) }),
 };
 
+/** Tokens of people and programs, and the setting `everywhere`, show that somebody wants to control the access. */
+export const endsFirstSteps = (rule: TokenRule | undefined, tokens: readonly AccessToken[]): boolean =>
+  rule === 'everywhere' || tokens.some(({ name }) => !isOwnTokenName(name));
+
 /** Returns the first 16 characters of a token hash, which are enough to identify the token. */
 const mark = (hash: string): string => hash.slice(0, 16);
 
@@ -152,6 +159,13 @@ export class AccessLedger {
     this.#overlay = overlay;
     this.audit = new AuditLedger(overlay);
     this.#tokens = overlay.table('tokens');
+  }
+
+  /** Must be called before a change could remove what has ended the first steps, so that they don't begin again. */
+  recordEndOfFirstSteps(change: AccessChange): void {
+    const removed = 'hash' in change ? this.#tokens.get(change.hash) : undefined;
+    if (endsFirstSteps(this.#overlay.single('tokens'), removed === undefined ? [] : [removed]))
+      this.#overlay.setSingle('hasEndedFirstSteps', true);
   }
 
   apply(change: AccessChange): void {

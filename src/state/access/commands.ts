@@ -1,4 +1,5 @@
 import { listOf, record, text } from '../../encoding/shapes.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { accessChangeFields } from './access.ts';
@@ -17,6 +18,7 @@ export const accessCommands = {
       return { action: 'token_revoked', about: change.name };
     },
     apply(ledger, { change }) {
+      if (!isUpgradingFrom013(ledger)) ledger.access.recordEndOfFirstSteps(change);
       ledger.access.apply(change);
       return DONE;
     },
@@ -50,6 +52,7 @@ export const accessCommands = {
       return change.type === 'end' ? { action: 'logged_out', about: change.name } : null;
     },
     apply(ledger, { change }) {
+      if (change.type === 'start' && !isUpgradingFrom013(ledger)) ledger.overlay.setSingle('hasEndedFirstSteps', true);
       applySessionChange(ledger.overlay, change);
       return DONE;
     },

@@ -16,10 +16,7 @@ import {
 export const roles = ['viewer', 'runner', 'operator', 'admin'] as const;
 export type Role = (typeof roles)[number];
 
-/**
- * On which addresses API requests need a token. `reachable`: only on addresses that other machines can reach.
- * `everywhere`: on all addresses, including loopback. The default depends on the release that created the cluster.
- */
+/** `everywhere` ends the first steps, in which root and the node's user need no token on loopback. */
 export const tokenRules = ['reachable', 'everywhere'] as const;
 export type TokenRule = (typeof tokenRules)[number];
 

@@ -1,5 +1,5 @@
 import { wallMs } from '../../common/units.ts';
-import { listOf, oneOf, text } from '../../encoding/shapes.ts';
+import { flag, listOf, oneOf, text } from '../../encoding/shapes.ts';
 import {
   encodeFields,
   field,
@@ -36,8 +36,10 @@ export const accessTables = {
 } as const;
 
 export const accessSingles = {
-  /** Where tokens are required. This is a separate record because it is read for each API request. */
+  /** The setting `tokens`. */
   tokens: single(field(oneOf(...tokenRules)), inBackups),
+  /** Set for good when somebody logs in, or when a token or the setting `everywhere` could no longer show it. */
+  hasEndedFirstSteps: single(field(flag), notInBackups('the tokens and the setting of a backup set it again')),
   /** Truncated hashes of revoked tokens, oldest first. */
   revoked: single(field(listOf(text())), inBackups),
   loginGroups: single(field(listOf(loginGroup)), inBackups),

@@ -14,8 +14,8 @@ import {
 } from '../../common/units.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
 import type { RangeOptions, ReadOnlyStore, StoreSnapshot, StoreSpace } from '../../store/port.ts';
-import { type AccessReads, type AuditReads, auditKey } from '../access/access.ts';
-import type { AccessToken, TokenRule } from '../access/records.ts';
+import { type AccessReads, type AuditReads, auditKey, endsFirstSteps } from '../access/access.ts';
+import type { AccessToken } from '../access/records.ts';
 import { DeletedNames } from '../jobs/deleted-names.ts';
 import { instanceName, isInstanceName, jobOfInstance, keyAfterInstances } from '../jobs/instances/names.ts';
 import { decodeListedJob, nextSecondOf } from '../jobs/job-codec.ts';
@@ -659,8 +659,9 @@ class AccessReader implements AccessReads {
     return this.#reader.list('tokens');
   }
 
-  rule(): TokenRule | null {
-    return this.#reader.single('tokens') ?? null;
+  hasEndedFirstSteps(): boolean {
+    const reader = this.#reader;
+    return reader.single('hasEndedFirstSteps') === true || endsFirstSteps(reader.single('tokens'), this.tokens());
   }
 }
 

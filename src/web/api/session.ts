@@ -48,6 +48,31 @@ export function useLogin(): (token: string) => Promise<void> {
   };
 }
 
+/** Logs in with the secret in the link that a server shows in a terminal. If it was used, the login form appears. */
+export async function loginWithLink(): Promise<void> {
+  const [, token] = /^#login=(\w+)$/.exec(location.hash) ?? [];
+  if (token === undefined) return;
+  history.replaceState(null, '', location.pathname);
+  await request('POST /v1/login', { body: { token } }).catch(() => undefined);
+}
+
+/**
+ * Returns a function that makes a change after which all users may need a token. If this user needs none yet, it logs in
+ * first, because the other requests of the page would otherwise be refused until the response to the change has arrived.
+ */
+export function useKeptLogin(): <Result>(change: () => Promise<Result>) => Promise<Result> {
+  const client = useQueryClient();
+  const who = useWho();
+  return async (change) => {
+    const needsNone = who?.name === 'local' && !who.tokens_needed;
+    // A server that is open to all refuses this.
+    if (needsNone) await request('POST /v1/login', { body: { token: '' } }).catch(() => undefined);
+    const result = await change();
+    void client.invalidateQueries({ queryKey: key });
+    return result;
+  };
+}
+
 /**
  * Logs out and reloads the page, so that no data remains in memory. With single sign-on, the user is also logged out at
  * the provider.

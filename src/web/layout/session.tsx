@@ -59,7 +59,7 @@ export function OpenNotice() {
   return (
     <Notice isBad title="Anyone who can reach this server can run commands on your machines.">
       It accepts requests from the network without a token. To require tokens, start the server without{' '}
-      <code>--insecure-open</code> and run <code>carillon tokens require</code>.
+      <code>--insecure-open</code>.
     </Notice>
   );
 }

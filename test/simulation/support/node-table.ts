@@ -131,8 +131,8 @@ export function nodeTable(place: NodePlace, isWatched: boolean, maxExecutions: n
     encrypted: false,
     httpNames: [],
     httpServer: 'auto',
-    insecureOpen: false,
-    runsAsRoot: false,
+    insecureOpen: true,
+    logsToTerminal: false,
     tls: null,
     login: tokensOnly,
   };

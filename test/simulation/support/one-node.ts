@@ -242,6 +242,7 @@ export class OneNode {
           webFiles: new Map(),
           calendarReader: { read: () => undefined },
           newSecret: () => '',
+          openLocalSockets: () => null,
           ownToken: { read: () => null, write: () => undefined },
           loginProvider: null,
           certificate: null,

@@ -38,6 +38,7 @@ const noHeaders = {
   dkronToken: '',
   forwardedUser: '',
   forwardedGroups: '',
+  isForwarded: false,
 };
 
 /** The HTTP address of a simulated node. Each incarnation of the actor `api` has its own server at this address. */
@@ -197,6 +198,7 @@ class SimulatedServer implements HttpServer {
         }),
       upgrade: open.client === null ? null : this.#upgrade(open, open.client),
       address: () => '127.0.0.1',
+      isFromOwnUser: () => false,
       onAborted: (listener) => open.abortListeners.push(listener),
     };
     if (limitBytes > 0 && body.length > limitBytes) {

@@ -1,4 +1,5 @@
 import { TokenRateLimiter } from '../../../actors/api/access/authentication.ts';
+import { OpenStreams } from '../../../actors/api/access/open-streams.ts';
 import { Api } from '../../../actors/api/api.ts';
 import { HostCrontabs } from '../../../actors/api/crontabs/host-crontabs.ts';
 import { RefusedDeliveries } from '../../../actors/api/inbound/refused-deliveries.ts';
@@ -134,7 +135,7 @@ export class ApiHarness {
   hasStoodStill = false;
   /** Called before each consistent read. Tests use it to apply changes that only other servers have received so far. */
   catchUp = (): void => undefined;
-  asksForTokens: boolean | null = false;
+  asksForTokens = false;
   /** The address of a proxy that authenticates users. */
   trustedProxy = '';
   readonly webFiles = new Map<string, WebFile>();
@@ -274,7 +275,9 @@ export class ApiHarness {
       requests: this.#requests(),
       access: {
         areTokensRequired: () => this.asksForTokens,
-        rule: () => this.state.reader.access.rule() ?? 'off',
+        get isOpenToAll() {
+          return !this.areTokensRequired();
+        },
         isReachable: true,
         isKnownHost: () => true,
         isTls: false,
@@ -284,7 +287,8 @@ export class ApiHarness {
       },
       agentSockets: { accept: () => ({ opened: () => undefined, drained: () => undefined, closed: () => undefined }) },
       inbound: new InboundTraffic(),
-      ownToken: { isAwaited: false },
+      ownToken: { isAwaited: false, provide: (done) => done(null), useLinkSecret: () => false },
+      openStreams: new OpenStreams(),
       refusedDeliveries: new RefusedDeliveries({
         state: this.state.reader,
         writes: this.#writes(),
@@ -388,6 +392,7 @@ export class ApiHarness {
           dkronToken: '',
           forwardedUser: '',
           forwardedGroups: '',
+          isForwarded: false,
           ...headers,
         },
         allHeaders: new Map(Object.entries(allHeaders)),
@@ -405,6 +410,7 @@ export class ApiHarness {
           }
         : null,
       address: () => '127.0.0.1',
+      isFromOwnUser: () => false,
       onAborted: () => undefined,
     });
     return given;

@@ -19,6 +19,8 @@ const builtProgram = path.join(repository, 'dist/bundle/actors/main.js');
 export const fewThreads = '--threads=compact';
 /** For a server that other nodes join. Nodes with addresses to join get this key, unless they have another protection. */
 export const acceptsNodes = '--encrypt=Y2FyaWxsb24tdGVzdC1rZXktZm9yLWFsbC1ub2Rlcy4=';
+/** For tests of tokens. Without it, nodes need none on systems that can't tell who is calling. */
+export const checksTokens = '--insecure-open=false';
 /** How much of a node's log is stored for error messages. */
 const keptLogBytes = 200_000;
 const startTries = 3;
@@ -221,6 +223,7 @@ export class NodeProcess {
         CARILLON_CONTAINER_SOCKET: path.join(this.dataDir, 'no-engine'),
         // Tests find the files of their jobs here.
         CARILLON_JOB_DIR_DEFAULT: this.dataDir,
+        CARILLON_INSECURE_OPEN_DEFAULT: String(!system.tellsSocketOwners),
         ...this.#options.env,
       },
       stdio: ['ignore', 'pipe', stderr],
@@ -338,7 +341,7 @@ export class NodeProcess {
   #flags(moreFlags: readonly string[]): string[] {
     const given = [...(this.#options.flags ?? []), ...moreFlags];
     const joins = given.some((flag) => /^--(?:retry-)?join=/.test(flag));
-    const isProtected = given.some((flag) => /^--(?:encrypt|join-token-file|insecure-open)/.test(flag));
+    const isProtected = given.some((flag) => /^--(?:encrypt|join-token-file|insecure-open$)/.test(flag));
     const server = this.#options.isAgent === true ? [] : ['--server', '--bootstrap-expect=1'];
     return [
       ...server,

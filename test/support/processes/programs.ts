@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { TestOptions } from 'vitest';
 import { findInPath } from '../../../src/executors/shell/programs.ts';
+import { system } from '../../../src/platform/system.ts';
 import { hasProc } from '../../runner/processes.mjs';
 
 declare module 'vitest' {
@@ -30,6 +31,7 @@ export const needsFeature = (name: string, isAvailable: boolean): TestOptions =>
   isAvailable ? {} : { skip: true, meta: { needed: [name] } };
 
 export const needsProc = needsFeature('/proc', hasProc);
+export const needsSocketOwners = needsFeature('the owners of sockets', system.tellsSocketOwners);
 export const needsRoot = needsFeature('root', process.getuid?.() === 0);
 
 /** A command that runs its arguments in a new session. */

@@ -35,7 +35,7 @@ import {
 } from './plan.ts';
 import { rehearsalWarnings, rehearsePlan } from './rehearsals.ts';
 import { refuseUnstorable } from './settings-checks.ts';
-import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-plan.ts';
+import { planSettings, refuseUsedDeletions } from './settings-plan.ts';
 import { relevantJobs } from './stored-jobs.ts';
 import { permissionsOfCaller, storedSettings, storeSetting } from './stored-settings.ts';
 import { plainRules } from './value-mistakes.ts';
@@ -187,7 +187,6 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const jobs = files.jobs.map(({ job }) => job);
     const replaced = new Set([...plan.prunes.flat(), ...plan.formerNames.values(), ...jobs.map(({ name }) => name)]);
     refuseUsedDeletions(plan.settings, [...jobs, ...stored.filter(({ name }) => !replaced.has(name))]);
-    if (!dryRun && (!client.hasToken || client.isTokenIgnored)) refuseLockout(plan.settings);
     if (!dryRun && caller !== null) await refuseUnstorable(plan.settings, caller, client);
     await refuseFormerNames(plan, client);
     const firstRuns = await findFirstRuns(plan, read.settings, client, wallMs(host.clock.nowMs()));

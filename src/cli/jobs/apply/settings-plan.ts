@@ -192,12 +192,3 @@ export function refuseUsedDeletions(steps: readonly SettingStep[], jobs: readonl
   });
   if (problems.length > 0) throw new CliError(['nothing was changed', ...problems], exitCodes.refused);
 }
-
-/** Throws if the plan requires tokens everywhere. A caller without an admin token would be locked out before the jobs are saved. */
-export function refuseLockout(steps: readonly SettingStep[]): void {
-  if (steps.some(({ setting }) => setting.section === 'cluster' && setting.values.value === 'everywhere'))
-    throw new CliError(
-      "nothing was changed, because you have no admin token, and would lose access: first run 'carillon tokens require --everywhere'",
-      exitCodes.refused,
-    );
-}

@@ -30,9 +30,8 @@ export async function permissionsOfCaller(client: ApiClient): Promise<CallerPerm
 async function storedEntries(client: ApiClient, section: SectionKey): Promise<readonly Setting[]> {
   if (section === 'cluster') {
     const settings: JsonObject = objectIn(await client.ask({ method: 'GET', path: 'v1/settings', about: 'settings' }));
-    // `tokens: off` is a flag of one server, and hides the setting of the cluster.
     return Object.keys(sections.cluster.entries ?? {})
-      .filter((name) => settings[name] !== undefined && settings[name] !== 'off')
+      .filter((name) => settings[name] !== undefined)
       .map((name) => settingOf(section, name, { value: settings[name] }));
   }
   if (section === 'login_groups') {

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
-import { type Role, useWho } from '../../api/session.ts';
+import { type Role, useKeptLogin, useWho } from '../../api/session.ts';
 import { Icon } from '../../components/icon.tsx';
 import { FromNow } from '../../components/times.tsx';
 import { fieldTime } from '../../format/time-of-day.ts';
@@ -18,6 +18,7 @@ export const roles: Readonly<Record<Role, string>> = {
 /** Manages API tokens and their roles. The secret of a new token is only displayed once. */
 export function Tokens() {
   const who = useWho();
+  const withKeptLogin = useKeptLogin();
   const { answer, error, renew } = useLiveQuery('GET /v1/tokens', {}, { concerns: () => false });
   const [isAdding, setAdding] = useState(false);
   const create = async ({ name = '', role, jobs = '', expires = '' }: Values): Promise<{ readonly secret: string }> => {
@@ -27,7 +28,7 @@ export function Tokens() {
       jobs,
       expires_at: expires === '' ? null : new Date(`${expires}T23:59:59`).toISOString(),
     };
-    const { body: made } = await request('POST /v1/tokens', { body });
+    const { body: made } = await withKeptLogin(() => request('POST /v1/tokens', { body }));
     renew();
     return { secret: made.token };
   };

@@ -24,10 +24,14 @@ import {
   type Stamp,
   stamp,
   term,
+  wallMs,
 } from '../../../../src/common/units.ts';
 import { tokensOnly } from '../../../../src/config/login.ts';
+import type { LocalSockets } from '../../../../src/platform/local-sockets.ts';
 import { exitCodes } from '../../../../src/runtime/exit-codes.ts';
 import { SecretKeys } from '../../../../src/security/secret-keys.ts';
+import type { AccessChange } from '../../../../src/state/access/access.ts';
+import type { TokenRule } from '../../../../src/state/access/records.ts';
 import { encodeChanges } from '../../../../src/state/machine/change-messages.ts';
 import type { Change } from '../../../../src/state/machine/changes.ts';
 import { oldestLevel } from '../../../../src/state/machine/command-levels.ts';
@@ -85,6 +89,7 @@ const noHeaders = {
   dkronToken: '',
   forwardedUser: '',
   forwardedGroups: '',
+  isForwarded: false,
 };
 
 interface Client {
@@ -101,7 +106,7 @@ const config: ApiConfig = {
   encrypted: false,
   httpNames: [],
   insecureOpen: false,
-  runsAsRoot: false,
+  logsToTerminal: false,
   tls: null,
   login: tokensOnly,
 };
@@ -118,6 +123,8 @@ class Api {
       this.ownToken.secret = secret;
     },
   };
+  canTellCallers = true;
+  isOwnUser = true;
   server!: FakeServer;
   openState: (onRecord: () => void) => StateReader = () => this.state.reader;
   #applied = 0;
@@ -145,6 +152,7 @@ class Api {
           return `carillon_${this.#secrets}`;
         },
         ownToken: this.ownToken,
+        openLocalSockets: () => (this.canTellCallers ? ({} as LocalSockets) : null),
         loginProvider: null,
         findStoredOutput: async () => ({ problem: '' }),
         certificate: null,
@@ -162,11 +170,12 @@ class Api {
       stream: (head) => gatheredStream(head, () => undefined),
       upgrade,
       address: () => '127.0.0.1',
+      isFromOwnUser: () => this.isOwnUser,
       onAborted: () => undefined,
     });
   }
 
-  lead(access?: 'open' | 'closed', commandLevel?: number): void {
+  lead(): void {
     this.actor.deliver({
       type: 'leadership',
       term: term(1),
@@ -174,8 +183,6 @@ class Api {
       isLeader: true,
       readableFrom: logIndex(1),
       barrier: logIndex(0),
-      ...(access === undefined ? {} : { access }),
-      ...(commandLevel === undefined ? {} : { commandLevel }),
     });
     this.actor.deliver({ type: 'following', appliedIndex: logIndex(0) });
     this.catchUp(0);
@@ -211,6 +218,7 @@ class Api {
         }),
       upgrade: null,
       address: () => '127.0.0.1',
+      isFromOwnUser: () => this.isOwnUser,
       onAborted: (listener) => {
         client.leave = listener;
       },
@@ -352,7 +360,7 @@ describe('the API at startup', () => {
   it('responds 503 to an unknown token until its state has caught up, and does not count this as an invalid attempt', () => {
     api.start({ httpAddress: { host: '0.0.0.0', port: 8080 } });
     const news = { type: 'leadership', term: term(1), leader: nodeName('n1'), isLeader: false } as const;
-    api.actor.deliver({ ...news, readableFrom: logIndex(0), barrier: logIndex(0), access: 'closed' });
+    api.actor.deliver({ ...news, readableFrom: logIndex(0), barrier: logIndex(0) });
     api.actor.deliver({ type: 'following', appliedIndex: logIndex(0) });
     const ask = () => {
       const { answer } = api.request('GET', '/v1/members', '', { authorization: 'Bearer carillon_made-elsewhere' });
@@ -366,7 +374,7 @@ describe('the API at startup', () => {
 
   it('a token that another server has just created is accepted after a second check', () => {
     api.start({ httpAddress: { host: '0.0.0.0', port: 8080 } });
-    api.lead('closed');
+    api.lead();
     const get = (secret: string): Client =>
       api.request('GET', '/v1/members', '', { authorization: `Bearer ${secret}` });
     const [known, unknown] = [get('carillon_new'), get('carillon_wrong')];
@@ -396,67 +404,110 @@ describe('the API at startup', () => {
     ['', true],
     ['127.0.0.1.example.com', true],
     ['192.168.1.2', true],
-  ])(
-    'requires tokens only if other machines can reach its address: with the address %j, that is %s',
-    (host, isReachable) => {
-      const seen = (founded: 'open' | 'closed' | undefined, insecureOpen = false) => {
-        api = new Api();
-        api.start({ httpAddress: { host, port: 8080 }, insecureOpen });
-        api.lead(founded);
-        const warns = api.actor.lines.some(({ level, message }) => level === 'warn' && message.includes('OPEN'));
-        return [api.request('GET', '/v1/pause').answer?.status, warns, api.gauges.get('api_open_to_network')];
-      };
-      const open = [200, isReachable, isReachable ? 1 : 0];
-      const closed = isReachable ? [401, false, 0] : open;
-      expect(seen('closed')).toEqual(closed);
-      // Clusters that were created by an earlier release may be open. They stay open.
-      expect(seen('open')).toEqual(open);
-      expect(seen('closed', true)).toEqual(open);
-      expect(seen(undefined)).toEqual(isReachable ? [503, false, 0] : open);
-    },
-  );
-
-  it.each([
-    ['127.0.0.1', true, 1],
-    ['127.0.0.1', false, 0],
-    ['192.168.1.2', true, 0],
-  ])(
-    'at the address %s, and running as root: %s, logs %d warnings that every local user can run commands as root',
-    (host, runsAsRoot, times) => {
+  ])('serves its own user without a token only on loopback: other machines reach %j: %s', (host, isReachable) => {
+    const seen = (insecureOpen: boolean) => {
       api = new Api();
-      api.start({ httpAddress: { host, port: 8080 }, runsAsRoot });
-      api.lead('closed');
-      api.lead('closed');
-      const warnings = api.actor.lines.filter(({ message }) => message.startsWith('ALL USERS OF THIS MACHINE'));
-      expect(warnings).toHaveLength(times);
-      for (const { fields } of warnings) expect(fields).toEqual({ mend: 'carillon tokens require --everywhere' });
-    },
-  );
+      api.start({ httpAddress: { host, port: 8080 }, insecureOpen });
+      api.lead();
+      const warns = api.actor.lines.some(({ level, message }) => level === 'warn' && message.includes('OPEN'));
+      return [api.request('GET', '/v1/pause').answer?.status, warns, api.gauges.get('api_open_to_network')];
+    };
+    expect(seen(false)).toEqual([isReachable ? 401 : 200, false, 0]);
+    expect(seen(true)).toEqual([200, isReachable, isReachable ? 1 : 0]);
+  });
+
+  it.each<[string, Partial<RequestHeaders>, number, number]>([
+    ['a forwarding header', { isForwarded: true }, 401, 200],
+    ['a forwarding header and the name of a proxy', { isForwarded: true, host: 'jobs.example' }, 401, 403],
+    ['an unknown token', { authorization: 'Bearer carillon_wrong' }, 401, 401],
+    ["an unknown token in Dkron's header", { dkronToken: 'carillon_wrong' }, 401, 401],
+    ['a token with spaces', { authorization: 'Bearer carillon_ wrong' }, 401, 401],
+    ['the token of another program', { authorization: 'Bearer abc' }, 401, 200],
+    ['a password for a proxy', { authorization: 'Basic YTpi' }, 200, 200],
+    ['the cookie of another installation', { cookie: 'carillon_token=carillon_wrong' }, 200, 200],
+  ])('a request with %s %j gets %d during the first steps, and %d with --insecure-open', (_, headers, ...expected) => {
+    const statuses = [false, true].map((insecureOpen) => {
+      api = new Api();
+      api.start({ insecureOpen });
+      api.lead();
+      const client = api.request('GET', '/v1/pause', '', headers);
+      if (client.answer === null) api.catchUp(0);
+      return client.answer?.status;
+    });
+    expect(statuses).toEqual(expected);
+  });
+
+  it.each<[string, Partial<Api>, Partial<ApiConfig>]>([
+    ['another user', { isOwnUser: false }, {}],
+    ["a system that can't tell who is calling", { canTellCallers: false }, {}],
+    ['a server with a login', {}, { login: { ...tokensOnly, trustedProxies: ['10.0.0.1'] } }],
+  ])('there is no exception for %s, but health checks and the status stay open', (_, fields, overrides) => {
+    Object.assign(api, fields).start(overrides);
+    api.lead();
+    const answerTo = (path: string) => api.request('GET', path).answer;
+    const paths = ['/v1/jobs', '/metrics', '/health', '/v1', '/v1/'];
+    expect(paths.map((path) => answerTo(path)?.status)).toEqual([401, 401, 200, 200, 200]);
+    const bodyOf = (path: string): unknown => JSON.parse(textOf(answerTo(path) ?? expect.fail()));
+    expect(bodyOf('/v1/whoami')).toMatchObject({ name: null, tokens_needed: true });
+    expect(bodyOf('/v1')).toHaveProperty('tags', {});
+  });
+
+  const tokenNamed = (name: string): AccessChange => ({
+    type: 'setToken',
+    token: { hash: hashOf(name), name, role: 'viewer', jobs: '', expiresAtMs: null, createdAtMs: wallMs(0) },
+  });
+  const revocationOf = (name: string): AccessChange => ({ type: 'revokeToken', hash: hashOf(name), name });
+  const ruleOf = (rule: TokenRule): AccessChange => ({ type: 'setRule', rule });
+
+  it.each<[string, readonly AccessChange[], number]>([
+    ['a token', [tokenNamed('ann')], 401],
+    ['a revoked token', [tokenNamed('ann'), revocationOf('ann')], 401],
+    ['the setting everywhere', [ruleOf('everywhere')], 401],
+    ['the setting everywhere, and then reachable', [ruleOf('everywhere'), ruleOf('reachable')], 401],
+    ['the setting reachable', [ruleOf('reachable')], 200],
+    ["the servers' own tokens", [tokenNamed('server:a'), tokenNamed('server:b'), revocationOf('server:b')], 200],
+  ])('after %s, a restarted server responds to its own user without a token as expected', (_, changes, status) => {
+    for (const change of changes) api.state.apply({ type: 'changeAccess', change });
+    api.start();
+    api.lead();
+    expect(api.request('GET', '/v1/pause').answer?.status).toBe(status);
+  });
+
+  it('no longer finds out who is calling once a token exists', () => {
+    api.start();
+    api.lead();
+    expect(api.server.handler.localSockets?.()).not.toBeNull();
+    api.state.apply({ type: 'changeAccess', change: tokenNamed('ann') });
+    api.changed([]);
+    expect(api.server.handler.localSockets?.()).toBeNull();
+  });
+
+  it('only shows a login link in a terminal', () => {
+    const links = [false, true].map((logsToTerminal) => {
+      api = new Api();
+      api.start({ logsToTerminal, ui: true });
+      return api.actor.lines.flatMap(({ message }) => /\S+#login=\S+/.exec(message) ?? []);
+    });
+    expect(links).toEqual([[], ['http://127.0.0.1:8080/ui/#login=carillon_1']]);
+  });
 
   it.each([
-    ['127.0.0.1:8080', 200, 200],
-    ['[::1]:8080', 200, 200],
-    ['localhost', 200, 200],
-    ['a.localhost:8080', 200, 200],
-    ['Proxy.example', 200, 200],
-    ['evil.example:8080', 403, 200],
-    ['127.0.0.1.evil.example', 403, 200],
-  ])(
-    'responds to a local request with the Host header %j with status %d, or %d in clusters of older releases',
-    (host, status, older) => {
-      const seen = (founded: 'open' | 'closed') => {
-        api = new Api();
-        api.start({ httpNames: ['proxy.example'] });
-        api.lead(founded);
-        return api.request('GET', '/v1/pause', '', { host }).answer?.status;
-      };
-      expect([seen('closed'), seen('open')]).toEqual([status, older]);
-    },
-  );
+    ['127.0.0.1:8080', 200],
+    ['[::1]:8080', 200],
+    ['localhost', 200],
+    ['a.localhost:8080', 200],
+    ['Proxy.example', 200],
+    ['evil.example:8080', 403],
+    ['127.0.0.1.evil.example', 403],
+  ])('responds to a local request with the Host header %j with status %d', (host, status) => {
+    api.start({ httpNames: ['proxy.example'] });
+    api.lead();
+    expect(api.request('GET', '/v1/pause', '', { host }).answer?.status).toBe(status);
+  });
 
   it('creates a token for commands on its own machine if tokens are required, and replaces it when it is revoked', () => {
     api.start({ httpAddress: { host: '', port: 8080 } });
-    api.lead('closed');
+    api.lead();
     const members = [memberOf('n0', { tags: { server: 'true' }, commandLevel: oldestLevel })];
     api.actor.deliver({ type: 'members', members });
     const made = () => {
@@ -483,7 +534,7 @@ describe('the API at startup', () => {
   ])('is only ready when it %s', (_, isWritable) => {
     api.start({ httpAddress: { host: '', port: 8080 } });
     api.actor.advance(1_000);
-    api.lead('closed');
+    api.lead();
     if (!isWritable) api.ownToken.write = () => expect.fail('the disk is full');
     const readiness = () => api.request('GET', '/health/ready').answer?.status;
     expect(readiness()).toBe(503);
@@ -496,7 +547,7 @@ describe('the API at startup', () => {
 
   it('removes the token for its own machine if the token file cannot be written, and tries again after 10 minutes', () => {
     api.start({ httpAddress: { host: '', port: 8080 } });
-    api.lead('closed');
+    api.lead();
     api.ownToken.write = () => {
       throw new Error('EBUSY: resource busy or locked');
     };
@@ -732,6 +783,7 @@ describe('a change through the API', () => {
       stream: (head) => ({ ...gatheredStream(head, () => undefined), whenReady: () => undefined, cut }),
       upgrade: null,
       address: () => '127.0.0.1',
+      isFromOwnUser: () => true,
       onAborted: () => undefined,
     });
     api.catchUp(0);
@@ -767,6 +819,7 @@ describe('a change through the API', () => {
       stream: (head) => gatheredStream(head, () => undefined),
       upgrade: null,
       address: () => '127.0.0.1',
+      isFromOwnUser: () => true,
       onAborted: () => undefined,
     });
     api.catchUp(0);

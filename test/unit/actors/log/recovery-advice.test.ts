@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { initialUntaggedRule, isInitiallyClosed } from '../../../../actors/log/core/bootstrap.ts';
+import { initialUntaggedRule } from '../../../../actors/log/core/bootstrap.ts';
 import type { Entry } from '../../../../actors/log/core/types.ts';
 import {
   decodeIdentity,
@@ -179,7 +179,7 @@ it('`recover --rebuild-log` still requires tokens if the ID of the old cluster i
   rmSync(join(directory, 'log'), { recursive: true });
   expect(await recovered({ rebuildLog: true })).toContain('The cluster has a new ID');
   const clusterId = await storedClusterId();
-  expect([isInitiallyClosed(clusterId), initialUntaggedRule(clusterId)]).toEqual([true, 'all']);
+  expect(initialUntaggedRule(clusterId)).toBe('all');
 });
 
 it('`recover --rebuild-log` keeps the ID of the cluster if another record of the log is damaged', async () => {

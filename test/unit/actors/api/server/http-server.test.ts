@@ -252,6 +252,7 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
       dkronToken: 't',
       forwardedUser: 'u',
       forwardedGroups: 'g',
+      isForwarded: true,
     });
   });
 

@@ -49,6 +49,7 @@ function askInPieces(harness: ApiHarness, target: string): Pieces {
         dkronToken: '',
         forwardedUser: '',
         forwardedGroups: '',
+        isForwarded: false,
       },
       body: new Uint8Array(0),
     },
@@ -56,6 +57,7 @@ function askInPieces(harness: ApiHarness, target: string): Pieces {
     stream: () => stream,
     upgrade: null,
     address: () => '127.0.0.1',
+    isFromOwnUser: () => false,
     onAborted: () => undefined,
   });
   return { chunks, turns, hasEnded: () => hasEnded };
