@@ -4,6 +4,7 @@ import { isAbsolute, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { brotliCompress, gzip } from 'node:zlib';
+import { listLibraries } from './notices.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const source = join(root, 'src', 'web');
@@ -20,13 +21,18 @@ export async function buildWeb(target) {
   if (vite === null) return null;
   /** @type {Set<string>} */
   const inputs = new Set();
-  await vite.build({
+  const built = await vite.build({
     root: source,
     configFile: join(source, 'vite.config.mjs'),
     logLevel: 'error',
     plugins: [collectInputs(inputs)],
     build: { outDir: target, emptyOutDir: true },
   });
+  const outputs = [built].flat().flatMap((one) => ('output' in one ? one.output : []));
+  listLibraries(
+    target,
+    outputs.flatMap((one) => (one.type === 'chunk' ? one.moduleIds : one.originalFileNames)),
+  );
   const files = readdirSync(target, { recursive: true }).filter((path) => /\.(?:js|css|svg)$/.test(path));
   await Promise.all(files.map((path) => compress(join(target, path))));
   return [...inputs].sort();

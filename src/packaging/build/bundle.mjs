@@ -4,6 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
 import { cronFieldsOnly } from './cron-fields-only.mjs';
 import { lazyYaml, writeLazyYaml } from './lazy-yaml.mjs';
+import { listLibraries } from './notices.mjs';
 import { plainExports } from './plain-exports.mjs';
 import { sharedClasses } from './shared-classes.mjs';
 import { unappliedCommands } from './unapplied-commands.mjs';
@@ -95,7 +96,11 @@ export async function bundle(dist, target) {
   writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
   for (const name of beginnings) writeFileSync(join(target, `${name}.js`), beginningOf(name));
   writeImportingScript(target, moduleHost, join(dist, `${moduleHost.name}.js`));
-  await bundleClients(rolldown, dist, target);
+  const ofClients = await bundleClients(rolldown, dist, target);
+  listLibraries(
+    target,
+    [...output, ...ofClients].flatMap(({ moduleIds = [] }) => moduleIds),
+  );
   return true;
 }
 
@@ -115,7 +120,7 @@ async function bundleClients(rolldown, dist, target) {
     checks: { bundlerTimings: false },
     onwarn: failAtWarning,
   });
-  await bundled.write({
+  const { output } = await bundled.write({
     format: 'esm',
     dir: folder,
     entryFileNames: '[name].mjs',
@@ -126,6 +131,7 @@ async function bundleClients(rolldown, dist, target) {
   });
   await bundled.close();
   for (const host of clientHosts) writeImportingScript(target, host, join(folder, `${host.process}.mjs`));
+  return output;
 }
 
 function failAtWarning(warning) {

@@ -203,6 +203,7 @@ async function build() {
   if (fs.existsSync(web)) fs.renameSync(web, join(fresh, 'web'));
   fs.rmSync(at('dist'), { recursive: true, force: true });
   fs.renameSync(fresh, at('dist'));
+  await writeNotices();
 }
 
 /** If only the web interface has changed, only that is rebuilt. */
@@ -223,7 +224,10 @@ async function buildInterface() {
   if (fingerprint(allSources) === before) recordOrigin(fresh, { hash, named, v8 });
   fs.rmSync(web, { recursive: true, force: true });
   fs.renameSync(fresh, web);
+  await writeNotices();
 }
+
+const writeNotices = async () => (await import('./notices.mjs')).writeNotices(at('.'));
 
 /** With cached code, nodes start faster. If a node can't run during the build, the cache is omitted. */
 async function compileBundle(fresh) {
