@@ -2,6 +2,29 @@
 # Process 1 of the container image: passes signals on to Carillon, ends with its exit code, and reaps processes that
 # jobs leave behind, which Node.js doesn't do.
 
+# All users of the host can read the command line of this process. So it starts again, with secret flags as variables.
+# src/config/secret-flags.ts has the same names, and also those that can be repeated.
+if [ "${1-}" = agent ]; then
+  variable='' hidden=''
+  for word do
+    shift
+    flag=${word%%=*}
+    if [ -n "$variable" ]; then
+      export "$variable=$word"
+      variable=''
+      continue
+    fi
+    case $flag in
+      --encrypt | --register | --secrets-key | --oidc-client-secret | --mail-password | --*-endpoint | --webhook-url)
+        hidden=CARILLON_$(echo "${flag#--}" | tr 'a-z-' 'A-Z_')
+        if [ "$flag" = "$word" ]; then variable=$hidden; else export "$hidden=${word#*=}"; fi
+        ;;
+      *) set -- "$@" "$word" ;;
+    esac
+  done
+  [ -z "$hidden" ] || exec sh "$0" "$@"
+fi
+
 [ $# -gt 0 ] || set -- agent --server --bootstrap-expect=1
 
 # Jobs start in /jobs, away from the link to the data. But if a volume was created while they started in this directory,

@@ -37,7 +37,7 @@ import type { ConfigHost } from './host.ts';
 import { readInbound } from './inbound.ts';
 import { defaultJobFolders, homeNotice } from './job-directory.ts';
 import { readJobEnv } from './job-env.ts';
-import { loginNotices, readLogin } from './login.ts';
+import { readLogin } from './login.ts';
 import { openPortsNotice } from './node-ports.ts';
 import { pluginDirectories, readPlugins } from './plugins.ts';
 import {
@@ -255,7 +255,7 @@ class ConfigReader {
       const message = `ignoring the configured tags, because admins set those of an outbound agent: carillon nodes tag ${config.nodeName} KEY=VALUE`;
       this.notices.push({ level: 'warn', message });
     }
-    this.notices.push(...worldReadableNotices(this.#host, config), ...loginNotices(config.login));
+    this.notices.push(...worldReadableNotices(this.#host, config));
     if (this.#problems.length > 0) throw new ConfigError(this.#problems);
     return config;
   }

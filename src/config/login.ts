@@ -4,7 +4,6 @@ import { readBaseUrl } from './addresses.ts';
 import { resolvePath } from './file.ts';
 import type { ConfigHost } from './host.ts';
 import type { Settings } from './settings.ts';
-import type { Notice } from './values.ts';
 
 type Refuse = (flag: string, problem: string) => void;
 
@@ -126,13 +125,19 @@ function readOidc(host: ConfigHost, settings: Settings, refuse: Refuse): OidcCon
   const isLocal = url?.protocol === 'http:' && isLoopback(url.hostname.replace(/^\[|\]$/g, ''));
   if (url?.protocol !== 'https:' && !isLocal)
     refuse('oidc-issuer', `${issuer} is not valid; expected the https URL of an OpenID provider`);
+  const requiredClaims = readRequiredClaims(settings, refuse);
+  if (url?.hostname === 'accounts.google.com' && requiredClaims.size === 0)
+    refuse(
+      'oidc-issuer',
+      'everyone with a Google account could log in: set --oidc-required-claim to the domain of your company, such as hd=example.com, or to each person, such as email=ann@example.com',
+    );
   return {
     issuer,
     clientId,
     ...readClientSecret(host, settings, refuse),
     scopes: settings.text('oidc-scopes'),
     groupsClaim: settings.text('oidc-groups-claim'),
-    requiredClaims: readRequiredClaims(settings, refuse),
+    requiredClaims,
   };
 }
 
@@ -145,16 +150,6 @@ function readRequiredClaims(settings: Settings, refuse: Refuse): OidcConfig['req
     claims.set(name, [...(claims.get(name) ?? []), value]);
   }
   return claims;
-}
-
-/** Warns if people from outside the company can probably log in. */
-export function loginNotices({ oidc }: LoginConfig): readonly Notice[] {
-  // Google accepts every Google account, unless the user type of the app is "Internal".
-  const isGoogle = /^https:\/\/accounts\.google\.com\/?$/.test(oidc?.issuer ?? '');
-  if (!isGoogle || (oidc?.requiredClaims.size ?? 0) > 0) return [];
-  const message =
-    'EVERYONE WITH A GOOGLE ACCOUNT MAY BE ABLE TO LOG IN, with the role of * in the table of login groups. To only accept accounts of your company, set --oidc-required-claim to the domain of your company, such as hd=example.com';
-  return [{ level: 'warn', message }];
 }
 
 function readClientSecret(

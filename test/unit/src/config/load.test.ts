@@ -427,12 +427,12 @@ describe('company login', () => {
 
   const proxy: Flags = { 'trusted-proxy': ['10.0.0.5'] };
 
-  it('warns that everyone with a Google account may be able to log in, unless a domain is required', async () => {
-    const warningsFor = async (flags: Flags) =>
-      (await load({ ...provider, ...flags })).notices.filter(({ message }) => message.includes('GOOGLE')).length;
-    const google = { 'oidc-issuer': 'https://accounts.google.com' };
-    const ownDomain = { ...google, 'oidc-required-claim': ['hd=example.com'] };
-    expect([await warningsFor(google), await warningsFor(ownDomain), await warningsFor({})]).toEqual([1, 0, 0]);
+  it('refuses Google as the provider, unless a claim is required', async () => {
+    const google = { ...provider, 'oidc-issuer': 'https://accounts.google.com' };
+    await expect(load(google)).rejects.toThrow(
+      /everyone with a Google account could log in: set --oidc-required-claim/,
+    );
+    expect((await load({ ...google, 'oidc-required-claim': ['hd=example.com'] })).config.login.oidc).not.toBeNull();
   });
 
   it('if only the header with the name is configured, no header can contain groups', async () => {
