@@ -10,7 +10,6 @@ import {
   text,
 } from '../../../src/encoding/json-schema.ts';
 import type { LoginGroup } from '../../../src/state/access/records.ts';
-import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { escapeHtml, htmlAnswer, redirect } from '../server/answers.ts';
 import type { Call } from '../server/call.ts';
 import { failures, htmlContent, location, setCookie, writeCodes } from '../server/documentation.ts';
@@ -27,7 +26,7 @@ import { mayAccessJob } from './authentication.ts';
 import { loginLimits } from './limits.ts';
 import type { LoginAttempt } from './sso/provider.ts';
 import type { StartedSession } from './sso/sessions.ts';
-import { roleSchema } from './tokens.ts';
+import { isJobPrefix, prefixAdvice, roleSchema } from './tokens.ts';
 
 export const limits = {
   /** How long a person may take to log in at the provider. */
@@ -307,11 +306,7 @@ const setLoginGroups = route('PUT /v1/login/groups', {
           `[${at}].group`,
           `row ${at + 1}: group must be the name of a group with at most ${loginLimits.groupCharacters} characters, or * for everyone`,
         );
-      if (Buffer.byteLength(jobs) > jobLimits.jobNameBytes)
-        reject(
-          `[${at}].jobs`,
-          `row ${at + 1}: jobs must be the beginning of job names, such as billing-, or empty for all jobs`,
-        );
+      if (!isJobPrefix(jobs)) reject(`[${at}].jobs`, `row ${at + 1}: jobs ${prefixAdvice}`);
       return { group: group.trim(), role, jobs };
     });
     return propose(writes, { type: 'setLoginGroups', groups }, () => state.single('loginGroups') ?? []);

@@ -12,7 +12,7 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { type AccessToken, roles } from '../../../src/state/access/records.ts';
-import { jobLimits } from '../../../src/state/jobs/limits.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -31,6 +31,10 @@ export const jobsSchema = {
   ...text,
   description: 'The token is limited to jobs whose names start with this prefix. Empty: all jobs.',
 };
+
+/** With any other text, a role would apply to no job. */
+export const isJobPrefix = (prefix: string): boolean => prefix === '' || isJobName(prefix);
+export const prefixAdvice = 'must be the beginning of job names, without *, such as billing-, or empty for all jobs';
 
 const properties = {
   name: text,
@@ -105,8 +109,9 @@ const createToken = route('POST /v1/tokens', {
   ) {
     if (!/^[\w.@-]{1,64}$/.test(name)) reject('name', 'name must have 1 to 64 characters from a-z A-Z 0-9 . _ @ -');
     if (isDotSegment(name)) reject('name', `name can't be "." or "..", because it becomes part of a path`);
-    if (Buffer.byteLength(jobs) > jobLimits.jobNameBytes)
-      reject('jobs', 'jobs must be the beginning of job names, such as billing-');
+    if (!isJobPrefix(jobs)) reject('jobs', `jobs ${prefixAdvice}`);
+    if (expiresAtMs !== null && expiresAtMs <= nowMs())
+      reject('expires_at', 'expires_at must be in the future, or null');
     if (caller !== null && !mayAccessJob(caller, jobs))
       reject('jobs', `jobs must start with ${caller.jobs}, because your own token is limited to these jobs`);
     const all = state.access.tokens();
