@@ -92,6 +92,7 @@ describe('the Settings page', needsBrowser, () => {
     const webhook = { url: `${node().url}/\${secret.webhook-ops}` };
     await ask('PUT', '/v1/secrets/webhook-ops', { value: 'first-value' });
     await ask('PUT', '/v1/webhooks/ops', webhook);
+    await ask('PUT', '/v1/secrets/webhook-github', { value: 'of-a-job' });
     await ask('PUT', '/v1/calendars/bridge-days', { days: ['2099-05-15', '2099-05-16'] });
     await ask('PUT', '/v1/pools/database', { size: 3 });
     await ask('PUT', '/v1/vars/region', { value: 'eu' });
@@ -122,6 +123,12 @@ describe('the Settings page', needsBrowser, () => {
       await page.getByRole('button', { name: 'New channel' }).click();
       await dialog.getByRole('button', { name: 'Continue' }).click();
       await isRefused('webhook', 'Add', { Name: 'ops', 'Webhook URL': `${node().url}/second-value` });
+      await page.getByRole('button', { name: 'New channel' }).click();
+      await dialog.getByRole('button', { name: 'Continue' }).click();
+      await dialog.getByLabel('Name', { exact: true }).fill('github');
+      await dialog.getByLabel('Webhook URL').fill(`${node().url}/second-value`);
+      await dialog.getByRole('button', { name: 'Add', exact: true }).click();
+      await dialog.getByText('The channel would replace the secret webhook-github').waitFor();
     });
     expect(await stored()).toEqual(before);
   });

@@ -25,6 +25,9 @@ const never = { concerns: () => false };
 const secretOf = (webhook: string): string => `webhook-${webhook}`;
 const placeholderOf = (webhook: string): string => `\${secret.${secretOf(webhook)}}`;
 
+const hasOwnSecret = ({ name, url, headers, body }: Webhook): boolean =>
+  [url, ...headers, body].some((template) => template.includes(placeholderOf(name)));
+
 const serverOf = ({ url }: Webhook): string => /^https?:\/\/[^/${]+/.exec(url)?.[0] ?? '';
 
 /** The buttons and dialogs for the webhooks of chats and on-call services. */
@@ -46,7 +49,7 @@ export function useWebhooks() {
     const question = `Jobs that use this channel will no longer send alerts to it.${asDefault}`;
     return [
       { verb: 'Edit', run: () => setStep({ type: 'edit', webhook }) },
-      { verb: 'Delete', question, run: () => remove(channel).then(renew) },
+      { verb: 'Delete', question, run: () => remove(channel, webhook).then(renew) },
     ];
   };
   return {
@@ -60,12 +63,15 @@ export function useWebhooks() {
   };
 }
 
-async function remove({ name, is_default: isDefault }: Channel): Promise<void> {
+async function remove({ name, is_default: isDefault }: Channel, webhook: Webhook): Promise<void> {
   if (isDefault) await changeDefaultRecipients((all) => all.filter((to) => !webhookNamesIn([to]).includes(name)));
   await request('DELETE /v1/webhooks/{webhook}', { path: { webhook: name } });
-  // Deletes the secret that belongs to the webhook. The request fails if there is no such secret, which can be ignored.
-  await request('DELETE /v1/secrets/{secret}', { path: { secret: secretOf(name) } }).catch(() => undefined);
+  if (hasOwnSecret(webhook)) await removeSecret(name);
 }
+
+/** The secret stays if a job or another channel uses it. */
+const removeSecret = (name: string): Promise<unknown> =>
+  request('DELETE /v1/secrets/{secret}', { path: { secret: secretOf(name) } }).catch(() => undefined);
 
 interface StepProps {
   readonly step: Step;
@@ -142,12 +148,18 @@ function AddWebhook({ recipe, renew, onClose }: FormProps & { readonly recipe: R
   const { service, secret, hint, target, url, headers, body, accepted } = recipe;
   const add = async ({ name = '', value = '', chat = '', isDefault }: Values): Promise<string> => {
     await checkNewName(name);
+    const taken = `The channel would replace the secret ${secretOf(name)}. Choose another name`;
+    await refuseExisting('secret', secretOf(name), taken);
     const fill = (text: string): string =>
       text.replaceAll(`\${secret}`, placeholderOf(name)).replaceAll(`\${target}`, () => chat.trim());
     await storeSecret(name, value, fill(url));
     await request('PUT /v1/webhooks/{webhook}', {
       path: { webhook: name },
       body: { url: fill(url), headers: headers.map(fill), body: fill(body), accepted },
+    }).catch(async (error: unknown) => {
+      // Otherwise, the next try would be refused.
+      await removeSecret(name);
+      throw error;
     });
     if (isDefault !== undefined) await makeDefault(name);
     renew();
@@ -208,7 +220,7 @@ function EditWebhook({ webhook, renew, onClose }: FormProps & { readonly webhook
   };
   const { name = '', url = '', headers = [], body = '', accepted = '' } = webhook ?? {};
   const offer = useDefaultOffer();
-  const hasSecret = [url, ...headers, body].some((template) => template.includes(placeholderOf(name)));
+  const hasSecret = webhook !== null && hasOwnSecret(webhook);
   const newSecret: SettingField = {
     name: 'secret',
     label: url === placeholderOf(name) ? 'New webhook URL' : 'New key',

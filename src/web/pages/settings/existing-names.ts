@@ -10,11 +10,15 @@ const lists = {
 } as const;
 
 /** Throws an error if the name of a new entry is already in use. Saving would replace the existing entry. */
-export async function refuseExisting(kind: keyof typeof lists, name: string): Promise<void> {
+export async function refuseExisting(
+  kind: keyof typeof lists,
+  name: string,
+  message = `A ${kind} with this name already exists`,
+): Promise<void> {
   const { body } = await request(lists[kind]);
   // The list also contains pools that jobs refer to, but that don't have a limit yet.
   const isTaken = body.some((entry) => entry.name === name && !('size' in entry && entry.size === null));
-  if (isTaken) throw new Error(`A ${kind} with this name already exists`);
+  if (isTaken) throw new Error(message);
 }
 
 /**
