@@ -123,9 +123,10 @@ describe('the page about production', {
     const http = `access_log off; ${folders.join(' ')} include etc/nginx/conf.d/*.conf;`;
     write(
       fileOn('proxy', 'nginx.conf'),
-      `daemon off; master_process off; user root; pid pid; events {} http { ${http} }`,
+      `daemon off; user root; pid pid; include etc/nginx/nginx.conf; http { ${http} }`,
     );
-    spawn(...commandOn('proxy', 'exec nginx -e log -p "$HOME" -c nginx.conf >/dev/null 2>&1'));
+    // This is the limit of systemd's services.
+    spawn(...commandOn('proxy', 'ulimit -Sn 1024; exec nginx -e log -p "$HOME" -c nginx.conf >/dev/null 2>&1'));
     const site = 'https://jobs.example.com';
     await until('nginx responds', async () => (await statusOn('web1', `${site}/health/ready`)) === '200');
     const withToken = `-H 'Authorization: Bearer ${/carillon_[0-9a-f]{40}/.exec(printed)?.[0]}' ${site}/v1/jobs`;
@@ -135,6 +136,18 @@ describe('the page about production', {
       await statusOn('own', `${site}/v1/jobs`),
       await statusOn('web1', withToken),
     ]).toEqual(['200', '200', '401', '403']);
+  });
+
+  it('holds the connections of 700 hosts', async () => {
+    // Streams take the same two connections as agents, of which this host can't run that many.
+    const script = `
+      const headers = { authorization: 'Bearer ${/carillon_[0-9a-f]{40}/.exec(printed)?.[0]}' };
+      const open = [];
+      while (open.length < 700) open.push(await fetch('https://jobs.example.com/v1/events', { headers }));
+      console.log(open.filter(({ ok }) => ok).length);
+      process.exit();`;
+    write(fileOn('own', 'connect.mjs'), script);
+    expect(await runOn('own', 'node connect.mjs')).toBe('700\n');
   });
 
   it('adds a host, and a ping and a webhook reach their jobs', async () => {
