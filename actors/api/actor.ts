@@ -813,6 +813,7 @@ class ApiActor implements Actor<ApiCommand> {
       metrics: ports.metrics,
       count: (name) => context.count(name),
       provideSecretsKey: (done) => this.#keySharing.provideKey(done),
+      addSecretsKeys: (keys, done) => this.#keySharing.addKeys(keys, done),
       events: this.#events,
       outputs: this.#outputs.follows,
       openOutputs: deadline.shared(

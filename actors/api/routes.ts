@@ -79,6 +79,7 @@ import { agendaRoutes } from './schedules/agenda-routes.ts';
 import { forecastRoutes } from './schedules/forecast-routes.ts';
 import { loadRoutes } from './schedules/load-routes.ts';
 import { previewRoutes } from './schedules/preview.ts';
+import { keyFileRoutes } from './secrets/key-file.ts';
 import { secretRoutes } from './secrets/secrets.ts';
 import { eventRoutes } from './server/events/routes.ts';
 import { metricsRoutes } from './server/metrics.ts';
@@ -186,6 +187,7 @@ export const routes: readonly Route[] = [
   ...bulkChangeRoutes,
   ...schedulePauseRoutes,
   ...secretRoutes,
+  ...keyFileRoutes,
   ...variableRoutes,
   ...channelRoutes,
   ...recipientRoutes,

@@ -58,7 +58,7 @@ export const flagTable = [
     'bind-addr',
     '{{ GetPrivateIP }}:8946',
     'address',
-    'Address for gossip with other nodes; the default port is 8946. A node that expects no other nodes listens on loopback.',
+    'Address for gossip with other nodes; the default port is 8946. It is only opened with a key, a join token or --insecure-open.',
   ),
   text(
     'advertise-addr',
@@ -108,12 +108,7 @@ export const flagTable = [
     'url',
     'URL of a server, or of a proxy in front of all. The node is then an [outbound agent](../guide/add-a-host.md), which opens no port.',
   ),
-  text(
-    'register',
-    '',
-    'token',
-    'Token from `carillon nodes add`, for the first start with `--connect`. Other users of the machine can read flags, so set a token for several hosts as `CARILLON_REGISTER`.',
-  ),
+  text('register', '', 'token', 'Token from `carillon nodes add`, for the first start with `--connect`.'),
   list('join', 'address', 'Nodes to join at start, with a single attempt. A DNS name can resolve to several nodes.'),
   list(
     'retry-join',
@@ -145,12 +140,7 @@ export const flagTable = [
     'path',
     'File with the keys that encrypt the [secrets](../guide/secrets.md) of jobs, from `carillon keys generate`, one per line. Must be the same on all servers.',
   ),
-  text(
-    'secrets-key',
-    '',
-    'key',
-    'The keys of `--secrets-key-file` as text. Set it as `CARILLON_SECRETS_KEY`, because other users of the machine can read flags.',
-  ),
+  text('secrets-key', '', 'key', 'The keys of `--secrets-key-file` as text.'),
   text(
     'oidc-issuer',
     '',
@@ -159,12 +149,7 @@ export const flagTable = [
   ),
   text('oidc-client-id', '', 'id', 'ID of the client that is registered for Carillon at `--oidc-issuer`.'),
   text('oidc-client-secret-file', '', 'path', 'File with the secret of the client.'),
-  text(
-    'oidc-client-secret',
-    '',
-    'secret',
-    'The secret of the client as text. Set it as `CARILLON_OIDC_CLIENT_SECRET`, because other users of the machine can read flags.',
-  ),
+  text('oidc-client-secret', '', 'secret', 'The secret of the client as text.'),
   text(
     'oidc-scopes',
     '',

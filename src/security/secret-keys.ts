@@ -112,6 +112,11 @@ export class SecretKeys {
     return this.#own.map((key) => Buffer.from(key).toString('base64'));
   }
 
+  /** All keys in the format of a key file. */
+  get text(): string {
+    return this.#keyring.ordered.map((key) => `${Buffer.from(key).toString('base64')}\n`).join('');
+  }
+
   /** Stores keys that the servers have generated. Returns an error message if this fails. */
   addOwn(keys: readonly string[]): string | null {
     const added = keys.filter((key) => isClusterKey(keyOfText(key)) && !this.own.includes(key));

@@ -42,7 +42,6 @@ const lists = [
   'webhooks',
   'planned-runs',
   'settings',
-  'tokens',
   'former-names',
   'login/groups',
 ];
@@ -55,16 +54,18 @@ it('everything is back after the disk is lost and the page about backups is foll
   try {
     await withNode({ flags: [fewThreads] }, async (node) => {
       const get = async (name: string): Promise<unknown> =>
-        JSON.parse((await node.request({ method: 'GET', path: `/v1/${name}` })).text);
+        JSON.parse((await node.requestAsOwner({ method: 'GET', path: `/v1/${name}` })).text);
       for (const [method, name, body] of setUp) {
-        const { status, text } = await node.request({ method, path: `/v1/${name}`, body: JSON.stringify(body) });
+        const { status, text } = await node.requestAsOwner({ method, path: `/v1/${name}`, body: JSON.stringify(body) });
         expect(status, `${name}: ${text}`).toBeLessThan(300);
       }
       const problem = async () =>
-        JSON.parse((await node.request({ method: 'GET', path: '/v1/problems?job=fails' })).text).causes[0];
+        JSON.parse((await node.requestAsOwner({ method: 'GET', path: '/v1/problems?job=fails' })).text).causes[0];
       await expect.poll(problem, { timeout: 30_000 }).toBeDefined();
       const acknowledgement = `/v1/causes/${(await problem()).id}/acknowledgement`;
-      expect((await node.request({ method: 'PUT', path: acknowledgement, body: '{"note":"known"}' })).status).toBe(200);
+      expect(
+        (await node.requestAsOwner({ method: 'PUT', path: acknowledgement, body: '{"note":"known"}' })).status,
+      ).toBe(200);
       const before = await Promise.all(lists.map(get));
       const reader = new DocumentRunner(node, folder);
       const [work, data] = [path.join(folder.path, 'work'), path.join(node.dataDir, 'data')];
@@ -84,10 +85,12 @@ it('everything is back after the disk is lost and the page about backups is foll
       expect(restored?.actual.match(/Warning: .*/g)).toEqual([expect.stringContaining('run when their pause ends')]);
       // The server announces its new key to the cluster a moment later.
       await expect.poll(() => Promise.all(lists.map(get)), { timeout: 30_000 }).toEqual(before);
+      expect((await run(node, work, ['audit', 'secret_set'])).out).toMatch(/ secret_set +password\s*$/);
+      expect(await get('tokens')).toMatchObject([{ name: 'ci', role: 'viewer' }, { name: 'server:n0' }]);
       expect(await get('summaries')).toMatchObject([{ name: 'night' }]);
       await expect.poll(problem, { timeout: 30_000 }).toMatchObject({ acknowledged: { note: 'known' } });
       expect(await get('members')).toMatchObject([{ cordon: { node: 'n0' } }]);
-      await node.request({ method: 'DELETE', path: '/v1/members/n0/cordon' });
+      await node.requestAsOwner({ method: 'DELETE', path: '/v1/members/n0/cordon' });
       expect(await run(node, work, ['run', 'reads'])).toMatchObject({ code: 0, out: '13 characters\n' });
       await expect
         .poll(() => get('launches?job=paused'))

@@ -130,14 +130,15 @@ const terms: Readonly<Record<string, string>> = {
   trouble_acknowledged: 'problem_acknowledged',
 };
 
-function textOf({ action, about, jobs }: Pick<AuditRecord, 'action' | 'about' | 'jobs'>): string {
+function textOf({ action, about, jobs, params }: Pick<AuditRecord, 'action' | 'about' | 'jobs' | 'params'>): string {
   const words = (terms[action] ?? action)
     .replace(/_set$/, '_saved')
     .replace('taken_back', 'undrained')
     .replaceAll('_', ' ');
   // The ID of a problem, a pause or a bulk change means nothing to users.
   const object = jobs ?? about.replace(/^[\da-f]{8}: /, '');
-  return `${words.charAt(0).toUpperCase()}${words.slice(1)}${object === '' ? '' : `: ${object}`}`;
+  const values = params === undefined ? '' : ` (${params.join(', ')})`;
+  return `${words.charAt(0).toUpperCase()}${words.slice(1)}${object === '' ? '' : `: ${object}`}${values}`;
 }
 
 /** Reading this many audit records and their changes takes a few milliseconds. */

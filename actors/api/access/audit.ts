@@ -36,6 +36,8 @@ const auditEntry = objectOf({
     ...text,
     description: 'The affected jobs, such as `load and 3 more`. Only if `about` is an ID, for example of a problem.',
   }),
+  run: optional({ ...text, description: 'ID of the run that was started, or of the rerun if it consists of several.' }),
+  params: optional({ ...listOf(text), description: 'The parameters that the request has set, as `name=value`.' }),
 });
 
 const auditJson = ({ atMs, ...entry }: AuditRecord): ValueOf<typeof auditEntry> => ({
@@ -63,7 +65,7 @@ const listAudit = route('GET /v1/audit', {
     search: {
       ...text,
       description:
-        'Only entries that contain all these words in `who`, `from`, `action`, `about` or `jobs`, ignoring case. A word with `|`, such as `restored|backup_created`, matches each of its parts. The name of a job also matches its bulk changes.',
+        'Only entries that contain all these words in `who`, `from`, `action`, `about`, `jobs`, `run` or `params`, ignoring case. A word with `|`, such as `restored|backup_created`, matches each of its parts. The name of a job also matches its bulk changes.',
     },
   },
   answers: { 200: ['The entries, latest first.', listOf(auditEntry)] },
@@ -113,8 +115,9 @@ function* searched(audit: AuditReads, matches: Matcher, start: number, stop: num
     if ((end - number) % RECORDS_PER_SLICE === 0) yield;
     const record = audit.record(number);
     if (record === undefined) continue;
-    const { who, from, action, about, jobs = '' } = record;
-    if (!matches(`${who} ${from} ${action} ${about} ${jobs}`, bulkChangeIn(record))) continue;
+    const { who, from, action, about, jobs = '', run = '', params = [] } = record;
+    if (!matches(`${who} ${from} ${action} ${about} ${jobs} ${run} ${params.join(' ')}`, bulkChangeIn(record)))
+      continue;
     if (total >= start && total < stop) records.push(auditJson(record));
     total += 1;
   }

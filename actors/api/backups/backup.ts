@@ -11,7 +11,7 @@ import {
   ZERO_INSTANT,
 } from '../../../src/common/units.ts';
 import { decompressGzip, InputError, isGzip, utf8Of } from '../../../src/encoding/input-text.ts';
-import { oneOf, text } from '../../../src/encoding/json-schema.ts';
+import { oneOf, text, type ValueOf } from '../../../src/encoding/json-schema.ts';
 import { readSealingKeyId } from '../../../src/security/secret-keys.ts';
 import {
   type BackupHeader,
@@ -23,6 +23,7 @@ import {
   FrameParser,
   importSourceOf,
   isBackup,
+  sealedPartOf,
 } from '../../../src/state/backups/backup.ts';
 import type { ImportItem } from '../../../src/state/backups/command-fields.ts';
 import { backupLimits } from '../../../src/state/backups/limits.ts';
@@ -180,16 +181,7 @@ function parameter(disposition: string, name: string): string {
   return quoted?.replace(/\\(.)/g, '$1') ?? bare ?? '';
 }
 
-interface RestoredBackup {
-  readonly jobs: number;
-  readonly executions: number;
-  readonly notes: number;
-  readonly failed: readonly FailedJob[];
-  /** IDs of the keys that the backup's secrets need, and that this server lacks. Absent if there are none. */
-  readonly missing_keys?: readonly string[];
-  /** Absent if nothing may have run since the backup. */
-  readonly gap?: { readonly from: string; readonly to: string; readonly runs: number };
-}
+type RestoredBackup = ValueOf<typeof restoredSchema>;
 
 export interface FailedJob {
   readonly job: string;
@@ -246,9 +238,8 @@ export class BackupRestore {
           if (header === null && record.type !== 'header')
             throw new BackupInvalid('the header of the backup is missing');
           if (record.type === 'header') header ??= record;
-          if (record.type === 'secret') this.#neededKeys.add(readSealingKeyId(record.sealed));
-          if (record.type === 'outbound' && record.record.type === 'identity')
-            this.#neededKeys.add(readSealingKeyId(record.record.identity.sealed));
+          const sealed = sealedPartOf(record);
+          if (sealed !== null) this.#neededKeys.add(readSealingKeyId(sealed));
           if (record.type === 'calendar' && this.#affectsJobs(record)) calendars.push(record);
         }
         if (records !== null) {
@@ -306,7 +297,13 @@ export class BackupRestore {
       imported: (items, refusals) => this.#count(items, refusals),
       done: (failure) => {
         if (failure === null)
-          this.#end({ ...this.#counts, failed: this.#failed, ...this.#missingKeys(), ...this.#gap(header) });
+          this.#end({
+            ...this.#counts,
+            failed: this.#failed,
+            ...this.#missingKeys(),
+            ...this.#gap(header),
+            ...this.#formerCluster(header),
+          });
         else this.#fail(failure);
       },
     });
@@ -315,6 +312,11 @@ export class BackupRestore {
   #gap({ createdAtMs }: BackupHeader): Pick<RestoredBackup, 'gap'> {
     const { runs } = this.#gaps;
     return runs === 0 ? {} : { gap: { from: timeOf(createdAtMs), to: timeOf(this.#services.nowMs()), runs } };
+  }
+
+  #formerCluster({ clusterId: id, agents }: BackupHeader): Pick<RestoredBackup, 'former_cluster'> {
+    const hasAgents = id !== null && id !== this.#services.cluster.id() && agents !== null && agents.length > 0;
+    return hasAgents ? { former_cluster: { id, agents } } : {};
   }
 
   #missingKeys(): Pick<RestoredBackup, 'missing_keys'> {
@@ -350,7 +352,7 @@ export class BackupRestore {
       }
       items.push(item);
       bytes += frame.body.length;
-      if (item.type !== 'settings') continue;
+      if (item.type !== 'settings' && item.type !== 'audit') continue;
       yield items;
       items = [];
       bytes = 0;
@@ -377,6 +379,8 @@ export class BackupRestore {
         return hasPassedSinceBackup(record.run, this.#services.nowMs()) && this.#knowsRunsOf(record.run.job, header)
           ? null
           : record;
+      case 'audit':
+      case 'changes':
       case 'delivery':
       case 'note':
       case 'pool':

@@ -7,7 +7,14 @@ export const restoredSchema = named(
     executions: count,
     notes: count,
     failed: listOf(objectOf({ job: text, code: text, message: text })),
-    missing_keys: optional(listOf(text)),
+    missing_keys: optional({
+      ...listOf(text),
+      description: 'IDs of keys that the secrets need, and the server lacks.',
+    }),
+    former_cluster: optional({
+      ...objectOf({ id: text, agents: listOf(text) }),
+      description: 'Only if the backup is from another cluster, whose agents run no jobs until they are taken over.',
+    }),
     gap: optional({
       ...objectOf({ from: time, to: time, runs: count }),
       description:

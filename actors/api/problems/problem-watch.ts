@@ -91,6 +91,7 @@ type Sources = ConditionSources &
   VerdictSources & {
     readonly rules: Services['rules'];
     readonly warn: Services['warn'];
+    readonly secretKeys: Pick<Services['secretKeys'], 'areOwn' | 'ids'>;
     readonly problems: Pick<OpenProblems, 'read'>;
     readonly metrics: Pick<MetricsSource, 'readGauges'>;
     readonly node: { readonly name: NodeName };
@@ -204,7 +205,7 @@ export class ProblemWatch {
               reports: [
                 ...changedReports(stored, members),
                 ...changedKeepers(stored, members),
-                ...(isUpgradingFrom013(sources.state) ? [] : changedRisks(stored, members)),
+                ...(isUpgradingFrom013(sources.state) ? [] : changedRisks(sources, stored, members)),
                 ...changedReport(reportedCause(stored, 'long_shutdown'), null),
                 ...endedRemovals(open, settledMs),
                 ...ofNodes,
@@ -375,10 +376,19 @@ function changedKeepers(
   return changedReport(reportedCause(stored, 'silent_keeper'), cause ?? null);
 }
 
-function changedRisks(stored: readonly ProblemWithJobs[], members: readonly ClusterMember[]): readonly ReportFinding[] {
+function changedRisks(
+  { state, secretKeys }: Sources,
+  stored: readonly ProblemWithJobs[],
+  members: readonly ClusterMember[],
+): readonly ReportFinding[] {
   const found = findTagged(members, riskyFolderTag);
   const cause = found && causeOf('risky_folder', { folder: found.value, node: found.node, nodes: found.nodes }, '');
-  return changedReport(reportedCause(stored, 'risky_folder'), cause ?? null);
+  const saved = state.single('savedKeys') ?? [];
+  const isUnsaved = secretKeys.areOwn && secretKeys.ids.some((id) => !saved.includes(id));
+  return [
+    ...changedReport(reportedCause(stored, 'risky_folder'), cause ?? null),
+    ...changedReport(reportedCause(stored, 'unsaved_key'), isUnsaved ? causeOf('unsaved_key') : null),
+  ];
 }
 
 const reportedCause = (

@@ -1,6 +1,7 @@
 import type { NodeName } from '../../../src/common/units.ts';
 import type { Timers } from '../../../src/runtime/callback-timers.ts';
 import type { Context, Ref } from '../../../src/runtime/types.ts';
+import { type ClusterKey, keyIdText } from '../../../src/security/keyring.ts';
 import { newSecretsKey, type SecretKeys } from '../../../src/security/secret-keys.ts';
 import { secretKeysTag } from '../../../src/state/nodes/targets.ts';
 import type { ClusterView } from '../nodes/cluster-view.ts';
@@ -86,6 +87,25 @@ export class SecretKeySharing {
       if (id === null && leader !== null && leader !== this.#options.nodeName && !this.#isFetching)
         this.#fetch(leader, true);
       this.#timers.after(POLL_MS, () => poll(left - 1));
+    };
+    poll(MAX_POLLS);
+  }
+
+  /** Stores the keys of a backup. Calls `done` when the running servers have them, or with the reason why they can't. */
+  addKeys(keys: readonly ClusterKey[], done: (problem: string | null) => void): void {
+    const added = keys.filter((key) => !this.#keys.ids.includes(keyIdText(key)));
+    if (added.length > 0 && !this.#mayShare()) {
+      done(
+        "these servers don't generate and share the key themselves: add its lines to the --secrets-key-file of each",
+      );
+      return;
+    }
+    const problem = this.#keys.addOwn(added.map((key) => Buffer.from(key).toString('base64')));
+    this.#announce();
+    const poll = (left: number): void => {
+      const isShared = added.every((key) => this.#cluster.serversWithoutKey(keyIdText(key)).length === 0);
+      if (problem !== null || isShared || left === 0) done(problem);
+      else this.#timers.after(POLL_MS, () => poll(left - 1));
     };
     poll(MAX_POLLS);
   }

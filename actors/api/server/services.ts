@@ -36,6 +36,7 @@ import type { RunReports } from '../runs/report/reports.ts';
 import type { ActiveWork } from '../runs/running.ts';
 import type { DueForecast } from '../schedules/due-forecast.ts';
 import type { JobLoads } from '../schedules/job-loads.ts';
+import type { SecretKeySharing } from '../secrets/secret-key-sharing.ts';
 import type { Clock } from './clock.ts';
 import type { EventFilter } from './events/event-texts.ts';
 import type { AnswerStream, WebSocketListener } from './http.ts';
@@ -136,6 +137,7 @@ export interface Services extends Clock {
   readonly secretKeys: SecretKeys;
   /** Calls `done` when this server can encrypt secrets, or after a time limit. */
   readonly provideSecretsKey: (done: () => void) => void;
+  readonly addSecretsKeys: SecretKeySharing['addKeys'];
   readonly metrics: MetricsSource;
   /** Increases a counter of the metrics. */
   readonly count: (name: string) => void;

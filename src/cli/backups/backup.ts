@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
+import { resolvePath } from '../../config/file.ts';
 import { textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { standardInput } from '../jobs/apply/job-files.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
-import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { CliError, type CliHost, exitCodes, messageOf } from '../program/types.ts';
 import { shownTime } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 import { describeDowngradedJobs } from './downgraded-jobs.ts';
@@ -23,6 +24,7 @@ interface RestoreOptions extends ApiOptions {
 }
 
 const maxFailures = 20;
+const maxKeyBytes = 16_384;
 
 export function addBackupCommands(program: Command, host: CliHost): void {
   const backup = program
@@ -35,9 +37,9 @@ export function addBackupCommands(program: Command, host: CliHost): void {
     .option('--previous-format', 'Write a backup that the previous release can restore, for a downgrade');
   addApiOptions(backup).action((options: BackupOptions) => makeBackup(options, host));
   const restore = program
-    .command('restore <file>')
-    .description('Restore a backup, or the jobs of a JSON list; - reads standard input')
-    .usage('<file> [options]');
+    .command('restore <file> [key-file]')
+    .description('Restore a backup with the key of its secrets, or the jobs of a JSON list; - reads standard input')
+    .usage('<file> [key-file] [options]');
   restore
     .option(
       '--disabled',
@@ -51,7 +53,9 @@ export function addBackupCommands(program: Command, host: CliHost): void {
       '--from-cluster <id>',
       'With --take-over: id of the former cluster, if an older backup does not contain it',
     );
-  addApiOptions(restore).action((file: string, options: RestoreOptions) => restoreFile(file, options, host));
+  addApiOptions(restore).action((file: string, keyFile: string | undefined, options: RestoreOptions) =>
+    restoreFile(file, keyFile, options, host),
+  );
 }
 
 async function makeBackup({ api, json, output, previousFormat }: BackupOptions, host: CliHost): Promise<void> {
@@ -68,7 +72,7 @@ async function makeBackup({ api, json, output, previousFormat }: BackupOptions, 
     if (downgraded.length > 0) host.output.error(describeDowngradedJobs(downgraded));
     if (keys.length > 0 && !json)
       tell(
-        `Its secrets are encrypted with ${nameKeys(keys)}. Keys are not part of backups: keep a copy of secrets.key from the data directory, or of the file of --secrets-key-file\n`,
+        `Its secrets are encrypted with ${nameKeys(keys)}. Keys are not part of backups. To save them: carillon secrets key -o secrets.key\n`,
       );
   });
 }
@@ -76,9 +80,15 @@ async function makeBackup({ api, json, output, previousFormat }: BackupOptions, 
 const nameKeys = (ids: readonly string[]): string =>
   `the ${ids.length === 1 ? 'key' : 'keys'} ${ids.map(visible).join(', ')}`;
 
-async function restoreFile(file: string, options: RestoreOptions, host: CliHost): Promise<void> {
+async function restoreFile(
+  file: string,
+  keyFile: string | undefined,
+  options: RestoreOptions,
+  host: CliHost,
+): Promise<void> {
   const { api, json, takeOver } = options;
   await withApi(api, host, async (client) => {
+    if (keyFile !== undefined) await addKey(client, keyFile, host);
     const name = file === standardInput ? 'standard input' : file;
     const restored = await withSeekableFile(file, host, (path) =>
       uploadBackup(client, path, { name, isDisabled: options.disabled === true }, host),
@@ -98,7 +108,7 @@ async function restoreFile(file: string, options: RestoreOptions, host: CliHost)
     await warnOfPauses(client, host);
     if (restored.missing_keys !== undefined)
       host.output.error(
-        `Warning: the secrets of this backup need ${nameKeys(restored.missing_keys)}, which the server doesn't have. Jobs that use them fail until you add the lines of the old secrets.key to secrets.key in the data directory of each server, or to the file of --secrets-key-file\n`,
+        `Warning: the secrets of this backup need ${nameKeys(restored.missing_keys)}, which the server doesn't have. Jobs that use them fail until you repeat the command with the file of the key as its second argument\n`,
       );
     if (options.disabled)
       host.output.error(
@@ -120,6 +130,18 @@ async function restoreFile(file: string, options: RestoreOptions, host: CliHost)
     }
     if (refused.length > 0) throw new CliError(refused, exitCodes.refused);
   });
+}
+
+async function addKey(client: ApiClient, file: string, { config, input }: CliHost): Promise<void> {
+  let key: string | undefined;
+  try {
+    const piped = file === standardInput ? await input.readAll(maxKeyBytes) : undefined;
+    key = piped === undefined ? config.readFile(resolvePath(config, file)) : Buffer.from(piped ?? []).toString();
+  } catch (error) {
+    throw new CliError(`${visible(file)} can't be read as a key (${messageOf(error)}); nothing was restored`);
+  }
+  if (key === undefined) throw new CliError(`${visible(file)} does not exist; nothing was restored`);
+  await client.ask({ method: 'POST', path: 'v1/secrets-key', body: JSON.stringify({ key }), about: visible(file) });
 }
 
 /** The backup can't show whether somebody has ended a pause early, and has thereby started the runs that it held. */

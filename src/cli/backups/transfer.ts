@@ -20,6 +20,7 @@ import {
   FrameWriter,
   frameKinds,
   isBackup,
+  sealedPartOf,
 } from '../../state/backups/backup.ts';
 import { backupLimits } from '../../state/backups/limits.ts';
 import { decodeJobs, explain } from '../../state/jobs/definition/job-json.ts';
@@ -131,8 +132,9 @@ async function receive(
       for (const frame of parser.push(piece)) {
         if (frame.kind === frameKinds.job) progress?.advance();
         if (hasPreviousFormat) downgraded.push(...downgradedJobIn(frame));
-        const secret = frame.kind === frameKinds.secret ? decodeFrame(frame) : null;
-        if (secret?.type === 'secret') keys.add(readSealingKeyId(secret.sealed));
+        const isShared = frame.kind === frameKinds.secret || frame.kind === frameKinds.outbound;
+        const sealed = isShared ? sealedPartOf(decodeFrame(frame)) : null;
+        if (sealed !== null) keys.add(readSealingKeyId(sealed));
         if (header !== null) continue;
         const first = decodeFrame(frame);
         if (first.type !== 'header') break;

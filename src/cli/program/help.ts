@@ -46,6 +46,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     login: 'Save a token for a server',
     logout: 'Delete the saved token',
     tokens: 'Manage tokens for people and programs',
+    audit: 'List who has changed or run what',
     certs: 'Create join tokens for nodes',
     keys: 'Generate keys, and rotate the one between nodes',
   },

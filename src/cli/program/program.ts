@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { agentProtocol, codename, commit, oldestCompatibleRelease, version } from '../../common/version.ts';
 import { describeHttpServer, loadUwsPackage } from '../../http/uws-package.ts';
 import { commandLevel } from '../../state/machine/command-levels.ts';
+import { addAuditCommand } from '../access/audit.ts';
 import { addLoginCommand, addLogoutCommand } from '../access/login.ts';
 import { addTokensCommand } from '../access/tokens.ts';
 import { addBackupCommands } from '../backups/backup.ts';
@@ -50,6 +51,7 @@ export function buildProgram(given: GivenHost, listsAllCommands = false): Comman
   const { program, host } = buildAgentProgram(given);
   addAlertsCommand(program, host);
   addApplyCommand(program, host);
+  addAuditCommand(program, host);
   addBackupCommands(program, host);
   addCalendarsCommand(program, host);
   addCertsCommand(program, host);

@@ -1,11 +1,14 @@
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { resolvePath } from '../../config/file.ts';
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { readSecretKeys } from '../../security/secret-keys.ts';
 import { secretLimits } from '../../state/secrets/limits.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
-import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
-import { CliError, type CliHost } from '../program/types.ts';
+import { type ApiOptions, addApiOptions, addServerOptions, showAnswer } from '../program/shared.ts';
+import { CliError, type CliHost, messageOf } from '../program/types.ts';
 import { type Column, painter, renderTable } from '../show/table.ts';
 
 const columns: readonly Column[] = ['SECRET', 'CHANGED', { title: 'JOBS', align: 'right' }, 'USED BY'];
@@ -27,6 +30,13 @@ export function addSecretsCommand(program: Command, host: CliHost): void {
   addApiOptions(
     secrets.command('remove <secret>').description('Delete a secret that no job uses').usage('<secret> [options]'),
   ).action((name: string, options: ApiOptions) => removeSecret(name, options, host));
+  addServerOptions(
+    secrets
+      .command('key')
+      .description('Print the key of the secrets, which a restore needs besides the backup')
+      .option('-o, --output <file>', 'Write it to a file that only you can read')
+      .usage('[options]'),
+  ).action((options: KeyOptions) => saveKey(options, host));
   addApiOptions(
     secrets
       .command('rekey')
@@ -92,6 +102,35 @@ async function removeSecret(name: string, { api, json }: ApiOptions, host: CliHo
     const answer = await client.ask({ method: 'DELETE', path, about: `the secret ${name}` });
     host.output.out(json ? `${answer.text}\n` : `Deleted the secret ${visible(name)}\n`);
   });
+}
+
+interface KeyOptions extends ApiOptions {
+  readonly output?: string;
+}
+
+async function saveKey({ api, output = '-' }: KeyOptions, host: CliHost): Promise<void> {
+  await withApi(api, host, async (client) => {
+    const { text } = await client.ask({ method: 'GET', path: 'v1/secrets-key', about: 'the key of the secrets' });
+    if (output === '-') host.output.out(text);
+    else {
+      writeKeys(resolvePath(host.config, output), text, host);
+      host.output.out(`Wrote the key of the secrets to ${visible(output)}. Store it apart from the backups\n`);
+    }
+  });
+}
+
+/** Keys that the file already has stay in it, because earlier backups may need them. */
+function writeKeys(path: string, text: string, host: CliHost): void {
+  try {
+    const before = host.config.readFile(path) ?? '';
+    if (before.trim() !== '' && typeof readSecretKeys(before) === 'string') throw new Error('it has other contents');
+    const lines = new Set(`${text} ${before}`.match(/[^\s,]+/g));
+    rmSync(`${path}.part`, { force: true });
+    writeFileSync(`${path}.part`, `${[...lines].join('\n')}\n`, { mode: 0o600, flag: 'wx', flush: true });
+    renameSync(`${path}.part`, path);
+  } catch (error) {
+    throw new CliError(`${path} can't be written (${messageOf(error)})`);
+  }
 }
 
 async function rekeySecrets({ api, json }: ApiOptions, host: CliHost): Promise<void> {

@@ -47,4 +47,6 @@ export async function applySettings(url: string, token: string, alertUrl: string
     const response = await fetch(`${url}/v1/${path}`, { method: 'PUT', headers, body: JSON.stringify(body) });
     if (!response.ok) throw new Error(`PUT /v1/${path} failed: ${await response.text()}`);
   }
+  // The shop has saved the key of its secrets, so that is not among its problems.
+  await fetch(`${url}/v1/secrets-key`, { headers: { 'x-dkron-token': token } });
 }

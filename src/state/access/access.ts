@@ -2,6 +2,7 @@ import type { WallMs } from '../../common/units.ts';
 import { added, oneOf, record, type Shape, type Static, tagged, text } from '../../encoding/shapes.ts';
 import type { BackedUpSettings } from '../backups/records.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
+import { AuditLedger } from './audit-log.ts';
 import {
   type AccessToken,
   type AuditRange,
@@ -18,12 +19,6 @@ export const limits = {
    * record, which is rewritten at each revocation.
    */
   revokedTokens: 10_000,
-  /** Maximum number of records in the audit log. */
-  auditRecords: 50_000,
-  /** Records in the audit log are deleted after this time. */
-  auditMs: 90 * 86_400_000,
-  /** Number of routine requests (see `isRoutine`) that are recorded for one caller in an hour. That fits for `auditMs`. */
-  routineAuditRecords: 20,
 } as const;
 
 export const hasExpired = ({ expiresAtMs }: Pick<AccessToken, 'expiresAtMs'>, now: WallMs): boolean =>
@@ -44,62 +39,6 @@ export const SESSION_COOKIE = 'carillon_token';
  * unknown.
  */
 export const byWhom = ({ who }: Pick<Requester, 'who'>): string => (who === 'local' ? '' : ` by ${who}`);
-
-/** Zero-padded to 16 digits, so that keys sort by number. */
-export const auditKey = (number: number): string => String(number).padStart(16, '0');
-
-const HOUR_MS = 3_600_000;
-
-/** The audit log. Records are deleted when they are too old, or when there are too many. */
-class AuditLedger {
-  readonly #overlay: Overlay;
-  readonly #records: OverlayTable<AuditRecord>;
-  /** The oldest audit record. It is cached, so that it doesn't have to be read each time a record is added. */
-  #oldest: { readonly number: number; readonly atMs: WallMs } | null = null;
-
-  constructor(overlay: Overlay) {
-    this.#overlay = overlay;
-    this.#records = overlay.table('audit', () => false);
-  }
-
-  /** Adds the record, unless its caller has too many routine ones in this hour. */
-  addRoutine(record: AuditRecord): void {
-    const range = this.#overlay.single('audit') ?? { first: 0, end: 0 };
-    const ownHour = Math.floor(record.atMs / HOUR_MS);
-    // The clocks of servers differ, so a request from the previous hour must not reset the counts.
-    const isCurrent = range.routine !== undefined && [ownHour, ownHour + 1].includes(range.routine.hour);
-    const { hour, callers } = (isCurrent ? range.routine : undefined) ?? { hour: ownHour, callers: [] };
-    const records = callers.find(({ who }) => who === record.who)?.records ?? 0;
-    if (records >= limits.routineAuditRecords) return;
-    const others = callers.filter(({ who }) => who !== record.who);
-    const routine = { hour, callers: [...others, { who: record.who, records: records + 1 }] };
-    this.#overlay.setSingle('audit', { ...range, routine });
-    this.add(record);
-  }
-
-  add(record: AuditRecord): void {
-    const range = this.#overlay.single('audit') ?? { first: 0, end: 0 };
-    let { first, end } = range;
-    this.#records.add(auditKey(end), record);
-    end += 1;
-    // Each time a record is added, up to two surplus or expired ones are deleted. So no separate command is needed.
-    for (let dropped = 0; dropped < 2 && this.#isExpendable(first, end, record.atMs); dropped += 1) {
-      this.#records.delete(auditKey(first));
-      first += 1;
-    }
-    this.#overlay.setSingle('audit', { ...range, first, end });
-  }
-
-  #isExpendable(first: number, end: number, now: WallMs): boolean {
-    if (end - first > limits.auditRecords) return true;
-    if (end - first <= 1) return false;
-    if (this.#oldest?.number !== first) {
-      const record = this.#records.get(auditKey(first));
-      this.#oldest = record === undefined ? null : { number: first, atMs: record.atMs };
-    }
-    return this.#oldest !== null && this.#oldest.atMs < now - limits.auditMs;
-  }
-}
 
 /** Whether the action concerns a job. If so, `about` in the audit record contains the name of that job. */
 export const isJobAction = (action: string): boolean => /^(?:job|executions?)_/.test(action);

@@ -8,6 +8,7 @@ import {
   nullable,
   oneOf,
   record,
+  type Shape,
   type Static,
   text,
 } from '../../encoding/shapes.ts';
@@ -66,7 +67,29 @@ export interface AuditRecord extends Requester {
   readonly about: string;
   /** If `about` is an ID, the jobs that it stands for, such as `load and 3 more`. Earlier releases don't store them. */
   readonly jobs?: string;
+  /** The ID of the run that was started or planned. */
+  readonly run?: string;
+  /** The parameters that the request has set, as `name=value`. Long ones are cut off. */
+  readonly params?: readonly string[];
 }
+
+const auditRecord = record({
+  by: record({ who: text(), from: text(), atMs: amount<WallMs>() }),
+  action: text(),
+  about: text(),
+  jobs: later(text()),
+  run: later(text()),
+  params: later(listOf(text())),
+});
+
+export const auditShape: Shape<AuditRecord> = {
+  write: ({ who, from, atMs, runnable: _, ...others }, here) =>
+    auditRecord.write({ by: { who, from, atMs }, ...others }, here),
+  read(plain, here) {
+    const { by, ...others } = auditRecord.read(plain, here);
+    return { ...by, ...others };
+  },
+};
 
 export const auditRange = record({
   first: count(),

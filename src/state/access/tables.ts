@@ -1,32 +1,10 @@
-import { wallMs } from '../../common/units.ts';
 import { flag, listOf, oneOf, text } from '../../encoding/shapes.ts';
-import {
-  encodeFields,
-  field,
-  fields,
-  inBackups,
-  notInBackups,
-  openFields,
-  pastActivity,
-  single,
-  table,
-} from '../machine/table-row.ts';
-import { type AuditRecord, accessToken, auditRange, loginGroup, loginSession, tokenRules } from './records.ts';
-
-export const encodeAudit = ({ who, from, atMs, action, about, jobs }: AuditRecord): Uint8Array =>
-  encodeFields([[who, from, atMs], action, about, ...(jobs === undefined ? [] : [jobs])]);
-
-export function decodeAudit(bytes: Uint8Array): AuditRecord {
-  const reader = openFields(bytes, 'audit');
-  const by = reader.tuple('by');
-  const requester = { who: by.string(), from: by.string(), atMs: wallMs(by.number()) };
-  const [action, about] = [reader.string(), reader.string()];
-  return { ...requester, action, about, ...(reader.remaining === 0 ? {} : { jobs: reader.string() }) };
-}
+import { derivedData, field, fields, inBackups, notInBackups, single, table } from '../machine/table-row.ts';
+import { accessToken, auditRange, auditShape, loginGroup, loginSession, tokenRules } from './records.ts';
 
 export const accessTables = {
   tokens: table(13, field(accessToken), inBackups),
-  audit: table(14, { encode: encodeAudit, decode: decodeAudit }, pastActivity),
+  audit: table(14, fields(auditShape), inBackups),
   /** People who have logged in with single sign-on. */
   sessions: table(
     53,
@@ -43,5 +21,5 @@ export const accessSingles = {
   /** Truncated hashes of revoked tokens, oldest first. */
   revoked: single(field(listOf(text())), inBackups),
   loginGroups: single(field(listOf(loginGroup)), inBackups),
-  audit: single(fields(auditRange), pastActivity),
+  audit: single(fields(auditRange), derivedData),
 } as const;

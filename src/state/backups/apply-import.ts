@@ -77,6 +77,12 @@ export function applyImport(ledger: Ledger, command: Import, out: Change[], inde
         if (ledger.secrets.get(item.name) === undefined)
           ledger.secrets.put({ name: item.name, sealed: item.sealed, changedAtMs: item.changedAtMs });
         break;
+      case 'audit':
+        ledger.access.audit.restore(item.records);
+        break;
+      case 'changes':
+        if (ledger.job(item.job) !== undefined) ledger.changes.restore(item.job, item.changes);
+        break;
       case 'outbound':
         restoreOutbound(ledger, item.record, out);
         break;

@@ -12,6 +12,7 @@ import {
 import { amount, later, listOf, long, record, type Static, text } from '../../encoding/shapes.ts';
 import type { StoreSnapshot } from '../../store/port.ts';
 import { isOwnTokenName } from '../access/access.ts';
+import { auditKey } from '../access/audit-log.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
 import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { noNode } from '../inbound/records.ts';
@@ -44,9 +45,13 @@ import type { ImportSource } from './command-fields.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
 import { runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
 import {
+  type BackedUpAudit,
+  type BackedUpChanges,
   type BackedUpDelivery,
   type BackedUpPool,
   type BackedUpSettings,
+  backedUpAudit,
+  backedUpChanges,
   backedUpDelivery,
   backedUpPool,
   backedUpSettings,
@@ -57,6 +62,8 @@ import { healthOf } from './saved-health.ts';
 const limits = {
   /** Maximum size of one frame in a backup file, in bytes. A frame that claims to be longer is corrupt. */
   backupFrameBytes: 8 << 20,
+  /** One command restores the records of a frame, which takes some milliseconds. */
+  auditRecordsPerFrame: 500,
 } as const;
 
 /*
@@ -82,6 +89,8 @@ export const frameKinds = {
   outbound: 9,
   work: 10,
   delivery: 11,
+  audit: 12,
+  changes: 13,
   end: 255,
 } as const;
 
@@ -260,6 +269,8 @@ export type BackupRecord =
   | { readonly type: 'outbound'; readonly record: OutboundRecord }
   | ({ readonly type: 'work' } & BackedUpWork)
   | ({ readonly type: 'delivery' } & BackedUpDelivery)
+  | ({ readonly type: 'audit' } & BackedUpAudit)
+  | ({ readonly type: 'changes' } & BackedUpChanges)
   | ({ readonly type: 'pool' } & BackedUpPool)
   | ({ readonly type: 'calendar' } & CalendarRecord)
   /** The secret is encrypted, as in the state. */
@@ -274,6 +285,12 @@ export function decodeFrame(frame: Frame): BackupRecord {
     const reason = error instanceof DecodeError || error instanceof Error ? error.message : String(error);
     throw new BackupInvalid(`the backup can't be read: ${reason}`);
   }
+}
+
+/** Returns what the key of the secrets has encrypted in a record. Null if nothing. */
+export function sealedPartOf(one: BackupRecord): Uint8Array | null {
+  if (one.type === 'secret') return one.sealed;
+  return one.type === 'outbound' && one.record.type === 'identity' ? one.record.identity.sealed : null;
 }
 
 /** Returns a frame with the job, which is disabled. */
@@ -316,6 +333,10 @@ function read(frame: Frame): BackupRecord {
       return { type: 'work', ...withPossibleWork(backedUpWork.read(reader.rest(), '')) };
     case frameKinds.delivery:
       return { type: 'delivery', ...withPossibleIds(backedUpDelivery.read(reader.rest(), '')) };
+    case frameKinds.audit:
+      return { type: 'audit', ...withPossibleCount(backedUpAudit.read(reader.rest(), '')) };
+    case frameKinds.changes:
+      return { type: 'changes', ...backedUpChanges.read(reader.rest(), '') };
     default:
       throw new BackupInvalid(`the backup contains frames of kind ${frame.kind}, so it was created by a newer version`);
   }
@@ -351,6 +372,12 @@ function withPossibleIds(given: BackedUpDelivery): BackedUpDelivery {
   const { id, keys, work } = given.delivery;
   if (![id, work.id, ...keys].every(isKeyPart)) throw new BackupInvalid('the backup contains an invalid delivery');
   return { ...given, body: given.body.slice() };
+}
+
+function withPossibleCount(audit: BackedUpAudit): BackedUpAudit {
+  if (audit.records.length > limits.auditRecordsPerFrame)
+    throw new BackupInvalid('the backup contains an invalid audit log');
+  return audit;
 }
 
 function withPossibleRate(pool: BackedUpPool): BackedUpPool {
@@ -425,9 +452,9 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     ruleLevel: isPrevious ? 0 : (snapshot.single('ruleLevel') ?? 0),
   };
   yield writer.frame(frameKinds.header, backupHeader.write(header, '') as readonly Plain[]);
+  // The log comes first, because the restore adds its own records, which would have to make room.
+  yield* auditFrames(snapshot, writer, header);
   yield* sharedFrames(snapshot, writer);
-  for (const one of outboundRecords(snapshot))
-    yield writer.frame(frameKinds.outbound, outboundRecord.write(one, '') as readonly Plain[]);
   for (const node of isPrevious ? [] : snapshot.list('expectedNodes').filter(isLastingAgent))
     yield writer.frame(frameKinds.outbound, outboundRecord.write({ type: 'gossiping', node }, '') as readonly Plain[]);
   const attachmentsOf = attachmentsIn(snapshot);
@@ -446,6 +473,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
         ...(snapshot.get('appliedJobs', stored.name) && { isApplied: true }),
       }),
     );
+    if (hasActivity(header)) yield* changeFrames(snapshot, writer, stored.name);
     yield* historyFrames(snapshot, writer, stored, isPrevious);
     for (const run of savedPlansOf(snapshot, stored.name))
       yield runFrame(writer, isPrevious ? runForPreviousRelease(run) : run);
@@ -519,7 +547,7 @@ const activePauses = (snapshot: StoredTables): readonly SchedulePause[] =>
   snapshot.list('schedulePauses').filter(({ isEnded }) => !isEnded);
 
 /**
- * Pools, calendars and secrets, which have to be restored before the jobs that use them. Pools without a size are left
+ * Pools, calendars, secrets and outbound agents, which have to be restored before the jobs that use them. Pools without a size are left
  * out, because they only exist while a job uses them.
  */
 function* sharedFrames(snapshot: StoredTables, writer: FrameWriter): Generator<Uint8Array> {
@@ -530,10 +558,33 @@ function* sharedFrames(snapshot: StoredTables, writer: FrameWriter): Generator<U
     yield writer.frame(frameKinds.calendar, [name, plainStringMap(days)]);
   for (const secret of snapshot.list('secrets'))
     yield writer.frame(frameKinds.secret, secretRecord.write(secret, '') as readonly Plain[]);
+  for (const one of outboundRecords(snapshot))
+    yield writer.frame(frameKinds.outbound, outboundRecord.write(one, '') as readonly Plain[]);
 }
 
 /** A backup is restored to other servers. */
 const isLastingAgent = ({ tags }: ExpectedNode): boolean => tags.server !== 'true' && !isShortLivedNode(tags);
+
+type Rules = { readonly ruleLevel: number };
+
+/** Upgrading from 0.13: it refuses a backup with the audit log or with the changes of jobs. */
+const hasActivity = ({ ruleLevel }: Rules): boolean => ruleLevel >= release014Level;
+
+function* auditFrames(snapshot: StoredTables, writer: FrameWriter, rules: Rules): Generator<Uint8Array> {
+  if (!hasActivity(rules)) return;
+  const { first, end } = snapshot.single('audit') ?? { first: 0, end: 0 };
+  for (let start = first; start < end; start += limits.auditRecordsPerFrame) {
+    const numbers = Array.from({ length: Math.min(limits.auditRecordsPerFrame, end - start) }, (_, at) => start + at);
+    const records = numbers.flatMap((number) => snapshot.get('audit', auditKey(number)) ?? []);
+    yield writer.frame(frameKinds.audit, backedUpAudit.write({ records }, '') as readonly Plain[]);
+  }
+}
+
+function* changeFrames(snapshot: StoredTables, writer: FrameWriter, job: JobName): Generator<Uint8Array> {
+  const changes = snapshot.list('jobChanges', `${job}\0`);
+  if (changes.length > 0)
+    yield writer.frame(frameKinds.changes, backedUpChanges.write({ job, changes }, '') as readonly Plain[]);
+}
 
 /** Identities come last, so that agents can only connect when they are known. */
 function* outboundRecords(snapshot: StoredTables): Generator<OutboundRecord> {

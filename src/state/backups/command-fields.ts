@@ -18,13 +18,21 @@ import { type PreviousExecution, previousNote } from '../conversion/previous-rec
 import { jobLevel } from '../jobs/command-fields.ts';
 import { submittedJob } from '../jobs/job-codec.ts';
 import { wallMs } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release014Level } from '../machine/command-levels.ts';
 import type { RecordCodec } from '../machine/table-row.ts';
 import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
 import { backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { secretRecord } from '../secrets/records.ts';
-import { backedUpDelivery, backedUpPool, backedUpSettings, jobAttachments, restoreGap } from './records.ts';
+import {
+  backedUpAudit,
+  backedUpChanges,
+  backedUpDelivery,
+  backedUpPool,
+  backedUpSettings,
+  jobAttachments,
+  restoreGap,
+} from './records.ts';
 
 const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => ({
   write: encode,
@@ -69,6 +77,8 @@ export const importItem = tagged({
   work: [10, backedUpWork],
   delivery: [11, backedUpDelivery],
   gap: [12, restoreGap],
+  audit: [20, backedUpAudit],
+  changes: [21, backedUpChanges],
 });
 export type ImportItem = Static<typeof importItem>;
 
@@ -88,6 +98,7 @@ export const importFields = record({
 export type Import = Static<typeof importFields>;
 
 export function importLevel(item: ImportItem): number {
+  if (item.type === 'audit' || item.type === 'changes') return release014Level;
   return item.type === 'job' ? jobLevel(item.job) : oldestLevel;
 }
 

@@ -12,9 +12,9 @@ import {
   type Static,
   text,
 } from '../../encoding/shapes.ts';
-import { accessToken, loginGroup, tokenRules } from '../access/records.ts';
+import { accessToken, auditShape, loginGroup, tokenRules } from '../access/records.ts';
 import { delivery } from '../inbound/records.ts';
-import { formerName } from '../jobs/history-records.ts';
+import { formerName, jobChangeRecord } from '../jobs/history-records.ts';
 import { progressFields } from '../jobs/records.ts';
 import { cordon } from '../nodes/records.ts';
 import { namedWebhook, runSummary } from '../notifications/records.ts';
@@ -86,6 +86,14 @@ export const jobAttachments = {
   /** See the table `appliedJobs`. */
   isApplied: later(flag),
 };
+
+/** Oldest first. */
+export const backedUpAudit = record({ records: listOf(auditShape) });
+export type BackedUpAudit = Static<typeof backedUpAudit>;
+
+/** The earlier versions of a job, oldest first. */
+export const backedUpChanges = record({ job: text<JobName>(), changes: listOf(jobChangeRecord) });
+export type BackedUpChanges = Static<typeof backedUpChanges>;
 
 export const backedUpPool = record({ name: text(), size: count(), rate: later(text()) });
 export type BackedUpPool = Static<typeof backedUpPool>;

@@ -1,4 +1,5 @@
 import { record } from '../../encoding/shapes.ts';
+import { auditedParams } from '../access/audit-log.ts';
 import { job } from '../machine/command-fields.ts';
 import { isUpgradingFrom013, oldestLevel } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
@@ -89,7 +90,7 @@ export const jobCommands = {
     code: 211,
     fields: runInstancesFields,
     purpose: 'change',
-    audit: ({ name }) => ({ action: 'job_run', about: name }),
+    audit: ({ name, input }) => ({ action: 'job_run', about: name, ...auditedParams(input?.params) }),
     apply: applyRunInstances,
   }),
   /** The jobs that run after this one are changed, too. */

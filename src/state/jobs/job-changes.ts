@@ -283,6 +283,15 @@ export class JobChangeLedger {
     if (size != null) this.#overlay.setSingle('deleted', { ...size, characters: size.characters + addedCharacters });
   }
 
+  /** Restores the changes of a job from a backup, unless it has its own. Bulk changes aren't restored. */
+  restore(job: JobName, changes: readonly JobChangeRecord[]): void {
+    if (this.#of(job).length > 0) return;
+    // The sign sorts them before the changes of this cluster, and gives them other IDs than any index of its log.
+    for (const [at, change] of changes.entries())
+      this.#changes.put(`${job}\0-${changeKey(at + 1).slice(1)}`, { ...change, bulkChange: '' });
+    this.#dropOldest(job);
+  }
+
   forget(job: JobName): void {
     for (const { key } of this.#of(job)) this.#changes.delete(key);
   }

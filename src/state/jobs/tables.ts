@@ -34,7 +34,7 @@ export const jobTables = {
   firstNames: table(71, field(text<JobName>()), inBackups),
   /** Jobs that were disabled automatically. See `JobRecord.quarantine`. */
   quarantinedJobs: unhashed(62, keyOnly, derivedData),
-  jobChanges: table(25, fields(jobChangeRecord), pastActivity),
+  jobChanges: table(25, fields(jobChangeRecord), inBackups),
   /** Keys: the jobs whose definition `apply` has last saved. */
   appliedJobs: table(219, keyOnly, inBackups),
   deletedJobs: table(26, fields(deletedJobRecord), pastActivity),

@@ -1,4 +1,5 @@
 import { type LogIndex, type WallMs, type WallNs, wallMsOf, wallNsOf } from '../../common/units.ts';
+import type { AuditRecord } from '../access/records.ts';
 import { abandonRuns } from '../conversion/abandon-runs.ts';
 import { identityOf } from '../inbound/job-records.ts';
 import { continueDeliveries } from '../inbound/release-deliveries.ts';
@@ -12,6 +13,7 @@ import { continuePlans, reviewPlans } from '../runs/planned/continue-plans.ts';
 import { dropFormerRetries } from '../runs/retries/former-retries.ts';
 import { continueReturnedJobs } from '../runs/unrepeated/undone-deletions.ts';
 import type { Change } from './changes.ts';
+import { isUpgradingFrom013 } from './command-levels.ts';
 import type { CommandResult, Origin } from './command-results.ts';
 import type { Command } from './commands.ts';
 import type { Ledger } from './ledger.ts';
@@ -78,12 +80,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   if (command.by !== undefined && result.type !== 'refused') {
     for (const before of former)
       ledger.changes.changed(index, command.by, before, ledger.job(ledger.currentName(before.name)));
-    if (action !== null) {
-      const record = { ...command.by, ...action };
-      if (isSampled) ledger.access.audit.addRoutine(record);
-      else ledger.access.audit.add(record);
-      out.push({ type: 'audited', record });
-    }
+    if (action !== null) recordAudit(ledger, { ...command.by, ...action }, { result, isSampled }, out);
   }
   // The history of changes, which was just written, decides whether a deletion can still be undone.
   forgetFinalDeletions(ledger);
@@ -98,6 +95,20 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   updateProblems(ledger, out, first, commandMs ?? command.by?.atMs, reviewedJobs);
   for (const freed of ledger.pools.takeFreed()) out.push({ type: 'poolFreed', ...freed });
   return result;
+}
+
+function recordAudit(
+  ledger: Ledger,
+  { params, ...request }: AuditRecord,
+  { result, isSampled }: { readonly result: CommandResult; readonly isSampled: boolean },
+  out: Change[],
+): void {
+  const isUpgrading = isUpgradingFrom013(ledger);
+  const details = { ...(result.type === 'launched' && { run: String(result.runStamp) }), ...(params && { params }) };
+  const record = isUpgrading ? request : { ...request, ...details };
+  if (isSampled) ledger.access.audit.addRoutine(record, isUpgrading);
+  else ledger.access.audit.add(record, isUpgrading);
+  out.push({ type: 'audited', record });
 }
 
 /** Undefined if the command contains no time. */

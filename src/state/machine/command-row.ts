@@ -31,7 +31,7 @@ interface RowGiven<Body> {
   /** The jobs that a client's command changes. */
   readonly jobs?: (command: Body, ledger: Ledger) => readonly JobName[];
   /** Returns the entry for the audit log, or null for none. Called before the command is applied. */
-  readonly audit?: (command: Body, ledger: Ledger) => Pick<AuditRecord, 'action' | 'about' | 'jobs'> | null;
+  readonly audit?: (command: Body, ledger: Ledger) => Pick<AuditRecord, 'action' | 'about' | 'jobs' | 'params'> | null;
   /**
    * Whether an application sends such a command for each of its reminders. The audit log only stores a few of these,
    * because they would displace what people have done within hours. Called before the command is applied.

@@ -14,7 +14,8 @@ import {
 } from '../../common/units.ts';
 import { compareBytewise } from '../../encoding/bytes.ts';
 import type { RangeOptions, ReadOnlyStore, StoreSnapshot, StoreSpace } from '../../store/port.ts';
-import { type AccessReads, type AuditReads, auditKey, endsFirstSteps } from '../access/access.ts';
+import { type AccessReads, type AuditReads, endsFirstSteps } from '../access/access.ts';
+import { auditKey } from '../access/audit-log.ts';
 import type { AccessToken } from '../access/records.ts';
 import { DeletedNames } from '../jobs/deleted-names.ts';
 import { instanceName, isInstanceName, jobOfInstance, keyAfterInstances } from '../jobs/instances/names.ts';

@@ -13,7 +13,7 @@ import { poolTables } from '../pools/tables.ts';
 import { problemSingles, problemTables } from '../problems/tables.ts';
 import { rerunSingles, rerunTables } from '../reruns/tables.ts';
 import { runSingles, runTables } from '../runs/tables.ts';
-import { secretTables } from '../secrets/tables.ts';
+import { secretSingles, secretTables } from '../secrets/tables.ts';
 import { settingSingles, settingTables } from '../settings/tables.ts';
 import { variableTables } from '../variables/tables.ts';
 import { rememberedResult } from './remembered-results.ts';
@@ -82,6 +82,7 @@ export const singles = {
   ...runSingles,
   ...rerunSingles,
   ...accessSingles,
+  ...secretSingles,
   ...problemSingles,
   ...notificationSingles,
   ...settingSingles,

@@ -3,6 +3,7 @@ import type { NodeName, WallMs } from '../../common/units.ts';
 import { sortedMap } from '../../encoding/json-writer.ts';
 import { amount, listOf, nullable, record, type Static, tagged, text } from '../../encoding/shapes.ts';
 import type { Change } from '../machine/changes.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import { type CommandResult, DONE, refused } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applySetCordon } from './apply-cordon.ts';
@@ -168,7 +169,7 @@ function admit(ledger: Ledger, opening: Opening, nowMs: WallMs, out: Change[]): 
   if (lapsed !== undefined) overlay.table('lapsedAgents').delete(name);
   overlay.table('outboundAgents').put(name, { ...agent, id: session.id });
   const entry = { who: name, from: session.address, atMs: nowMs, action: 'node_registered', about: name };
-  access.audit.add(entry);
+  access.audit.add(entry, isUpgradingFrom013(ledger));
   out.push({ type: 'audited', record: entry });
   return true;
 }

@@ -91,6 +91,8 @@ export const causeRows = {
   silent_keeper: { kind: 'keeper', values: ['pid', 'node', 'nodes'] },
   /** Jobs start in a `folder` that contains the data of `node`, the first of the `nodes` on which they do. */
   risky_folder: { kind: 'risk', values: ['folder', 'node', 'nodes'] },
+  /** The servers have generated the key of the secrets, and nobody has fetched it. */
+  unsaved_key: { kind: 'risk', values: [] },
   /** All trouble of a job's planned runs. `flow`: see `PlanFlow`. */
   planned_runs: { kind: 'planned', values: ['job', 'notDone', 'flow'] },
   /** The leader waits for its running jobs before it stops, and due runs have waited for long. */

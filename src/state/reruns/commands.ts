@@ -1,4 +1,5 @@
 import { record } from '../../encoding/shapes.ts';
+import { auditedParams } from '../access/audit-log.ts';
 import { type AuditedJobs, auditedJobs, nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
 import { command } from '../machine/command-row.ts';
@@ -29,7 +30,7 @@ export const rerunCommands = {
     code: 24,
     fields: backfillFields,
     purpose: 'change',
-    audit: ({ name }) => ({ action: 'job_backfilled', about: name }),
+    audit: ({ name, input }) => ({ action: 'job_backfilled', about: name, ...auditedParams(input?.params) }),
     apply: applyBackfill,
   }),
   stopBackfill: command({

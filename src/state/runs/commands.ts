@@ -1,5 +1,6 @@
 import type { JobName, WallMs, WallNs } from '../../common/units.ts';
 import { amount, constant, count, later, listOf, long, record, text } from '../../encoding/shapes.ts';
+import { auditedParams } from '../access/audit-log.ts';
 import { applyDeleteExecutions } from '../jobs/apply-job.ts';
 import { deleteExecutionsFields } from '../jobs/command-fields.ts';
 import { applyContinueFinalDeletion } from '../jobs/final-deletions.ts';
@@ -84,7 +85,7 @@ export const runCommands = {
     code: 6,
     fields: runFields,
     purpose: 'change',
-    audit: ({ name }) => ({ action: 'job_run', about: name }),
+    audit: ({ name, input }) => ({ action: 'job_run', about: name, ...auditedParams(input?.params) }),
     apply: applyRun,
   }),
   missed: command({

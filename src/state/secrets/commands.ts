@@ -1,4 +1,6 @@
-import { record, text } from '../../encoding/shapes.ts';
+import { listOf, oneOf, record, text } from '../../encoding/shapes.ts';
+import { release014Level } from '../machine/command-levels.ts';
+import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyDeleteSecret, applySetSecret, setSecretFields } from './apply-secret.ts';
 
@@ -9,6 +11,19 @@ export const secretCommands = {
     purpose: 'change',
     audit: ({ name, replaces }) => ({ action: replaces === null ? 'secret_set' : 'secret_rekeyed', about: name }),
     apply: applySetSecret,
+  }),
+  /** Records that somebody has a copy of these keys. */
+  recordSavedKeys: command({
+    code: 28,
+    fields: record({ ids: listOf(text()), how: oneOf('fetched', 'added') }),
+    level: release014Level,
+    // A full disk is a good reason to save the key.
+    purpose: 'deletion',
+    audit: ({ ids, how }) => ({ action: `secrets_key_${how}`, about: ids.join(', ') }),
+    apply({ overlay }, { ids }) {
+      overlay.setSingle('savedKeys', [...new Set([...(overlay.single('savedKeys') ?? []), ...ids])]);
+      return DONE;
+    },
   }),
   deleteSecret: command({
     code: 27,

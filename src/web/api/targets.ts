@@ -9,6 +9,8 @@ const limits = {
   tagSets: 200,
   /** Minimum time between a response and the next request, in ms. */
   restMs: 1_000,
+  /** No event reports that a node has refused the leader, which it does some time after it has connected. */
+  refusalPollMs: 10_000,
 } as const;
 
 type Job = Executed & { readonly tags: Tags | null };
@@ -50,6 +52,16 @@ export function useTargets(tags: Tags): readonly Member[] | null {
 export function useMembers(): readonly Member[] | null {
   const { answer } = useLiveQuery('GET /v1/members', {}, { concerns: ({ topic }) => topic === 'member' });
   return answer?.body ?? null;
+}
+
+/** Returns the nodes that are connected, but belong to another cluster. */
+export function useRefusingNodes() {
+  const { answer, renew } = useLiveQuery(
+    'GET /v1/members/refusing',
+    {},
+    { concerns: ({ topic }) => topic === 'member', pollMs: limits.refusalPollMs },
+  );
+  return { nodes: answer?.body ?? [], renew };
 }
 
 /** Returns the settings that determine on which nodes jobs without tags run. Null while loading. */

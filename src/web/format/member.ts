@@ -20,10 +20,8 @@ type Look = 'succeeded' | 'disabled' | 'lost';
 const looks: Readonly<Record<string, Look>> = { alive: 'succeeded', failed: 'lost' };
 
 /** Returns the text for the state of a node, and the name of its icon and CSS class. */
-export const memberState = (node: Member): readonly [word: string, look: Look] => [
-  titleOfStatus(statusOf(node)),
-  looks[statusOf(node)] ?? 'disabled',
-];
+export const memberState = (node: Member, isRefusing: boolean): readonly [word: string, look: Look] =>
+  isRefusing ? ['In another cluster', 'lost'] : [titleOfStatus(statusOf(node)), looks[statusOf(node)] ?? 'disabled'];
 
 /** Returns the maximum number of concurrent executions on the node. Null if there is no limit. */
 export function capacityOf({ Tags }: Member): number | null {

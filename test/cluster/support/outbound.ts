@@ -13,7 +13,11 @@ export interface ListedMember {
 
 /** Sends a request that must succeed, and returns its JSON. */
 export async function call<Body>(server: NodeProcess, method: string, path: string, body?: object): Promise<Body> {
-  const answer = await server.request({ method, path, ...(body === undefined ? {} : { body: JSON.stringify(body) }) });
+  const answer = await server.requestAsOwner({
+    method,
+    path,
+    ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+  });
   expect(answer.status, `${method} ${path}: ${answer.text}`).toBeLessThan(300);
   return JSON.parse(answer.text);
 }

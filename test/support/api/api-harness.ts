@@ -297,6 +297,7 @@ export class ApiHarness {
       }),
       count: (name) => this.counts.set(name, (this.counts.get(name) ?? 0) + 1),
       nodeCounts: new NodeCounts(),
+      addSecretsKeys: (_, done) => done(null),
       tokenRateLimiter: new TokenRateLimiter(),
       sessions: null,
       whenConsistent: (done) => {

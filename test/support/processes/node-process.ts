@@ -268,15 +268,24 @@ export class NodeProcess {
     return send(this.#ports.http, request, { host: this.#host, authority: this.#options.authority, ...options });
   }
 
+  /** Like `request`, but with the server's own token once it has one, as `carillon` does. */
+  async requestAsOwner(request: HttpRequest, options?: SendOptions): Promise<HttpAnswer> {
+    const token = await this.#readOwnToken();
+    const own = token === '' ? {} : { 'x-dkron-token': token };
+    return this.request({ ...request, headers: { ...own, ...request.headers } }, options);
+  }
+
+  #readOwnToken(): Promise<string> {
+    return readFile(path.join(this.dataDir, 'data/admin-token'), 'utf8').then(
+      (text) => text.trim(),
+      () => '',
+    );
+  }
+
   /** The token that a server creates for its own machine, if it requires tokens. */
-  async ownToken(): Promise<string> {
-    let token = '';
-    const isThere = async (): Promise<boolean> => {
-      token = await readFile(path.join(this.dataDir, 'data/admin-token'), 'utf8').catch(() => '');
-      return token !== '';
-    };
-    await waitUntil(isThere, { what: 'the server has created its token', seen: () => this.log });
-    return token.trim();
+  ownToken(): Promise<string> {
+    const read = async (): Promise<string | false> => (await this.#readOwnToken()) || false;
+    return waitUntil(read, { what: 'the server has created its token', seen: () => this.log });
   }
 
   get #host(): string {

@@ -45,7 +45,7 @@ export function startInterface(flagsOf: () => readonly string[] = () => []): Int
           schedule: '@manually',
           ...job,
         });
-        const answer = await theNode().request({ method: 'POST', path: '/v1/jobs', body });
+        const answer = await theNode().requestAsOwner({ method: 'POST', path: '/v1/jobs', body });
         expect(answer.status, answer.text).toBe(201);
       }
     },

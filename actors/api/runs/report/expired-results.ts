@@ -1,6 +1,6 @@
 import type { TimeSliced } from '../../../../src/common/time-slices.ts';
 import { type WallMs, wallMs } from '../../../../src/common/units.ts';
-import { auditKey } from '../../../../src/state/access/access.ts';
+import { auditKey } from '../../../../src/state/access/audit-log.ts';
 import type { StateReads } from '../../../../src/state/machine/state-reader.ts';
 import { scanInSlices } from '../../../../src/state/machine/table-slices.ts';
 import { runLimits } from '../../../../src/state/runs/limits.ts';

@@ -1,14 +1,13 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { addressOf } from '../../api/client.ts';
-import { useRefusal } from '../../api/session.ts';
-import { Confirm } from '../../components/confirm.tsx';
-import { Problem } from '../../components/dialog-parts.tsx';
+import { useKeptLogin, useRefusal } from '../../api/session.ts';
 import { DocLink } from '../../components/doc-link.tsx';
 import { Icon } from '../../components/icon.tsx';
-import { useAttempt } from '../../components/use-attempt.ts';
-import { importJobs } from '../jobs/list/import-jobs.ts';
+import { FormDialog, type Values } from '../settings/form-dialog.tsx';
 import { Part, Setting } from '../settings/section.tsx';
+import { chosenBackup, restoreFile } from './restore.ts';
+import { TakeOverNotice, takeOver } from './take-over.tsx';
 
 const restoreWords = (
   <>
@@ -16,36 +15,41 @@ const restoreWords = (
   </>
 );
 
+const keyWords = 'Secrets, channels and outbound agents can only be restored with it. Store it apart from the backups.';
+
 /** Creates and restores backups. */
 export function Backups() {
   const refusal = useRefusal('admin');
-  const [file, setFile] = useState<File | null>(null);
-  const [restored, setRestored] = useState('');
-  const { attempt, error, isBusy } = useAttempt();
-  const restore = async (chosen: File): Promise<void> => {
-    setRestored('');
-    await importJobs(chosen);
-    setRestored(chosen.name);
+  const [file, setFile] = useState(chosenBackup.file);
+  const close = (): void => {
+    chosenBackup.file = null;
+    setFile(null);
   };
   return (
-    <Part id="backups" title="Backups" about="All jobs with their settings, results and output." action={null}>
+    <Part id="backups" title="Backups" about="A backup and its key are enough to start again." action={null}>
+      <TakeOverNotice />
       {refusal !== null ? (
         <p className="card nothing quiet">Only admins can create and restore backups</p>
       ) : (
         <div className="card flush">
-          <Setting name="Back up" about="Save the present state as one file.">
+          <Setting name="Back up" about="All jobs with their results and output, the settings and the audit log.">
             <a className="button" href={addressOf('GET /v1/backup')} download>
               <Icon name="download" />
               Download backup
             </a>
           </Setting>
+          <Setting name="Key of the secrets" about={keyWords}>
+            <a className="button" href={addressOf('GET /v1/secrets-key')} download>
+              <Icon name="download" />
+              Download key
+            </a>
+          </Setting>
           <Setting name="Restore" about={restoreWords}>
             <label className="button file-link">
-              {isBusy ? 'Restoring…' : 'Restore a backup…'}
+              Restore a backup…
               <input
                 className="only-reader"
                 type="file"
-                disabled={isBusy}
                 onChange={({ target }) => {
                   setFile(target.files?.[0] ?? null);
                   target.value = '';
@@ -62,21 +66,46 @@ export function Backups() {
           </div>
         </div>
       )}
-      <Problem error={error} />
-      {restored !== '' && <p role="status">{restored} was restored.</p>}
-      {file !== null && (
-        <Confirm
-          title={`Restore ${file.name}?`}
-          label="Restore backup"
-          onConfirm={() => attempt(() => restore(file))}
-          onClose={() => setFile(null)}
-        >
-          <p>
-            Jobs in the backup replace existing jobs with the same name. Other jobs and the history are kept. Enabled
-            jobs start running immediately.
-          </p>
-        </Confirm>
-      )}
+      {file !== null && <RestoreDialog file={file} onClose={close} />}
     </Part>
+  );
+}
+
+function RestoreDialog({ file, onClose }: { readonly file: File; readonly onClose: () => void }) {
+  const [keyFile, setKeyFile] = useState<File>();
+  const withKeptLogin = useKeptLogin();
+  const restore = async ({ takesOver }: Values): Promise<string> => {
+    const former = await withKeptLogin(() => restoreFile(file, keyFile));
+    const restored = `${file.name} was restored.`;
+    if (former === undefined) return restored;
+    if (takesOver === undefined) return `${restored} Its hosts run no jobs until you take them over on the page Nodes.`;
+    const outcome = await takeOver(former).then(
+      () => 'Its hosts were taken over.',
+      (error: Error) => error.message,
+    );
+    return `${restored} ${outcome}`;
+  };
+  const keyInput = <input id="setting-key" type="file" onChange={({ target }) => setKeyFile(target.files?.[0])} />;
+  return (
+    <FormDialog
+      title={`Restore ${file.name}?`}
+      about="Jobs in the backup replace existing jobs with the same name. Other jobs and the history are kept. Enabled jobs start running immediately."
+      label="Restore backup"
+      fields={[
+        {
+          name: 'key',
+          label: 'Key of the secrets',
+          control: keyInput,
+          hint: 'The file secrets.key. Not needed if these servers already have it',
+        },
+        {
+          name: 'takesOver',
+          label: "Take over the hosts, because the backup's cluster no longer exists",
+          isChecked: false,
+        },
+      ]}
+      submit={restore}
+      onClose={onClose}
+    />
   );
 }

@@ -34,6 +34,8 @@ export interface Cluster {
   /** The replication state of the servers, as known by the leader. Null if it isn't known yet. */
   readonly log: Servers | null;
   readonly liveServers: number;
+  /** The nodes that belong to another cluster. */
+  readonly refusing: ReadonlySet<string>;
   readonly newestVersion: string;
   /** Whether each row shows the number of jobs that no other node can run. */
   readonly hasSoleJobs: boolean;
@@ -123,7 +125,7 @@ function NodeRows({ node, cluster }: { readonly node: Member; readonly cluster: 
           </button>
         </td>
         <td>
-          <NodeState node={node} load={load} />
+          <NodeState node={node} load={load} isRefusing={cluster.refusing.has(node.Name)} />
           {isServer(node) && log !== null && <Replication node={node} log={log} />}
         </td>
         <td>
@@ -199,8 +201,14 @@ function behindText(entries: number): string {
   return `${entries.toLocaleString(locale)} ${entries === 1 ? 'entry' : 'entries'} behind`;
 }
 
-function NodeState({ node, load }: { readonly node: Member; readonly load: Load | undefined }) {
-  const [word, look] = memberState(node);
+interface NodeStateProps {
+  readonly node: Member;
+  readonly load: Load | undefined;
+  readonly isRefusing: boolean;
+}
+
+function NodeState({ node, load, isRefusing }: NodeStateProps) {
+  const [word, look] = memberState(node, isRefusing);
   const startedAt = isLive(node) ? load?.started_at : null;
   const downSince = isDead(node) ? load?.status_since : null;
   return (

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import type { Member } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
+import { useRefusingNodes } from '../../api/targets.ts';
 import { Crumbs } from '../../components/crumbs.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Loading } from '../../components/loading.tsx';
@@ -111,7 +112,8 @@ function Vitals({ member }: { readonly member: Member }) {
 }
 
 function MemberState({ member }: { readonly member: Member }) {
-  const [word, look] = memberState(member);
+  const isRefusing = useRefusingNodes().nodes.some(({ node }) => node === member.Name);
+  const [word, look] = memberState(member, isRefusing);
   return (
     <span className={`state ${look}`}>
       <Icon name={look} />

@@ -3,11 +3,13 @@ import { useSearchParams } from 'wouter';
 import type { ListedNode, NodeList } from '../../../../dist/api-types.d.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { useRefusal } from '../../api/session.ts';
+import { useRefusingNodes } from '../../api/targets.ts';
 import { CrontabsLink } from '../../components/crontabs-link.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { Notice } from '../../components/notice.tsx';
 import { useTitle } from '../../components/use-title.ts';
 import { isLive } from '../../format/member.ts';
+import { TakeOverNotice } from '../backups/take-over.tsx';
 import { AddNode } from './add-node.tsx';
 import { Agents, useAgentSelection } from './agents.tsx';
 import { Figures } from './figures.tsx';
@@ -40,6 +42,7 @@ export default function NodesPage() {
     { concerns: ({ topic, type }) => topic === 'execution' && type === 'ended', restMs: 10_000 },
   );
   const leader = useLiveQuery('GET /v1/leader', {}, { concerns: ({ topic }) => topic === 'leader', restMs: 250 });
+  const refusing = useRefusingNodes();
   const list = nodes.answer?.body;
   const servers = list?.servers.map(({ member }) => member) ?? [];
   const log = useLiveQuery('GET /v1/servers', {}, { concerns: () => true, restMs: 2_000 });
@@ -71,6 +74,7 @@ export default function NodesPage() {
     loads,
     log: log.answer?.body ?? null,
     liveServers: servers.filter(isLive).length,
+    refusing: new Set(refusing.nodes.map(({ node }) => node)),
     newestVersion: list?.newest_version ?? '',
     hasSoleJobs: mayOperate && servers.length + (list?.totals.agents ?? 0) <= maxAskedNodes,
     mayOperate,
@@ -93,6 +97,7 @@ export default function NodesPage() {
         </button>
       </div>
       {isAdding && <AddNode servers={servers} />}
+      <TakeOverNotice />
       {nodes.error !== null && (
         <Notice isBad title="Couldn't load the nodes." action={{ label: 'Try again', run: nodes.renew }}>
           {nodes.error.message}

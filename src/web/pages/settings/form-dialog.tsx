@@ -28,6 +28,8 @@ type Result = string | { readonly secret: string };
 
 interface Props {
   readonly title: string;
+  /** A paragraph above the fields. */
+  readonly about?: string;
   readonly label: string;
   readonly fields: readonly SettingField[];
   /** Saves the input. Returns what the dialog displays afterwards, or null to close it. */
@@ -36,7 +38,7 @@ interface Props {
 }
 
 /** A dialog with a few input fields. If the server rejects the input, it isn't lost. */
-export function FormDialog({ title, label, fields, submit, onClose }: Props) {
+export function FormDialog({ title, about, label, fields, submit, onClose }: Props) {
   const { attempt, error, isBusy } = useAttempt();
   const [result, setResult] = useState<Result | null>(null);
   const send = (event: FormEvent<HTMLFormElement>): void => {
@@ -60,6 +62,7 @@ export function FormDialog({ title, label, fields, submit, onClose }: Props) {
       <DialogTitle>{title}</DialogTitle>
       {result === null ? (
         <form className="acknowledge-form" onSubmit={send}>
+          {about !== undefined && <p>{about}</p>}
           {fields.map((field) => (
             <Field key={field.name} field={field} />
           ))}

@@ -1,5 +1,6 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
+import { useLocation } from 'wouter';
 import { addressOf, request } from '../../../api/client.ts';
 import { useRefusal } from '../../../api/session.ts';
 import { DocLink } from '../../../components/doc-link.tsx';
@@ -7,7 +8,7 @@ import { FormLink } from '../../../components/form-link.tsx';
 import { Icon } from '../../../components/icon.tsx';
 import { Notice } from '../../../components/notice.tsx';
 import { useAttempt } from '../../../components/use-attempt.ts';
-import { importJobs } from './import-jobs.ts';
+import { chosenBackup, isBackupFile, restoreFile } from '../../backups/restore.ts';
 
 const hello = { name: 'hello', schedule: '@every 10s', command: 'echo Hello from Carillon' };
 
@@ -87,23 +88,32 @@ const Welcome = ({ children }: { readonly children: string }) => (
 );
 
 /** Lets the user restore a backup. `create` runs the import, and displays the error if it fails. */
-const ImportLink = ({ create }: { readonly create: (work: () => Promise<unknown>) => void }) => (
-  <p className="quiet after-ways">
-    <label className="link file-link">
-      Restore a backup
-      <input
-        className="only-reader"
-        type="file"
-        onChange={({ target }) => {
-          const [file] = target.files ?? [];
-          target.value = '';
-          if (file !== undefined) create(() => importJobs(file));
-        }}
-      />
-    </label>{' '}
-    of Dkron or Carillon.
-  </p>
-);
+function ImportLink({ create }: { readonly create: (work: () => Promise<unknown>) => void }) {
+  const [, navigate] = useLocation();
+  const restore = async (file: File): Promise<void> => {
+    if (await isBackupFile(file)) {
+      chosenBackup.file = file;
+      navigate('/settings/backups');
+    } else await restoreFile(file);
+  };
+  return (
+    <p className="quiet after-ways">
+      <label className="link file-link">
+        Restore a backup
+        <input
+          className="only-reader"
+          type="file"
+          onChange={({ target }) => {
+            const [file] = target.files ?? [];
+            target.value = '';
+            if (file !== undefined) create(() => restore(file));
+          }}
+        />
+      </label>{' '}
+      of Dkron or Carillon.
+    </p>
+  );
+}
 
 /** The button is hidden if the browser doesn't allow access to the clipboard, which requires https or localhost. */
 function CopyButton({ text }: { readonly text: string }) {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits as authenticationLimits } from '../../../../../actors/api/access/authentication.ts';
 import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
-import { limits as accessLimits } from '../../../../../src/state/access/access.ts';
+import { limits as accessLimits } from '../../../../../src/state/access/audit-log.ts';
 import type { Requester } from '../../../../../src/state/access/records.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { Command } from '../../../../../src/state/machine/commands.ts';

@@ -80,6 +80,11 @@ function setUpEverything(): StateHarness {
     { type: 'pauseSchedules', pause },
     { type: 'planRun', run: { atMs: inHours(3), job: report, id: 'r1', input: null, by: 'ann', failure: '' } },
   );
+  const by = { who: 'ann', from: '', atMs: T0 };
+  for (const owner of ['ann', 'bob']) {
+    const job = submitted('edited', { schedule: '@manually', owner });
+    apply({ type: 'setJob', nowMs: T0, job, next: null, by, keepsFormer: true });
+  }
   state.launch(report, 60_000);
   state.setJob('fleet', { schedule: '@manually', tags: { role: 'db' } });
   state.run('fleet', ['m0', 'm1']);

@@ -396,6 +396,7 @@ describe('log entries', () => {
       setRunSummary: 71,
       deleteRunSummary: 72,
       recordSentSummary: 73,
+      recordSavedKeys: 28,
       setVariable: 80,
       deleteVariable: 81,
       recordFindings: 90,

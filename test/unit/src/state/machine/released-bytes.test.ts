@@ -35,7 +35,7 @@ const finished = {
   retryAtMs: T0,
 };
 
-type ImportType = Exclude<ImportItem['type'], 'run' | 'outbound' | 'work' | 'delivery' | 'gap'>;
+type ImportType = Exclude<ImportItem['type'], 'run' | 'outbound' | 'work' | 'delivery' | 'gap' | 'audit' | 'changes'>;
 const importItems: { readonly [Type in ImportType]: Extract<ImportItem, { type: Type }> } = {
   job: {
     type: 'job',
