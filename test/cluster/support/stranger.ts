@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
+import { expect } from 'vitest';
 
 /** The ID of a user and a group that own nothing. */
 export const STRANGER = 54_321;
@@ -10,4 +12,68 @@ export async function asStranger(program: string, ...args: readonly string[]): P
   const child = spawn(program, args, { uid: STRANGER, gid: STRANGER, cwd: '/', env: { PATH: process.env.PATH } });
   const [out, error, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]);
   return { code, out: out + error };
+}
+
+function readOrEmpty<Value>(read: () => readonly Value[]): readonly Value[] {
+  try {
+    return read();
+  } catch {
+    // The process has ended, or has closed the file.
+    return [];
+  }
+}
+
+/** Returns the columns of the sockets that these processes have open, from a table in /proc/net. */
+function socketsOf(pids: readonly number[], table: string, inodeColumn: number): readonly (readonly string[])[] {
+  const files = pids.flatMap((pid) =>
+    readOrEmpty(() => readdirSync(`/proc/${pid}/fd`).map((fd) => `/proc/${pid}/fd/${fd}`)),
+  );
+  const targets = new Set(files.flatMap((file) => readOrEmpty(() => [readlinkSync(file)])));
+  const rows = readOrEmpty(() => readFileSync(`/proc/net/${table}`, 'utf8').split('\n'));
+  return rows.map((row) => row.trim().split(/\s+/)).filter((row) => targets.has(`socket:[${row[inodeColumn]}]`));
+}
+
+export interface Installation {
+  /** The processes of the nodes, and all that they have started. */
+  readonly pids: readonly number[];
+  /** The folders in which they may have created files. */
+  readonly folders: readonly string[];
+  /** Texts that no other user may learn. */
+  readonly secrets: readonly string[];
+}
+
+const job = '{"name":"theirs","schedule":"@every 1s","executor":"shell","executor_config":{"command":"id"}}';
+const TCP_LISTEN = '0A';
+const UNIX_LISTEN = '00010000';
+
+/** Lets another user try each port, socket and file of an installation, and the process list. Returns its ports. */
+export async function expectLockedOut({
+  pids,
+  folders,
+  secrets,
+}: Installation): Promise<{ tcp: number[]; udp: number[] }> {
+  const portOf = ([, address = '']: readonly string[]): number => Number.parseInt(address.split(':')[1] ?? '', 16);
+  const inTables = (name: string) => [name, `${name}6`].flatMap((table) => socketsOf(pids, table, 9));
+  const tcp = inTables('tcp')
+    .filter((row) => row[3] === TCP_LISTEN)
+    .map(portOf);
+  for (const port of tcp) {
+    const requests = [['/v1/jobs'], ['/v1/jobs', '-d', job], ['/v1/backup'], ['/v1/secrets-key'], ['/metrics']];
+    for (const [path, ...more] of [...requests, ['/v1/login', '-d', '{"token":""}']]) {
+      const url = `http://127.0.0.1:${port}${path}`;
+      const { out } = await asStranger('curl', '-s', '-m', '20', '-o', '/dev/null', '-w', '%{http_code}', url, ...more);
+      // The ports for other nodes don't speak HTTP.
+      expect(['401', '000'], url).toContain(out);
+    }
+  }
+  for (const row of socketsOf(pids, 'unix', 6).filter((one) => one[3] === UNIX_LISTEN))
+    expect(row[7], 'only sockets in folders have permissions').toMatch(/^\//);
+  const usable = ['-mindepth', '1', '(', '-readable', '-o', '-writable', ')', '!', '-type', 'l'];
+  const found = await asStranger('sh', '-c', 'find "$@" 2>/dev/null', 'sh', ...folders, ...usable);
+  expect(found.out).toBe('');
+  const processFiles = pids.flatMap((pid) => [`/proc/${pid}/cmdline`, `/proc/${pid}/environ`]);
+  const { out: listed } = await asStranger('cat', ...processFiles);
+  expect(listed).toContain('agent');
+  for (const secret of secrets) expect(listed).not.toContain(secret);
+  return { tcp, udp: inTables('udp').map(portOf) };
 }

@@ -133,7 +133,7 @@ describe('a log with a single voter', () => {
     boot(true, 'one');
     log.deliver({ type: 'watchLeadership', watcher });
     store.settle();
-    const founded = { isLeader: true, untagged: 'one', access: 'closed' };
+    const founded = { isLeader: true, untagged: 'one' };
     expect(lastLeadership()).toMatchObject(founded);
     // Afterwards, the flag has no effect.
     boot(true, 'all');

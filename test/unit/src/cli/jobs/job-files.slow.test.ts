@@ -513,7 +513,6 @@ login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
     ['cluster: {zone: UTC}', 'expected one of timezone, untagged_jobs, tokens'],
     ['cluster: {untagged_jobs: some}', 'untagged_jobs must be'],
     ['cluster: {timezone: Berlin}', 'is not a time zone'],
-    ['cluster: {tokens: everywhere}', 'you have no admin token, and would lose access'],
     ['login_groups: {staff: boss}', 'expected a role'],
     ['login_groups: {staff: "operator:billing-*"}', 'expected a role'],
     ['webhooks: {chat: {url: "https://a/${secret.none}"}}', 'webhook chat: the secret none does not exist'],

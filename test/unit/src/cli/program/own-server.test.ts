@@ -23,41 +23,6 @@ it.each([
   expect(api.requests).toEqual(['GET /v1/pools']);
 });
 
-it('carillon tokens require --everywhere first creates and saves a token if the caller has none', async () => {
-  const home = new TemporaryFolder();
-  const machine = { environment: { CARILLON_API: api.url }, homeDirectory: home.path };
-  const required = await cli(['tokens', 'require', '--everywhere'], machine);
-  const file = path.join(home.path, '.carillon/logins');
-  expect([required.exitCode, required.error]).toEqual([0, expect.stringContaining(`saved in ${file}`)]);
-  api.harness.asksForTokens = true;
-  expect((await cli(['tokens', 'list'], machine)).exitCode).not.toBe(0);
-  const files = { [file]: readFileSync(file, 'utf8') };
-  expect((await cli(['tokens', 'list'], { ...machine, files })).exitCode).toBe(0);
-  home.remove();
-});
-
-it.each([
-  ['operator', '', 3, false],
-  ['admin', '', 0, false],
-  ['admin', 'typo', 0, true],
-])(
-  'carillon tokens require --everywhere with the token of an %s and %j after it exits with %i, and saves a new one: %s',
-  async (role, end, code, isSaved) => {
-    const home = new TemporaryFolder();
-    const created = await fetch(`${api.url}/v1/tokens`, { method: 'POST', body: JSON.stringify({ name: 'ci', role }) });
-    const environment = {
-      CARILLON_API: api.url,
-      CARILLON_TOKEN: ((await created.json()) as { token: string }).token + end,
-    };
-    const { exitCode, error } = await cli(['tokens', 'require', '--everywhere'], {
-      environment,
-      homeDirectory: home.path,
-    });
-    expect([exitCode, error.includes('You had no admin token')]).toEqual([code, isSaved]);
-    home.remove();
-  },
-);
-
 it('carillon login --cluster saves the token for all servers of the cluster, and carillon logout deletes it', async () => {
   const home = new TemporaryFolder();
   const other = await HttpApi.start();

@@ -182,10 +182,10 @@ it('a valid token limits the caller, even if the server requires none', async ()
   expect(api.names()).toEqual(['billing-a', 'other']);
 });
 
-it.each(['carillon_revoked', 'Token: carillon_a'])('"%s" causes a warning if no token is required', async (token) => {
+it.each(['carillon_revoked', 'Token: carillon_a'])('"%s" is refused, even if no token is required', async (token) => {
   const environment = { CARILLON_API: api.url, CARILLON_TOKEN: token };
   const { error } = await cli(['jobs', 'list'], { environment });
-  expect(error).toMatch(/^No jobs found\nWarning: your token was ignored, /);
+  expect(error).toMatch(/^Error: list of jobs: .*carillon tokens create/);
 });
 
 it('carillon runs JOB lists all runs of only this job', async () => {
