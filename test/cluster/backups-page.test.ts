@@ -85,7 +85,7 @@ it('everything is back after the disk is lost and the page about backups is foll
       expect(restored?.actual.match(/Warning: .*/g)).toEqual([expect.stringContaining('run when their pause ends')]);
       // The server announces its new key to the cluster a moment later.
       await expect.poll(() => Promise.all(lists.map(get)), { timeout: 30_000 }).toEqual(before);
-      expect((await run(node, work, ['audit', 'secret_set'])).out).toMatch(/ secret_set +password\s*$/);
+      expect((await run(node, work, ['audit', 'secret_set'])).out).toMatch(/ local .* secret_set +password /);
       expect(await get('tokens')).toMatchObject([{ name: 'ci', role: 'viewer' }, { name: 'server:n0' }]);
       expect(await get('summaries')).toMatchObject([{ name: 'night' }]);
       await expect.poll(problem, { timeout: 30_000 }).toMatchObject({ acknowledged: { note: 'known' } });

@@ -32,6 +32,10 @@ describe('the build of the web interface', { timeout: 120_000 }, () => {
     clone.write('src/packaging/build/version.mjs', 'export function stamp() {}');
     clone.write('src/packaging/build/bundle.mjs', 'export function bundle() {}');
     clone.write('src/packaging/build/api-types.mjs', 'export function writeApiTypes() {}');
+    clone.write(
+      'src/packaging/build/notices.mjs',
+      'export function writeNotices() {} export function listLibraries() {}',
+    );
     clone.write('actors/main.ts', '');
     clone.write('src/web/vite.config.mjs', 'export default {};');
     clone.write('src/web/index.html', '<script type="module" src="./main.ts"></script>');

@@ -185,6 +185,9 @@ const backedUp = new ApiHarness();
 backedUp.state.setJob('saved');
 const backup: SentRequest = { body: backedUp.send('GET', '/v1/backup').body };
 
+const withoutKeys = ({ services }: ApiHarness) => Object.assign(services, { secretKeys: new SecretKeys(null) });
+const keyFile: SentRequest = { body: JSON.stringify({ key: Buffer.alloc(16, 8).toString('base64') }) };
+
 /** One case for each way in which a change, or a request to another part of the node, can fail. */
 const failing = (ask: string, codes: readonly string[], sent: SentRequest = {}): Case[] =>
   codes.map((code) => ({
@@ -572,6 +575,18 @@ const nodeCases: Case[] = [
     code: 'secrets_key_missing',
   },
   ...failing('POST /v1/secrets/rekey', ['servers_too_old', ...writes]).map(withGiven(withOldKey)),
+  { ask: 'GET /v1/secrets-key' },
+  { ask: 'GET /v1/secrets-key', code: 'secrets_key_missing', given: withoutKeys },
+  { ask: 'POST /v1/secrets-key', ...keyFile },
+  { ask: 'POST /v1/secrets-key', body: '{"key":"no key"}', code: 'secret_invalid' },
+  {
+    ask: 'POST /v1/secrets-key',
+    ...keyFile,
+    given: ({ services }) =>
+      Object.assign(services, { addSecretsKeys: (_: unknown, done: (problem: string) => void) => done('no disk') }),
+    code: 'secrets_key_missing',
+  },
+  ...failing('POST /v1/secrets-key', writes, keyFile),
   { ask: 'GET /v1/busy' },
   ...failing('GET /v1/busy', asks),
   { ask: 'GET /v1/pause' },
@@ -1275,8 +1290,6 @@ function withOutboundAgent({ state, services }: ApiHarness): void {
   state.apply({ type: 'setClusterIdentity', identity: { fingerprint: identity, certificate: '', sealed } });
   for (const command of registering(state.nowMs)) state.apply(command);
 }
-
-const withoutKeys = ({ services }: ApiHarness) => Object.assign(services, { secretKeys: new SecretKeys(null) });
 
 const outboundCases: readonly Case[] = (
   [

@@ -24,7 +24,7 @@ describe('bash completion', () => {
   it.each<[string[], string[]]>([
     [
       ['carillon', 'a'],
-      ['agent', 'alerts', 'apply'],
+      ['agent', 'alerts', 'apply', 'audit'],
     ],
     [['carillon', 'nodes', 'raft', 'l'], ['list-peers']],
     [['carillon', 'why', 's'], ['some-jobs']],

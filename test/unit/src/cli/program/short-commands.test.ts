@@ -228,7 +228,7 @@ it('the help shows each command once, in a group, with a summary', async () => {
   const listed = [...out.matchAll(/^ {2}([a-z]+) {2,}[A-Z]/gm)].map(([, name]) => name);
   const all = /"carillon"\) words="([a-z ]+) --/.exec((await cli(['completion', 'bash'])).out)?.[1]?.split(' ') ?? [];
   expect(listed.toSorted()).toEqual([...all, 'help'].toSorted());
-  expect(all.length).toBeLessThanOrEqual(38);
+  expect(all.length).toBeLessThanOrEqual(39);
   expect(out).toMatch(/\nEveryday\n {2}apply [\s\S]*\nExamples:\n/);
   expect((await cli(['jobs', '--help'])).out).not.toMatch(/^ {2}(?:apply|run|list\|ls)\b/m);
 });
