@@ -100,7 +100,7 @@ describe('every route of the OpenAPI document, on the leader and on followers', 
             ...(operation.requestBody === undefined ? {} : { body: '{}' }),
           };
           // Uses several addresses, because an address can only send a limited number of invalid tokens.
-          const from = `127.0.0.${2 + Math.floor(at / (limits.maxInvalidTokenAttempts / 2)) + 20 * callers.indexOf(caller)}`;
+          const from = `127.0.${callers.indexOf(caller)}.${2 + Math.floor(at / (limits.maxInvalidTokenAttempts / 2))}`;
           const answer = await node.request(sent, { from });
           const [code = ''] = String(answer.headers['carillon-error'] ?? '').split(';');
           const isRefused = [401, 403, 429].includes(answer.status) && path !== '/v1/login';

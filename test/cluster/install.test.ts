@@ -54,7 +54,13 @@ describe('the npm package', { timeout: 600_000 }, () => {
         !/^(?:dist\/(?:actors|bundle|src|web)\/(?!code\/|\.)|docs\/(?!images\/))/.test(name) &&
         !/^src\/packaging\/(?:ansible|kubernetes|macos|observability)\//.test(name),
     );
-    expect(others.sort()).toEqual(['README.md', 'bin/carillon.cjs', 'package.json']);
+    expect(others.sort()).toEqual([
+      'CHANGELOG.md',
+      'README.md',
+      'bin/carillon.cjs',
+      'dist/NOTICES.txt',
+      'package.json',
+    ]);
     expect(names).toEqual(expect.arrayContaining(['dist/bundle/actors/main.js', 'docs/api/jobs.md']));
     // Plugins run in processes that load modules, not the bundle.
     expect(names).toContain('dist/src/executors/plugins/module-host.js');

@@ -112,8 +112,7 @@ describe('carillon mcp', () => {
 
   it('carillon mcp offers only the changes that the role of the token allows', async () => {
     const created = await node.request({ method: 'POST', path: '/v1/tokens', body: '{"name":"bot","role":"runner"}' });
-    const required = await node.request({ method: 'PUT', path: '/v1/settings', body: '{"tokens":"everywhere"}' });
-    expect([created.status, required.status]).toEqual([201, 200]);
+    expect(created.status).toBe(201);
     const check = async ({ tools }: Assistant): Promise<void> => {
       expect(tools).toContain('run_job');
       expect(tools).not.toContain('save_job');

@@ -139,12 +139,17 @@ describe('the page about production', {
   });
 
   it('holds the connections of 700 hosts', async () => {
-    // Streams take the same two connections as agents, of which this host can't run that many.
+    // These WebSockets take the same two connections as those of agents, of which this host can't run that many.
     const script = `
+      import { once } from 'node:events';
+      import WebSocket from '${repository}/node_modules/ws/wrapper.mjs';
       const headers = { authorization: 'Bearer ${/carillon_[0-9a-f]{40}/.exec(printed)?.[0]}' };
-      const open = [];
-      while (open.length < 700) open.push(await fetch('https://jobs.example.com/v1/events', { headers }));
-      console.log(open.filter(({ ok }) => ok).length);
+      const sockets = [];
+      while (sockets.length < 700) {
+        sockets.push(new WebSocket('wss://jobs.example.com/v1/events?topics=job', { headers }));
+        await once(sockets.at(-1), 'open');
+      }
+      console.log(sockets.filter(({ readyState }) => readyState === WebSocket.OPEN).length);
       process.exit();`;
     write(fileOn('own', 'connect.mjs'), script);
     expect(await runOn('own', 'node connect.mjs')).toBe('700\n');

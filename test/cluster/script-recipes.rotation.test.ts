@@ -59,16 +59,6 @@ describe('the recipes of the guide to scripts', { timeout: 180_000 }, () => {
     home.remove();
   });
 
-  it('a job makes backups of Carillon, and replaces the earlier file', async () => {
-    const created = await run(server, home.path, ['tokens', 'create', 'backup', '--role', 'admin']);
-    const [value] = /carillon_[0-9a-f]{40}/.exec(created.out) ?? [];
-    await server.request({ method: 'PUT', path: '/v1/secrets/backup-token', body: JSON.stringify({ value }) });
-    const env = { CARILLON_API: server.url, PATH: `${path.resolve('bin')}:${process.env.PATH}` };
-    await apply('carillon-backup.yaml', (text) => `${text}\nnode: s1\ncwd: "~"\nenv: ${JSON.stringify(env)}\n`);
-    for (const _ of [1, 2]) expect(await run(server, home.path, ['run', 'carillon-backup'])).toMatchObject({ code: 0 });
-    expect(readdirSync(home.path)).toContainEqual(expect.stringMatching(/^carillon-[1-7]\.backup$/));
-  });
-
   it('a checkout is removed after a success, a failure and a stop', async () => {
     const site = path.join(home.path, 'site.git');
     home.write('.gitconfig', `[url "file://${home.path}/"]\ninsteadOf = https://git.example.com/\n`);
@@ -155,5 +145,16 @@ describe('the recipes of the guide to scripts', { timeout: 180_000 }, () => {
     }
     // Nodes are chosen at random, so this fails once in half a million runs.
     expect([...used].sort()).toEqual(['db1', 'db2']);
+  });
+
+  // After this test, the server needs a token.
+  it('a job makes backups of Carillon, and replaces the earlier file', async () => {
+    const created = await run(server, home.path, ['tokens', 'create', 'backup', '--role', 'admin']);
+    const [value] = /carillon_[0-9a-f]{40}/.exec(created.out) ?? [];
+    await server.requestAsOwner({ method: 'PUT', path: '/v1/secrets/backup-token', body: JSON.stringify({ value }) });
+    const env = { CARILLON_API: server.url, PATH: `${path.resolve('bin')}:${process.env.PATH}` };
+    await apply('carillon-backup.yaml', (text) => `${text}\nnode: s1\ncwd: "~"\nenv: ${JSON.stringify(env)}\n`);
+    for (const _ of [1, 2]) expect(await run(server, home.path, ['run', 'carillon-backup'])).toMatchObject({ code: 0 });
+    expect(readdirSync(home.path)).toContainEqual(expect.stringMatching(/^carillon-[1-7]\.backup$/));
   });
 });

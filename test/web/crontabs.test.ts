@@ -43,11 +43,9 @@ it('the page Crontabs groups the lines and hosts of a large fleet', needsBrowser
 
 it('the page Nodes only links to the crontabs if the user may read them', needsBrowser, async () => {
   const ask = async (method: string, path: string, body: object): Promise<{ readonly token: string }> =>
-    JSON.parse((await node().request({ method, path, body: JSON.stringify(body) })).text);
-  const tokens = await Promise.all(
-    ['admin', 'viewer'].map((role) => ask('POST', '/v1/tokens', { name: role, role }).then(({ token }) => token)),
-  );
-  await ask('PUT', '/v1/settings', { tokens: 'everywhere' });
+    JSON.parse((await node().requestAsOwner({ method, path, body: JSON.stringify(body) })).text);
+  const tokens: string[] = [];
+  for (const role of ['admin', 'viewer']) tokens.push((await ask('POST', '/v1/tokens', { name: role, role })).token);
   const links: number[] = [];
   for (const token of tokens)
     await visit('/ui/docs/reference/limits', async (page) => {

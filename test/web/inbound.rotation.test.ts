@@ -12,7 +12,7 @@ import { takePicture } from './support/pictures.ts';
 describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => {
   const { visit, node } = startInterface();
   const ask = async (method: string, path: string, body?: object) => {
-    const answer = await node().request({ method, path, ...(body && { body: JSON.stringify(body) }) });
+    const answer = await node().requestAsOwner({ method, path, ...(body && { body: JSON.stringify(body) }) });
     expect(answer.status, answer.text).toBeLessThan(300);
     return JSON.parse(answer.text || '{}');
   };
@@ -142,8 +142,6 @@ describe('jobs that run elsewhere, or that webhooks start', needsBrowser, () => 
     await ask('POST', '/v1/jobs', { name: 'router', schedule: '@daily', heartbeat: {} });
     const { url } = await ask('POST', '/v1/jobs/router/url');
     const { token } = await ask('POST', '/v1/tokens', { name: 'vera', role: 'viewer' });
-    await ask('POST', '/v1/tokens', { name: 'root', role: 'admin' });
-    await ask('PUT', '/v1/settings', { tokens: 'everywhere' });
     await visit('/ui/jobs/router', async (page) => {
       expect((await page.request.post('/v1/login', { data: { token } })).status()).toBe(200);
       await page.reload();

@@ -45,9 +45,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
     node = await NodeProcess.start({ flags });
     const job = { name: 'guarded', schedule: '@manually', executor: 'shell', executor_config: { command: 'true' } };
     expect((await asAdmin('POST', '/v1/jobs', job)).status).toBe(201);
-    // Until the server requires tokens, any user of this machine can create one without logging in.
     admin = await tokenFor('root', 'admin');
-    expect((await asAdmin('PUT', '/v1/settings', { tokens: 'everywhere' })).status).toBe(200);
   });
   afterAll(async () => {
     await node?.dispose();

@@ -155,8 +155,7 @@ describe('paused schedules', needsBrowser, () => {
       return JSON.parse((await node().request(asked)).text);
     };
     const root = await post('/v1/tokens', { name: 'root', role: 'admin' });
-    const { token } = await post('/v1/tokens', { name: 'sam', role: 'operator', jobs: 'shop-' });
-    await node().request({ method: 'PUT', path: '/v1/settings', body: JSON.stringify({ tokens: 'everywhere' }) });
+    const { token } = await post('/v1/tokens', { name: 'sam', role: 'operator', jobs: 'shop-' }, root.token);
     await visit('/ui/', async (page) => {
       expect((await page.request.post('/v1/login', { data: { token } })).status()).toBe(200);
       await page.reload();

@@ -27,7 +27,7 @@ const holidays = [
 describe('the Settings page', needsBrowser, () => {
   const { node, visit } = startInterface();
   const ask = async (method: string, path: string, body?: object): Promise<unknown> =>
-    JSON.parse((await node().request({ method, path, ...(body && { body: JSON.stringify(body) }) })).text);
+    JSON.parse((await node().requestAsOwner({ method, path, ...(body && { body: JSON.stringify(body) }) })).text);
   const choose = (page: Page, name: string, buffer: Buffer): Promise<void> =>
     page.getByLabel('Calendar file').setInputFiles({ name, mimeType: 'text/calendar', buffer });
 
@@ -253,8 +253,6 @@ describe('the Settings page', needsBrowser, () => {
     await ask('PUT', '/v1/webhooks/ops-chat', { url: 'https://chat.example/hooks/secret-part' });
     await ask('PUT', '/v1/summaries/morning', { at: '07:30', to: ['mail:ops@example.com'] });
     const { token } = (await ask('POST', '/v1/tokens', { name: 'vera', role: 'viewer' })) as { token: string };
-    await ask('POST', '/v1/tokens', { name: 'root', role: 'admin' });
-    await ask('PUT', '/v1/settings', { tokens: 'everywhere' });
     await visit('/ui/settings#cluster', async (page) => {
       expect((await page.request.post('/v1/login', { data: { token } })).status()).toBe(200);
       await page.reload();
@@ -264,7 +262,7 @@ describe('the Settings page', needsBrowser, () => {
         ['Calendars', 'closing'],
         ['Alerts', 'https://chat.example'],
         ['Alerts', 'ops@example.com'],
-        ['Tokens', 'root'],
+        ['Tokens', 'vera'],
       ] as const) {
         await openSettings(page, section);
         await page.getByRole('region', { name: section }).getByText(text).waitFor();

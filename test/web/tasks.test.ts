@@ -44,6 +44,8 @@ describe('tasks of users', needsBrowser, () => {
   /** The current problem on the page of a job. */
   const problemOn = (page: Page) => page.getByRole('region', { name: 'Status' });
   const logIn = async (page: Page, who: string): Promise<void> => {
+    await page.context().clearCookies();
+    await page.reload();
     const dialog = page.getByRole('dialog', { name: 'Log in' });
     await dialog.getByLabel('Token').fill(tokens.get(who) ?? '');
     await dialog.getByRole('button', { name: 'Log in' }).click();
@@ -51,7 +53,6 @@ describe('tasks of users', needsBrowser, () => {
   };
 
   beforeAll(async () => {
-    // Without tokens, the first tests need no login.
     for (const [name, role] of [
       ['ann', 'admin'],
       ['oli', 'operator'],
@@ -81,6 +82,7 @@ describe('tasks of users', needsBrowser, () => {
     await visit(
       '/ui/problems',
       async (page) => {
+        await logIn(page, 'ann');
         await page.getByRole('link', { name: 'invoices' }).first().click();
         const problem = problemOn(page);
         await problem.getByText('Failed 2 times in a row').waitFor();
@@ -94,9 +96,8 @@ describe('tasks of users', needsBrowser, () => {
         const dialog = page.getByRole('dialog', { name: 'Acknowledge problem' });
         await dialog.getByLabel('Note').fill('restarting db-4');
         await dialog.getByRole('radio', { name: /08:00$/ }).press('Space');
-        await dialog.getByLabel('Your name').fill('Mira');
         await dialog.getByRole('button', { name: 'Acknowledge' }).click();
-        await problem.getByText(/^Mira is working on it since \d\d:\d\d, until .*08:00: restarting db-4$/).waitFor();
+        await problem.getByText(/^ann is working on it since \d\d:\d\d, until .*08:00: restarting db-4$/).waitFor();
         await page.getByRole('link', { name: 'View activity' }).click();
         await page.getByText(/Acknowledged the problem until .*08:00/).waitFor();
         await page.goBack();
@@ -156,9 +157,10 @@ describe('tasks of users', needsBrowser, () => {
 
   it('an operator keeps new runs off a node during maintenance with one click, and undoes it with another', async () => {
     await visit(isPhone ? `/ui/nodes?node=${node().name}` : '/ui/nodes', async (page) => {
+      await logIn(page, 'ann');
       const { name } = node();
       await page.getByRole('button', { name: `Cordon ${name}` }).click();
-      await page.getByText(/^Cordoned: no new runs since \d\d:\d\d$/).waitFor();
+      await page.getByText(/^Cordoned: no new runs since \d\d:\d\d.* ann$/).waitFor();
       const refused = await ask('POST', '/v1/jobs/first/run');
       expect(refused.headers['carillon-error']).toContain(`the node ${name} starts no new jobs`);
       await page.goto('/ui/problems');
@@ -172,7 +174,6 @@ describe('tasks of users', needsBrowser, () => {
   });
 
   it('an admin restores deleted jobs, and sees in the audit log who has deleted them', async () => {
-    expect((await ask('PUT', '/v1/settings', { tokens: 'everywhere' })).status).toBe(200);
     const jobs = async (): Promise<readonly { name: string }[]> => JSON.parse((await ask('GET', '/v1/jobs')).text);
     const names = (await jobs()).map(({ name }) => name);
     expect((await ask('POST', '/v1/bulk-changes', { action: 'delete', names }, 'oli')).status).toBe(202);

@@ -270,12 +270,13 @@ export class NodeProcess {
 
   /** Like `request`, but with the server's own token once it has one, as `carillon` does. */
   async requestAsOwner(request: HttpRequest, options?: SendOptions): Promise<HttpAnswer> {
-    const token = await this.#readOwnToken();
+    const token = await this.readOwnToken();
     const own = token === '' ? {} : { 'x-dkron-token': token };
     return this.request({ ...request, headers: { ...own, ...request.headers } }, options);
   }
 
-  #readOwnToken(): Promise<string> {
+  /** Returns an empty string while the server has none. */
+  readOwnToken(): Promise<string> {
     return readFile(path.join(this.dataDir, 'data/admin-token'), 'utf8').then(
       (text) => text.trim(),
       () => '',
@@ -284,7 +285,7 @@ export class NodeProcess {
 
   /** The token that a server creates for its own machine, if it requires tokens. */
   ownToken(): Promise<string> {
-    const read = async (): Promise<string | false> => (await this.#readOwnToken()) || false;
+    const read = async (): Promise<string | false> => (await this.readOwnToken()) || false;
     return waitUntil(read, { what: 'the server has created its token', seen: () => this.log });
   }
 

@@ -7,7 +7,7 @@ interface Interface {
   readonly node: () => NodeProcess;
   /**
    * Opens a page, calls `use`, and closes the page. Fails if the page has done something that it must not do (see
-   * `WatchedPage`).
+   * `WatchedPage`). Once the node needs tokens, the page is logged in with the node's own.
    */
   readonly visit: (
     path: string,
@@ -52,6 +52,8 @@ export function startInterface(flagsOf: () => readonly string[] = () => []): Int
     visit: async (path, use, options) => {
       if (browser === undefined) throw new Error('the browser is not started');
       const { page, complaints } = await openPage(browser, theNode().url, options);
+      const token = await theNode().readOwnToken();
+      if (token !== '') await page.request.post('/v1/login', { data: { token } });
       await page.goto(path);
       await use(page);
       expect(complaints, complaints.join('\n')).toEqual([]);
