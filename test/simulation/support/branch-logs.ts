@@ -7,6 +7,7 @@ import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
 import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
 import { backupBytes, restoreBytes } from '../../support/state/backups.ts';
 import { withEndings } from '../../support/state/endings.ts';
+import { registering } from '../../support/state/outbound.ts';
 import { NODE, StateHarness } from '../../support/state/state-harness.ts';
 import { ENTRIES_PER_STATE } from './decisions.ts';
 import type { Entries } from './replica.ts';
@@ -53,6 +54,16 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
     original.setJob(a);
     restoreBytes(script, backupBytes(original), (command) => script.apply(command));
     script.launch(a, 1_000);
+  },
+  'a person gets a token and logs in, and a host registers'(script) {
+    const { nowMs } = script;
+    const person = { hash: 'b'.repeat(64), name: 'ann' };
+    const token = { ...person, role: 'admin', jobs: '', createdAtMs: nowMs, expiresAtMs: null } as const;
+    const times = { confirmedAtMs: nowMs, refreshAtMs: nowMs, refreshEndsMs: nowMs };
+    const session = { ...person, ...times, groups: [], sealed: Uint8Array.of(1), refresh: '' };
+    script.apply({ type: 'changeAccess', change: { type: 'setToken', token } });
+    script.apply({ type: 'changeSession', change: { type: 'start', session, expired: [] } });
+    for (const command of registering(nowMs)) script.apply(command);
   },
   'the settings for times are stored'(script) {
     script.apply({ type: 'setTimezone', timezone: 'UTC', changedAtMs: null });

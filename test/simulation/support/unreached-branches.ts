@@ -19,6 +19,10 @@ export const unreachedBranches: Readonly<Record<string, string>> = {
     'Decides what a backup contains.',
   'src/state/schedules/edit-effects.ts: if (after.job.latestOnly !== false || !isActive(stored) || !isActive(after.job) || isUpgradingFrom013(state))':
     'The server that proposes an edit decides whether the command has effects.',
+  'actors/api/problems/problem-watch.ts: ...(isUpgradingFrom013(sources.state) ? [] : changedRisks(sources, stored, members)),':
+    'The leader decides whether it proposes a kind of problem that the previous release lacks.',
+  "actors/api/secrets/key-file.ts: if (isUpgradingFrom013(state)) return { type: 'note', action: `secrets_key_${how}`, about: ids.join(', ') };":
+    'A server decides whether it proposes `recordSavedKeys`, which the previous release lacks.',
   'actors/scheduler/bulk-changes.ts: return !isUpgradingFrom013(this.#reader)':
     'The leader proposes an error for a job of a bulk change, instead of a definition with newer keys.',
   'actors/state/actor.ts: const isUpgrading = this.#ledger.hasRules(oldestLevel) && isUpgradingFrom013(this.#ledger);':
