@@ -26,6 +26,7 @@ import {
   maxExecutionsTag,
   type OwnTag,
   onlyTag,
+  riskyFolderTag,
   secretKeysTag,
   sharedSettingsTag,
   shortLivedTag,
@@ -172,6 +173,7 @@ interface OwnTagsConfig {
   readonly managesCrontabs?: boolean;
   /** Whether this agent owes nothing while it is away. Default: false. */
   readonly isShortLived?: boolean;
+  readonly riskyJobDirectory?: string | null;
   /** Describes the settings that must be the same on all servers. Absent on agents. */
   readonly sharedSettings?: string;
   /** Where outbound agents reach this server. Absent or empty if they can't. */
@@ -207,6 +209,7 @@ class Tags {
     if (config.kubernetes === 'only') this.#own.set(onlyTag, kubernetesTag);
     if (config.managesCrontabs === true) this.#own.set(crontabsTag, 'on');
     if (config.isShortLived === true) this.#own.set(shortLivedTag, 'true');
+    if (config.riskyJobDirectory) this.#own.set(riskyFolderTag, config.riskyJobDirectory);
   }
 
   /** All tags of this node, sorted by key as in Dkron. */
@@ -285,8 +288,6 @@ export interface MembershipConfig extends OwnTagsConfig {
 export interface GossipConfig {
   /** Where the node listens. An empty host stands for all interfaces. */
   readonly bind: { readonly host: string; readonly port: number };
-  /** If the port can't be opened: true if the node must stop, false if it may run alone. */
-  readonly isNeeded: boolean;
   readonly profile: ProfileName;
   /** Failed nodes are removed from the member list after this time. */
   readonly forgetFailedMs: number;
@@ -388,8 +389,6 @@ class MembershipActor implements Actor<MembershipCommand> {
     const remembered = this.#known?.read() ?? [];
     this.#joiner = new Joiner(context, gossip.join, remembered, this.#gossip, events);
     this.#open(gossip, ports.networks);
-    // If this node doesn't expect other nodes, it starts without waiting until its port is open.
-    if (!gossip.isNeeded && remembered.length === 0) this.#tried();
   }
 
   receive(message: MembershipCommand, reply: ReplyToken | null): void {
@@ -494,19 +493,14 @@ class MembershipActor implements Actor<MembershipCommand> {
   }
 
   #open(gossip: GossipConfig, networks: GossipNetworks): void {
-    const { host, port } = gossip.bind;
     networks.open(gossip.bind, this.#gossip, (network) =>
       this.#context.enter(() => {
         if (!(network instanceof Error)) {
           this.#gossip.opened(network);
           this.#joiner?.begin();
-        } else if (gossip.isNeeded) {
+        } else {
           const way = listenAdvice(network.message, { host: '--bind-addr', port: '--bind-addr' });
           this.#context.stopNode(exitCodes.gossipAddress, `can't listen for other nodes: ${network.message}; ${way}`);
-        } else {
-          const fields = { address: `${host}:${port}`, reason: network.message };
-          this.#context.log.info('no other node can join this one, because it cannot listen on its address', fields);
-          this.#tried();
         }
       }),
     );

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { request } from 'undici';
+import { system } from '../../src/platform/system.ts';
 import type { Scope } from '../frame/scope.ts';
 import { freePorts } from './free-ports.ts';
 import { memoryOf } from './processes.ts';
@@ -111,10 +112,12 @@ export class NodeProcess {
   /** Starts the process with the same ports and data. Returns immediately. */
   spawn(): void {
     const [command = '', ...args] = [...this.#program.command, 'agent', ...this.#flags()];
+    // Like those of Dkron, the nodes of a cluster need no key. Outside Linux, the API would also need a token.
+    const isOpen = args.some((flag) => flag.startsWith('--retry-join')) || !system.tellsSocketOwners;
     const child = spawn(command, args, {
       cwd: this.#program.directory ?? this.#scope.parentDirectory,
       // `bin/carillon.cjs` also sets MALLOC_ARENA_MAX.
-      env: { PATH: process.env.PATH, TZ: 'UTC', MALLOC_ARENA_MAX: '1' },
+      env: { PATH: process.env.PATH, TZ: 'UTC', MALLOC_ARENA_MAX: '1', DKRON_INSECURE_OPEN: String(isOpen) },
       stdio: ['ignore', 'ignore', 'pipe'],
       // The node leads its own process group, so that its child processes can be ended with it.
       detached: true,

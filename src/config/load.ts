@@ -21,8 +21,6 @@ import {
 import type { AgentConfig } from './agent-config.ts';
 import {
   gossipKeyOf,
-  hasOtherNodes,
-  openPortsNotice,
   readClusterKey,
   readEtcd,
   readHttpTls,
@@ -37,9 +35,10 @@ import { type ConfigFile, readConfigFile, resolvePath, textMap } from './file.ts
 import type { FlagNameOf } from './flag-table.ts';
 import type { ConfigHost } from './host.ts';
 import { readInbound } from './inbound.ts';
-import { jobDirectoryNotice } from './job-directory.ts';
+import { defaultJobFolders, homeNotice } from './job-directory.ts';
 import { readJobEnv } from './job-env.ts';
-import { loginNotices, readLogin } from './login.ts';
+import { readLogin } from './login.ts';
+import { openPortsNotice } from './node-ports.ts';
 import { pluginDirectories, readPlugins } from './plugins.ts';
 import {
   configPath,
@@ -164,7 +163,7 @@ class ConfigReader {
     const connect = readConnect(this.#host, settings, refuse);
     const join = readJoin(this.#host, settings, refuse);
     const clusterKey = given === null ? readClusterKey(settings, refuse) : gossipKeyOf(given.token);
-    const needsOthers = hasOtherNodes(settings, join, clusterKey);
+    const needsOthers = clusterKey !== '' || join.targets.length > 0 || settings.integer('bootstrap-expect') > 1;
     const bindAddress =
       connect === null ? await resolveBound(this.#host, this.#bindAddress(needsOthers)) : { host: '', port: 0 };
     const rpcPort = this.#integer('rpc-port', 0, 65_535);
@@ -178,6 +177,7 @@ class ConfigReader {
       httpTls: readHttpTls(this.#host, settings, refuse),
       login: readLogin(this.#host, settings, refuse),
     };
+    const dataDirectory = resolvePath(this.#host, this.#required('data-dir'));
     const config: AgentConfig = {
       nodeName: nodeName(this.#nodeName(connect?.name ?? given?.token.identity.name ?? null)),
       server: isServer,
@@ -193,7 +193,6 @@ class ConfigReader {
       insecureOpen: settings.boolean('insecure-open'),
       rpcPort,
       advertiseRpcPort: advertisedRpcPort > 0 ? advertisedRpcPort : rpcPort,
-      expectsOthers: needsOthers,
       connect,
       join,
       joinToken: given?.token ?? null,
@@ -208,7 +207,7 @@ class ConfigReader {
       clockChange: this.#choice('clock-change', clockChangeRules),
       catchupWindow: this.#choice('catchup-window', catchupWindows),
       etcd: readEtcd(this.#host, settings, { isWanted: keepsLogInEtcd, isServer }, refuse),
-      dataDirectory: resolvePath(this.#host, this.#required('data-dir')),
+      dataDirectory,
       datacenter: settings.text('datacenter'),
       region: settings.text('region'),
       tags: this.#tags(),
@@ -217,7 +216,9 @@ class ConfigReader {
       ui: settings.boolean('ui'),
       threads: this.#choice('threads', ['actors', 'grouped', 'compact']),
       executorMode: this.#executorMode(isServer),
-      jobDirectory: settings.text('job-dir') === '' ? null : resolvePath(this.#host, settings.text('job-dir')),
+      ...(settings.text('job-dir') === ''
+        ? defaultJobFolders(this.#host, dataDirectory)
+        : { jobDirectory: resolvePath(this.#host, settings.text('job-dir')), riskyJobDirectory: null }),
       jobEnv: readJobEnv(settings.list('job-env'), this.#problems),
       containerSocket: settings.text('container-socket'),
       kubernetes: {
@@ -246,7 +247,7 @@ class ConfigReader {
     for (const notice of [
       openPortsNotice(config),
       unreachableNotice(config.advertiseAddress, join.targets),
-      jobDirectoryNotice(this.#host, config, this.#file.path),
+      homeNotice(this.#host, config),
     ]) {
       if (notice !== null) this.notices.push(notice);
     }
@@ -254,7 +255,7 @@ class ConfigReader {
       const message = `ignoring the configured tags, because admins set those of an outbound agent: carillon nodes tag ${config.nodeName} KEY=VALUE`;
       this.notices.push({ level: 'warn', message });
     }
-    this.notices.push(...worldReadableNotices(this.#host, config), ...loginNotices(config.login));
+    this.notices.push(...worldReadableNotices(this.#host, config));
     if (this.#problems.length > 0) throw new ConfigError(this.#problems);
     return config;
   }
@@ -310,7 +311,7 @@ class ConfigReader {
 
   #bindAddress(needsOthers: boolean): Address {
     const unset = this.#settings.source('bind-addr') === null;
-    // If no other nodes are expected, the node only listens on a loopback address.
+    // If no other nodes are expected, the node has a loopback address.
     if (unset && !needsOthers) return { host: '127.0.0.1', port: defaultGossipPort };
     const result = resolveAddress(this.#host, this.#settings.text('bind-addr'), defaultGossipPort);
     // If the machine has no private address, the node listens on all interfaces, as in Dkron.

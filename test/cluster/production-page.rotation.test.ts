@@ -121,9 +121,10 @@ describe('the page about production', {
     const http = `access_log off; ${folders.join(' ')} include etc/nginx/conf.d/*.conf;`;
     write(
       fileOn('proxy', 'nginx.conf'),
-      `daemon off; master_process off; user root; pid pid; events {} http { ${http} }`,
+      `daemon off; user root; pid pid; include etc/nginx/nginx.conf; http { ${http} }`,
     );
-    spawn(...commandOn('proxy', 'exec nginx -e log -p "$HOME" -c nginx.conf >/dev/null 2>&1'));
+    // This is the limit of systemd's services.
+    spawn(...commandOn('proxy', 'ulimit -Sn 1024; exec nginx -e log -p "$HOME" -c nginx.conf >/dev/null 2>&1'));
     const site = 'https://jobs.example.com';
     await until('nginx responds', async () => (await statusOn('web1', `${site}/health/ready`)) === '200');
     const withToken = `-H 'Authorization: Bearer ${/carillon_[0-9a-f]{40}/.exec(printed)?.[0]}' ${site}/v1/jobs`;
@@ -133,6 +134,23 @@ describe('the page about production', {
       await statusOn('own', `${site}/v1/jobs`),
       await statusOn('web1', withToken),
     ]).toEqual(['200', '200', '401', '403']);
+  });
+
+  it('holds the connections of 700 hosts', async () => {
+    // These WebSockets take the same two connections as those of agents, of which this host can't run that many.
+    const script = `
+      import { once } from 'node:events';
+      import WebSocket from '${repository}/node_modules/ws/wrapper.mjs';
+      const headers = { authorization: 'Bearer ${/carillon_[0-9a-f]{40}/.exec(printed)?.[0]}' };
+      const sockets = [];
+      while (sockets.length < 700) {
+        sockets.push(new WebSocket('wss://jobs.example.com/v1/events?topics=job', { headers }));
+        await once(sockets.at(-1), 'open');
+      }
+      console.log(sockets.filter(({ readyState }) => readyState === WebSocket.OPEN).length);
+      process.exit();`;
+    write(fileOn('own', 'connect.mjs'), script);
+    expect(await runOn('own', 'node connect.mjs')).toBe('700\n');
   });
 
   it('adds a host, and a ping and a webhook reach their jobs', async () => {

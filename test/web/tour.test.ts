@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { barriersOf } from './support/axe.ts';
 import { askedLook, isPhone, needsBrowser } from './support/browser.ts';
@@ -77,7 +77,7 @@ describe.skipIf(askedLook === undefined)('a tour of all pages and dialogs', need
   afterAll(() => void hook.close());
   const { node, visit, create } = startInterface(() => {
     const { port } = hook.address() as AddressInfo;
-    return [`--secrets-key=${secretsKey}`, `--webhook-endpoint=http://127.0.0.1:${port}/`];
+    return [acceptsNodes, `--secrets-key=${secretsKey}`, `--webhook-endpoint=http://127.0.0.1:${port}/`];
   });
   let agent: NodeProcess | undefined;
   const post = async (target: string, body?: object): Promise<void> => {

@@ -11,14 +11,14 @@ import {
   type ValueOf,
 } from '../../../src/encoding/json-schema.ts';
 import { type AccessToken, roles } from '../../../src/state/access/records.ts';
-import { jobLimits } from '../../../src/state/jobs/limits.ts';
+import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
-import { type Caller, hashOf, mayAccessJob } from './authentication.ts';
+import { type AuthServices, type Caller, hashOf, mayAccessJob } from './authentication.ts';
 
 const limits = {
   /** Maximum number of API tokens. Creating one reads all of them. */
@@ -30,6 +30,10 @@ export const jobsSchema = {
   ...text,
   description: 'The token is limited to jobs whose names start with this prefix. Empty: all jobs.',
 };
+
+/** With any other text, a role would apply to no job. */
+export const isJobPrefix = (prefix: string): boolean => prefix === '' || isJobName(prefix);
+export const prefixAdvice = 'must be the beginning of job names, without *, such as billing-, or empty for all jobs';
 
 const properties = {
   name: text,
@@ -102,8 +106,9 @@ const createToken = route('POST /v1/tokens', {
   ) {
     if (!/^[\w.@-]{1,64}$/.test(name)) reject('name', 'name must have 1 to 64 characters from a-z A-Z 0-9 . _ @ -');
     if (isDotSegment(name)) reject('name', `name can't be "." or "..", because it becomes part of a path`);
-    if (Buffer.byteLength(jobs) > jobLimits.jobNameBytes)
-      reject('jobs', 'jobs must be the beginning of job names, such as billing-');
+    if (!isJobPrefix(jobs)) reject('jobs', `jobs ${prefixAdvice}`);
+    if (expiresAtMs !== null && expiresAtMs <= nowMs())
+      reject('expires_at', 'expires_at must be in the future, or null');
     if (caller !== null && !mayAccessJob(caller, jobs))
       reject('jobs', `jobs must start with ${caller.jobs}, because your own token is limited to these jobs`);
     const all = state.access.tokens();
@@ -128,13 +133,16 @@ const revokeToken = route('DELETE /v1/tokens/:token', {
   access: 'admin of their jobs',
   answers: { 200: ['The token was revoked.', tokenSchema] },
   errors: ['token_not_found', 'servers_too_old', ...writeCodes],
-  handle({ path, caller }, services: Pick<Services, 'state' | 'writes'>) {
+  handle({ path, caller }, services: AuthServices & Pick<Services, 'writes' | 'openStreams'>) {
     const token = tokensOf(services, caller).find(({ name }) => name === path.token) ?? refuse('token_not_found');
     const { hash, name } = token;
     return ({ whenDone }) =>
       services.writes.changeAccess(
         { type: 'revokeToken', hash, name },
-        whenDone(() => tokenJson(token)),
+        whenDone(() => {
+          services.openStreams.check(services);
+          return tokenJson(token);
+        }),
       );
   },
 });

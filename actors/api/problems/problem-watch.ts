@@ -13,7 +13,13 @@ import { DISPUTED_ZONE_GAUGE } from '../../../src/schedule/zone-offer.ts';
 import { isUpgradingFrom013 } from '../../../src/state/machine/command-levels.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { awaySinceMsOf } from '../../../src/state/nodes/absence.ts';
-import { outboundTag, silentKeeperTag, tagsWithName, uploadErrorTag } from '../../../src/state/nodes/targets.ts';
+import {
+  outboundTag,
+  riskyFolderTag,
+  silentKeeperTag,
+  tagsWithName,
+  uploadErrorTag,
+} from '../../../src/state/nodes/targets.ts';
 import { findExpiredJobs, waitsForNode } from '../../../src/state/problems/apply-findings.ts';
 import { causeOf, groupOf, kindOf } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
@@ -86,6 +92,7 @@ type Sources = ConditionSources &
   VerdictSources & {
     readonly rules: Services['rules'];
     readonly warn: Services['warn'];
+    readonly secretKeys: Pick<Services['secretKeys'], 'areOwn' | 'ids'>;
     readonly problems: Pick<OpenProblems, 'read'>;
     readonly metrics: Pick<MetricsSource, 'readGauges'>;
     readonly node: { readonly name: NodeName };
@@ -199,6 +206,7 @@ export class ProblemWatch {
               reports: [
                 ...changedReports(stored, members),
                 ...changedKeepers(stored, members),
+                ...(isUpgradingFrom013(sources.state) ? [] : changedRisks(sources, stored, members)),
                 ...changedReport(reportedCause(stored, 'long_shutdown'), null),
                 ...endedRemovals(open, settledMs),
                 ...changedZones(sources, stored),
@@ -379,6 +387,21 @@ function changedZones({ state, metrics, node }: Sources, stored: readonly Proble
   const cause =
     zones.length === 0 ? null : causeOf('disputed_zones', { zones: zones.join(', '), server: node.name }, '');
   return changedReport(reportedCause(stored, 'disputed_zones'), cause);
+}
+
+function changedRisks(
+  { state, secretKeys }: Sources,
+  stored: readonly ProblemWithJobs[],
+  members: readonly ClusterMember[],
+): readonly ReportFinding[] {
+  const found = findTagged(members, riskyFolderTag);
+  const cause = found && causeOf('risky_folder', { folder: found.value, node: found.node, nodes: found.nodes }, '');
+  const saved = state.single('savedKeys') ?? [];
+  const isUnsaved = secretKeys.areOwn && secretKeys.ids.some((id) => !saved.includes(id));
+  return [
+    ...changedReport(reportedCause(stored, 'risky_folder'), cause ?? null),
+    ...changedReport(reportedCause(stored, 'unsaved_key'), isUnsaved ? causeOf('unsaved_key') : null),
+  ];
 }
 
 const reportedCause = (

@@ -15,6 +15,8 @@ import { effectsOfEdit } from '../../../src/state/schedules/edit-effects.ts';
 import type { JobSecrets } from '../../../src/state/secrets/job-secrets.ts';
 import type { UntaggedRule } from '../../../src/state/settings/records.ts';
 import type { AccessView, TokenRateLimiter } from '../access/authentication.ts';
+import type { OpenStreams } from '../access/open-streams.ts';
+import type { OwnToken } from '../access/own-token.ts';
 import type { Sessions } from '../access/sso/sessions.ts';
 import type { HostCrontabs } from '../crontabs/host-crontabs.ts';
 import type { RefusedDeliveries } from '../inbound/refused-deliveries.ts';
@@ -34,6 +36,7 @@ import type { RunReports } from '../runs/report/reports.ts';
 import type { ActiveWork } from '../runs/running.ts';
 import type { DueForecast } from '../schedules/due-forecast.ts';
 import type { JobLoads } from '../schedules/job-loads.ts';
+import type { SecretKeySharing } from '../secrets/secret-key-sharing.ts';
 import type { Clock } from './clock.ts';
 import type { EventFilter } from './events/event-texts.ts';
 import type { AnswerStream, WebSocketListener } from './http.ts';
@@ -119,7 +122,8 @@ export interface Services extends Clock {
   readonly refusedDeliveries: RefusedDeliveries;
   readonly access: AccessView;
   /** The token for command line tools on this machine. */
-  readonly ownToken: { readonly isAwaited: boolean };
+  readonly ownToken: Pick<OwnToken, 'isAwaited' | 'provide' | 'useLinkSecret'>;
+  readonly openStreams: OpenStreams;
   readonly tokenRateLimiter: TokenRateLimiter;
   /** Null if single sign-on is not configured. */
   readonly sessions: Sessions | null;
@@ -133,6 +137,7 @@ export interface Services extends Clock {
   readonly secretKeys: SecretKeys;
   /** Calls `done` when this server can encrypt secrets, or after a time limit. */
   readonly provideSecretsKey: (done: () => void) => void;
+  readonly addSecretsKeys: SecretKeySharing['addKeys'];
   readonly metrics: MetricsSource;
   /** Increases a counter of the metrics. */
   readonly count: (name: string) => void;

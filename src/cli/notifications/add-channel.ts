@@ -25,6 +25,9 @@ export async function addChannel(service: string, given: string | undefined, opt
     const channels = objectsIn(await client.ask({ method: 'GET', path: 'v1/webhooks', about: 'the channels' }));
     if (channels.some((channel) => channel.name === name))
       throw new CliError(`the channel ${name} exists. To replace its URL or key, run: carillon secrets set ${secret}`);
+    const secrets = objectsIn(await client.ask({ method: 'GET', path: 'v1/secrets', about: 'the secrets' }));
+    if (secrets.some((stored) => stored.name === secret))
+      throw new CliError(`the channel would replace the secret ${secret}. Choose another name`);
     if (host.terminal.ask !== null) host.output.error(`${recipe.hint}\n`);
     const value = (await readSecretValue(recipe.secret, host)).trim();
     if (value === '')

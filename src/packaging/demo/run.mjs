@@ -1,8 +1,9 @@
 // `npm run demo`: starts a server and an agent with made-up months of history in a temporary folder, and removes it at
 // the end.
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -57,17 +58,21 @@ async function carillon(folder, args) {
   if (code !== 0 && !isStopping) throw new Error(`carillon ${args[0]} failed:\n${log}`);
 }
 
-async function announce(url, setUp) {
+async function announce(url, data, setUp) {
+  // The server only has this token on systems that can't tell who is calling.
+  const tokenFile = join(data, 'admin-token');
+  const readToken = () => (existsSync(tokenFile) ? readFileSync(tokenFile, 'utf8').trim() : '');
   const isReady = async () => {
     const { ok } = await fetch(`${url}/health/ready`);
-    const members = await fetch(`${url}/v1/members`);
+    const members = await fetch(`${url}/v1/members`, { headers: { 'x-dkron-token': readToken() } });
     return ok && (await members.json()).length === children.size;
   };
   while (!isStopping && !(await isReady().catch(() => false))) await sleep(100);
   if (isStopping) return;
-  await setUp();
+  const token = readToken();
+  await setUp(token);
   console.log(`
-Open ${url}/ui/
+Open ${url}/ui/${token && `#login=${token}`}
 
 The shop and its history are made up. From now on, its jobs really run, but they only print and sleep.
 Last night, an export failed and the server was down. Open Problems, and repeat the missing runs.
@@ -76,7 +81,7 @@ The job tmp-cleanup runs on each node, independently, and is failing on db1. Its
 The job trial-reminder has a planned run for each customer. The first one starts in five minutes.
 The job office-nas-backup is a heartbeat. Its page has the lines with which you can ping it.
 Alerts go to the channel ops-chat, which is a mock on this machine. This terminal shows when it receives one.
-For the command line: export CARILLON_API=${url}
+For the command line: export CARILLON_API=${url} CARILLON_DATA_DIR=${data}
 
 Press Ctrl-C to stop both nodes and remove their data.`);
 }
@@ -93,7 +98,7 @@ async function demonstrate(folder) {
   await Promise.all(reserved.map(({ release }) => release()));
   const [http, gossip, rpc, agentGossip, agentRpc] = reserved.map(({ port }) => port);
   const config = join(folder, 'carillon.json');
-  writeFileSync(config, '{}');
+  writeFileSync(config, JSON.stringify({ encrypt: randomBytes(32).toString('base64') }));
   const common = ['agent', `--config=${config}`, '--drain-timeout=0s', '--stop-grace=1s'];
   const server = [
     ...['--server', '--bootstrap-expect=1', `--node-name=${node}`, '--data-dir=data'],
@@ -114,8 +119,8 @@ async function demonstrate(folder) {
     carillon(folder, [...common, ...agent]).catch(stopAndThrow),
   ];
   const url = `http://${host}:${http}`;
-  const setUp = () => applySettings(url, mock.url).catch((error) => isStopping || stopAndThrow(error));
-  const tasks = [...nodes, announce(url, setUp)];
+  const setUp = (token) => applySettings(url, token, mock.url).catch((error) => isStopping || stopAndThrow(error));
+  const tasks = [...nodes, announce(url, join(folder, 'data'), setUp)];
   // The folder must not be removed before both nodes have ended.
   await Promise.allSettled(tasks);
   mock.close();

@@ -131,6 +131,12 @@ groups:
         annotations:
           summary: "A calendar, certificate, token, channel or set of time zone rules needs to be renewed"
           description: *details
+      - alert: CarillonDataAtRisk
+        expr: carillon_problems_open{kind="risk"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs start in a folder that contains a node's data, or nobody has saved the key of the secrets"
+          description: *details
   - name: carillon-nodes
     rules:
       - alert: CarillonNodeDown

@@ -2,6 +2,7 @@ import type { WallMs } from '../../common/units.ts';
 import { added, oneOf, record, type Shape, type Static, tagged, text } from '../../encoding/shapes.ts';
 import type { BackedUpSettings } from '../backups/records.ts';
 import type { Overlay, OverlayTable } from '../machine/overlay.ts';
+import { AuditLedger } from './audit-log.ts';
 import {
   type AccessToken,
   type AuditRange,
@@ -18,12 +19,6 @@ export const limits = {
    * record, which is rewritten at each revocation.
    */
   revokedTokens: 10_000,
-  /** Maximum number of records in the audit log. */
-  auditRecords: 50_000,
-  /** Records in the audit log are deleted after this time. */
-  auditMs: 90 * 86_400_000,
-  /** Number of routine requests (see `isRoutine`) that are recorded for one caller in an hour. That fits for `auditMs`. */
-  routineAuditRecords: 20,
 } as const;
 
 export const hasExpired = ({ expiresAtMs }: Pick<AccessToken, 'expiresAtMs'>, now: WallMs): boolean =>
@@ -36,67 +31,14 @@ export const isOwnTokenName = (name: string): boolean => name.startsWith(ownToke
 /** File in the data directory that contains this token. The command line reads it. */
 export const OWN_TOKEN_FILE = 'admin-token';
 
+/** Name of the cookie that contains a browser's token. */
+export const SESSION_COOKIE = 'carillon_token';
+
 /**
  * Returns ` by` with the name of the user who made a change. Empty if no token was required, because the user is then
  * unknown.
  */
 export const byWhom = ({ who }: Pick<Requester, 'who'>): string => (who === 'local' ? '' : ` by ${who}`);
-
-/** Zero-padded to 16 digits, so that keys sort by number. */
-export const auditKey = (number: number): string => String(number).padStart(16, '0');
-
-const HOUR_MS = 3_600_000;
-
-/** The audit log. Records are deleted when they are too old, or when there are too many. */
-class AuditLedger {
-  readonly #overlay: Overlay;
-  readonly #records: OverlayTable<AuditRecord>;
-  /** The oldest audit record. It is cached, so that it doesn't have to be read each time a record is added. */
-  #oldest: { readonly number: number; readonly atMs: WallMs } | null = null;
-
-  constructor(overlay: Overlay) {
-    this.#overlay = overlay;
-    this.#records = overlay.table('audit', () => false);
-  }
-
-  /** Adds the record, unless its caller has too many routine ones in this hour. */
-  addRoutine(record: AuditRecord): void {
-    const range = this.#overlay.single('audit') ?? { first: 0, end: 0 };
-    const ownHour = Math.floor(record.atMs / HOUR_MS);
-    // The clocks of servers differ, so a request from the previous hour must not reset the counts.
-    const isCurrent = range.routine !== undefined && [ownHour, ownHour + 1].includes(range.routine.hour);
-    const { hour, callers } = (isCurrent ? range.routine : undefined) ?? { hour: ownHour, callers: [] };
-    const records = callers.find(({ who }) => who === record.who)?.records ?? 0;
-    if (records >= limits.routineAuditRecords) return;
-    const others = callers.filter(({ who }) => who !== record.who);
-    const routine = { hour, callers: [...others, { who: record.who, records: records + 1 }] };
-    this.#overlay.setSingle('audit', { ...range, routine });
-    this.add(record);
-  }
-
-  add(record: AuditRecord): void {
-    const range = this.#overlay.single('audit') ?? { first: 0, end: 0 };
-    let { first, end } = range;
-    this.#records.add(auditKey(end), record);
-    end += 1;
-    // Each time a record is added, up to two surplus or expired ones are deleted. So no separate command is needed.
-    for (let dropped = 0; dropped < 2 && this.#isExpendable(first, end, record.atMs); dropped += 1) {
-      this.#records.delete(auditKey(first));
-      first += 1;
-    }
-    this.#overlay.setSingle('audit', { ...range, first, end });
-  }
-
-  #isExpendable(first: number, end: number, now: WallMs): boolean {
-    if (end - first > limits.auditRecords) return true;
-    if (end - first <= 1) return false;
-    if (this.#oldest?.number !== first) {
-      const record = this.#records.get(auditKey(first));
-      this.#oldest = record === undefined ? null : { number: first, atMs: record.atMs };
-    }
-    return this.#oldest !== null && this.#oldest.atMs < now - limits.auditMs;
-  }
-}
 
 /** Whether the action concerns a job. If so, `about` in the audit record contains the name of that job. */
 export const isJobAction = (action: string): boolean => /^(?:job|executions?)_/.test(action);
@@ -106,8 +48,8 @@ export interface AccessReads {
   token(hash: string): AccessToken | undefined;
   /** Returns all tokens in arbitrary order. */
   tokens(): readonly AccessToken[];
-  /** Returns where tokens are required, or null if this was never set. */
-  rule(): TokenRule | null;
+  /** Whether the time is over in which root and the node's user need no token. */
+  hasEndedFirstSteps(): boolean;
   readonly audit: AuditReads;
 }
 
@@ -135,6 +77,10 @@ export const accessChangeFields: Shape<{ readonly change: AccessChange }> = {
   read: (plain, here) => ({ change: accessChange.read(plain, here) }),
 };
 
+/** Tokens of people and programs, and the setting `everywhere`, show that somebody wants to control the access. */
+export const endsFirstSteps = (rule: TokenRule | undefined, tokens: readonly AccessToken[]): boolean =>
+  rule === 'everywhere' || tokens.some(({ name }) => !isOwnTokenName(name));
+
 /** Returns the first 16 characters of a token hash, which are enough to identify the token. */
 const mark = (hash: string): string => hash.slice(0, 16);
 
@@ -152,6 +98,13 @@ export class AccessLedger {
     this.#overlay = overlay;
     this.audit = new AuditLedger(overlay);
     this.#tokens = overlay.table('tokens');
+  }
+
+  /** Must be called before a change could remove what has ended the first steps, so that they don't begin again. */
+  recordEndOfFirstSteps(change: AccessChange): void {
+    const removed = 'hash' in change ? this.#tokens.get(change.hash) : undefined;
+    if (endsFirstSteps(this.#overlay.single('tokens'), removed === undefined ? [] : [removed]))
+      this.#overlay.setSingle('hasEndedFirstSteps', true);
   }
 
   apply(change: AccessChange): void {

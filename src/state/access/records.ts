@@ -9,6 +9,7 @@ import {
   nullable,
   oneOf,
   record,
+  type Shape,
   type Static,
   text,
 } from '../../encoding/shapes.ts';
@@ -17,10 +18,7 @@ import {
 export const roles = ['viewer', 'runner', 'operator', 'admin'] as const;
 export type Role = (typeof roles)[number];
 
-/**
- * On which addresses API requests need a token. `reachable`: only on addresses that other machines can reach.
- * `everywhere`: on all addresses, including loopback. The default depends on the release that created the cluster.
- */
+/** `everywhere` ends the first steps, in which root and the node's user need no token on loopback. */
 export const tokenRules = ['reachable', 'everywhere'] as const;
 export type TokenRule = (typeof tokenRules)[number];
 
@@ -72,7 +70,29 @@ export interface AuditRecord extends Requester {
   readonly about: string;
   /** If `about` is an ID, the jobs that it stands for, such as `load and 3 more`. Earlier releases don't store them. */
   readonly jobs?: string;
+  /** The ID of the run that was started or planned. */
+  readonly run?: string;
+  /** The parameters that the request has set, as `name=value`. Long ones are cut off. */
+  readonly params?: readonly string[];
 }
+
+const auditRecord = record({
+  by: record({ who: text(), from: text(), atMs: amount<WallMs>() }),
+  action: text(),
+  about: text(),
+  jobs: later(text()),
+  run: later(text()),
+  params: later(listOf(text())),
+});
+
+export const auditShape: Shape<AuditRecord> = {
+  write: ({ who, from, atMs, runnable: _, ...others }, here) =>
+    auditRecord.write({ by: { who, from, atMs }, ...others }, here),
+  read(plain, here) {
+    const { by, ...others } = auditRecord.read(plain, here);
+    return { ...by, ...others };
+  },
+};
 
 export const auditRange = record({
   first: count(),

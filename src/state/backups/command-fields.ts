@@ -24,7 +24,15 @@ import { tables } from '../machine/tables.ts';
 import { outboundRecord } from '../nodes/records.ts';
 import { backedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { secretRecord } from '../secrets/records.ts';
-import { backedUpDelivery, backedUpPool, backedUpSettings, jobAttachments, restoreGap } from './records.ts';
+import {
+  backedUpAudit,
+  backedUpChanges,
+  backedUpDelivery,
+  backedUpPool,
+  backedUpSettings,
+  jobAttachments,
+  restoreGap,
+} from './records.ts';
 
 const stored = <Value>({ encode, decode }: RecordCodec<Value>): Shape<Value> => ({
   write: encode,
@@ -70,6 +78,8 @@ export const importItem = tagged({
   work: [10, backedUpWork],
   delivery: [11, backedUpDelivery],
   gap: [12, restoreGap],
+  audit: [20, backedUpAudit],
+  changes: [21, backedUpChanges],
 });
 export type ImportItem = Static<typeof importItem>;
 
@@ -89,6 +99,7 @@ export const importFields = record({
 export type Import = Static<typeof importFields>;
 
 export function importLevel(item: ImportItem): number {
+  if (item.type === 'audit' || item.type === 'changes') return release014Level;
   if (item.type === 'settings' && item.allowLists !== undefined) return release014Level;
   if (item.type !== 'job') return oldestLevel;
   return item.applied === undefined ? jobLevel(item.job) : release014Level;

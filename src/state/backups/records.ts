@@ -12,10 +12,10 @@ import {
   type Static,
   text,
 } from '../../encoding/shapes.ts';
-import { accessToken, loginGroup, tokenRules } from '../access/records.ts';
+import { accessToken, auditShape, loginGroup, tokenRules } from '../access/records.ts';
 import { delivery } from '../inbound/records.ts';
 import { appliedJob } from '../jobs/applied-jobs.ts';
-import { formerName } from '../jobs/history-records.ts';
+import { formerName, jobChangeRecord } from '../jobs/history-records.ts';
 import { progressFields } from '../jobs/records.ts';
 import { allowList, cordon } from '../nodes/records.ts';
 import { namedWebhook, runSummary } from '../notifications/records.ts';
@@ -89,6 +89,14 @@ export const jobAttachments = {
   isApplied: later(flag),
   applied: later(appliedJob),
 };
+
+/** Oldest first. */
+export const backedUpAudit = record({ records: listOf(auditShape) });
+export type BackedUpAudit = Static<typeof backedUpAudit>;
+
+/** The earlier versions of a job, oldest first. */
+export const backedUpChanges = record({ job: text<JobName>(), changes: listOf(jobChangeRecord) });
+export type BackedUpChanges = Static<typeof backedUpChanges>;
 
 export const backedUpPool = record({ name: text(), size: count(), rate: later(text()) });
 export type BackedUpPool = Static<typeof backedUpPool>;

@@ -35,7 +35,7 @@ export const jobTables = {
   firstNames: table(71, field(text<JobName>()), inBackups),
   /** Jobs that were disabled automatically. See `JobRecord.quarantine`. */
   quarantinedJobs: unhashed(62, keyOnly, derivedData),
-  jobChanges: table(25, fields(jobChangeRecord), pastActivity),
+  jobChanges: table(25, fields(jobChangeRecord), inBackups),
   appliedJobs: table(219, appliedJobCodec, inBackups),
   deletedJobs: table(26, fields(deletedJobRecord), pastActivity),
   jobDeletions: table(220, fields(jobDeletion), unfinishedWork),

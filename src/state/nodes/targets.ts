@@ -48,6 +48,9 @@ export const silentKeeperTag = 'carillon_silent_keeper';
 /** The tag in which a server announces since when its disk is full, as a Unix time in ms. */
 export const diskFullTag = 'carillon_disk_full';
 
+/** The tag in which a node announces the folder in which its jobs start, if that contains its data by accident. */
+export const riskyFolderTag = 'carillon_risky_folder';
+
 /** The tags in which a node announces the last day of a certificate, while that is near. */
 export const endDateTags = {
   nodes: 'carillon_token_end',
@@ -91,6 +94,7 @@ const reservedTags = [
   kubernetesTag,
   onlyTag,
   outboundTag,
+  riskyFolderTag,
   sharedSettingsTag,
   'carillon_started',
   shortLivedTag,

@@ -17,6 +17,10 @@ const builtProgram = path.join(repository, 'dist/bundle/actors/main.js');
  * start, and less while it waits.
  */
 export const fewThreads = '--threads=compact';
+/** For a server that other nodes join. Nodes with addresses to join get this key, unless they have another protection. */
+export const acceptsNodes = '--encrypt=Y2FyaWxsb24tdGVzdC1rZXktZm9yLWFsbC1ub2Rlcy4=';
+/** For tests of tokens. Without it, nodes need none on systems that can't tell who is calling. */
+export const checksTokens = '--insecure-open=false';
 /** How much of a node's log is stored for error messages. */
 const keptLogBytes = 200_000;
 const startTries = 3;
@@ -163,6 +167,10 @@ export class NodeProcess {
     return `${this.#host}:${this.#ports.bind}`;
   }
 
+  get ports(): Ports {
+    return this.#ports;
+  }
+
   get httpPort(): number {
     return this.#ports.http;
   }
@@ -204,7 +212,7 @@ export class NodeProcess {
     if (!existsSync(program)) throw new Error(`${program} is missing: run npm run build`);
     const { stderrFile, startedBy = [] } = this.#options;
     const stderr = stderrFile === undefined ? 'pipe' : openSync(stderrFile, 'a');
-    const [command = '', ...args] = [...startedBy, process.execPath, program, 'agent', ...this.#flags(), ...moreFlags];
+    const [command = '', ...args] = [...startedBy, process.execPath, program, 'agent', ...this.#flags(moreFlags)];
     const child = spawn(command, args, {
       cwd: this.dataDir,
       env: {
@@ -213,6 +221,9 @@ export class NodeProcess {
         TZ: 'UTC',
         // Tests must not use the container engine of this machine.
         CARILLON_CONTAINER_SOCKET: path.join(this.dataDir, 'no-engine'),
+        // Tests find the files of their jobs here.
+        CARILLON_JOB_DIR_DEFAULT: this.dataDir,
+        CARILLON_INSECURE_OPEN_DEFAULT: String(!system.tellsSocketOwners),
         ...this.#options.env,
       },
       stdio: ['ignore', 'pipe', stderr],
@@ -257,15 +268,25 @@ export class NodeProcess {
     return send(this.#ports.http, request, { host: this.#host, authority: this.#options.authority, ...options });
   }
 
+  /** Like `request`, but with the server's own token once it has one, as `carillon` does. */
+  async requestAsOwner(request: HttpRequest, options?: SendOptions): Promise<HttpAnswer> {
+    const token = await this.readOwnToken();
+    const own = token === '' ? {} : { 'x-dkron-token': token };
+    return this.request({ ...request, headers: { ...own, ...request.headers } }, options);
+  }
+
+  /** Returns an empty string while the server has none. */
+  readOwnToken(): Promise<string> {
+    return readFile(path.join(this.dataDir, 'data/admin-token'), 'utf8').then(
+      (text) => text.trim(),
+      () => '',
+    );
+  }
+
   /** The token that a server creates for its own machine, if it requires tokens. */
-  async ownToken(): Promise<string> {
-    let token = '';
-    const isThere = async (): Promise<boolean> => {
-      token = await readFile(path.join(this.dataDir, 'data/admin-token'), 'utf8').catch(() => '');
-      return token !== '';
-    };
-    await waitUntil(isThere, { what: 'the server has created its token', seen: () => this.log });
-    return token.trim();
+  ownToken(): Promise<string> {
+    const read = async (): Promise<string | false> => (await this.readOwnToken()) || false;
+    return waitUntil(read, { what: 'the server has created its token', seen: () => this.log });
   }
 
   get #host(): string {
@@ -327,7 +348,10 @@ export class NodeProcess {
     return [...found].filter((pid) => pid !== this.#child?.pid);
   }
 
-  #flags(): string[] {
+  #flags(moreFlags: readonly string[]): string[] {
+    const given = [...(this.#options.flags ?? []), ...moreFlags];
+    const joins = given.some((flag) => /^--(?:retry-)?join=/.test(flag));
+    const isProtected = given.some((flag) => /^--(?:encrypt|join-token-file|insecure-open$)/.test(flag));
     const server = this.#options.isAgent === true ? [] : ['--server', '--bootstrap-expect=1'];
     return [
       ...server,
@@ -336,7 +360,8 @@ export class NodeProcess {
       `--bind-addr=${this.#host}:${this.#ports.bind}`,
       `--rpc-port=${this.#ports.rpc}`,
       `--data-dir=${path.join(this.dataDir, 'data')}`,
-      ...(this.#options.flags ?? []),
+      ...(joins && !isProtected ? [acceptsNodes] : []),
+      ...given,
     ];
   }
 

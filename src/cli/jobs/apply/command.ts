@@ -43,7 +43,7 @@ import {
 import { refuseMistakes, writtenJobs } from './refusals.ts';
 import { rehearsalWarnings, rehearsePlan } from './rehearsals.ts';
 import { refuseUnstorable } from './settings-checks.ts';
-import { planSettings, refuseLockout, refuseUsedDeletions } from './settings-plan.ts';
+import { planSettings, refuseUsedDeletions } from './settings-plan.ts';
 import { withChosenShells } from './shell-choice.ts';
 import { relevantJobs } from './stored-jobs.ts';
 import { permissionsOfCaller, storedSettings, storeSetting } from './stored-settings.ts';
@@ -213,7 +213,6 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const jobs = files.jobs.map(({ job }) => job);
     const replaced = new Set([...plan.prunes.flat(), ...plan.formerNames.values(), ...jobs.map(({ name }) => name)]);
     refuseUsedDeletions(plan.settings, [...jobs, ...stored.filter(({ name }) => !replaced.has(name))]);
-    if (!dryRun && (!client.hasToken || client.isTokenIgnored)) refuseLockout(plan.settings);
     if (!dryRun && caller !== null) await refuseUnstorable(plan.settings, caller, client);
     await refuseFormerNames(plan, client);
     const firstRuns = await findFirstRuns(plan, read.settings, client, wallMs(host.clock.nowMs()));

@@ -22,8 +22,10 @@ type Step =
 const OTHER = 'Other';
 const never = { concerns: () => false };
 
-/** Returns the name of the secret that contains the URL or key of a webhook. */
 const placeholderOf = (webhook: string): string => `\${secret.${secretOfChannel(webhook)}}`;
+
+const hasOwnSecret = ({ name, url, headers, body }: Webhook): boolean =>
+  [url, ...headers, body].some((template) => template.includes(placeholderOf(name)));
 
 const serverOf = ({ url }: Webhook): string => /^https?:\/\/[^/${]+/.exec(url)?.[0] ?? '';
 
@@ -46,7 +48,7 @@ export function useWebhooks() {
     const question = `Jobs that use this channel will no longer send alerts to it.${asDefault}`;
     return [
       { verb: 'Edit', run: () => setStep({ type: 'edit', webhook }) },
-      { verb: 'Delete', question, run: () => remove(channel).then(renew) },
+      { verb: 'Delete', question, run: () => remove(channel, webhook).then(renew) },
     ];
   };
   return {
@@ -60,12 +62,15 @@ export function useWebhooks() {
   };
 }
 
-async function remove({ name, is_default: isDefault }: Channel): Promise<void> {
+async function remove({ name, is_default: isDefault }: Channel, webhook: Webhook): Promise<void> {
   if (isDefault) await changeDefaultRecipients((all) => all.filter((to) => !webhookNamesIn([to]).includes(name)));
   await request('DELETE /v1/webhooks/{webhook}', { path: { webhook: name } });
-  // Deletes the secret that belongs to the webhook. The request fails if there is no such secret, which can be ignored.
-  await request('DELETE /v1/secrets/{secret}', { path: { secret: secretOfChannel(name) } }).catch(() => undefined);
+  if (hasOwnSecret(webhook)) await removeSecret(name);
 }
+
+/** The secret stays if a job or another channel uses it. */
+const removeSecret = (name: string): Promise<unknown> =>
+  request('DELETE /v1/secrets/{secret}', { path: { secret: secretOfChannel(name) } }).catch(() => undefined);
 
 interface StepProps {
   readonly step: Step;
@@ -144,9 +149,15 @@ function AddWebhook({ recipe, renew, onClose }: FormProps & { readonly recipe: R
     await checkNewName(name);
     if (target !== '' && !isTarget(chat.trim()))
       throw new Error(`${target} must consist of letters, digits, @, - and _`);
+    const taken = `The channel would replace the secret ${secretOfChannel(name)}. Choose another name`;
+    await refuseExisting('secret', secretOfChannel(name), taken);
     const body = fillRecipe(recipe, name, chat.trim());
     await storeSecret(name, value, body.url);
-    await request('PUT /v1/webhooks/{webhook}', { path: { webhook: name }, body });
+    await request('PUT /v1/webhooks/{webhook}', { path: { webhook: name }, body }).catch(async (error: unknown) => {
+      // Otherwise, the next try would be refused.
+      await removeSecret(name);
+      throw error;
+    });
     if (isDefault !== undefined) await makeDefault(name);
     renew();
     const use =
@@ -206,7 +217,7 @@ function EditWebhook({ webhook, renew, onClose }: FormProps & { readonly webhook
   };
   const { name = '', url = '', headers = [], body = '', accepted = '' } = webhook ?? {};
   const offer = useDefaultOffer();
-  const hasSecret = [url, ...headers, body].some((template) => template.includes(placeholderOf(name)));
+  const hasSecret = webhook !== null && hasOwnSecret(webhook);
   const newSecret: SettingField = {
     name: 'secret',
     label: url === placeholderOf(name) ? 'New webhook URL' : 'New key',

@@ -182,10 +182,10 @@ it('a valid token limits the caller, even if the server requires none', async ()
   expect(api.names()).toEqual(['billing-a', 'other']);
 });
 
-it.each(['carillon_revoked', 'Token: carillon_a'])('"%s" causes a warning if no token is required', async (token) => {
+it.each(['carillon_revoked', 'Token: carillon_a'])('"%s" is refused, even if no token is required', async (token) => {
   const environment = { CARILLON_API: api.url, CARILLON_TOKEN: token };
   const { error } = await cli(['jobs', 'list'], { environment });
-  expect(error).toMatch(/^No jobs found\nWarning: your token was ignored, /);
+  expect(error).toMatch(/^Error: list of jobs: .*carillon tokens create/);
 });
 
 it('carillon runs JOB lists all runs of only this job', async () => {
@@ -228,7 +228,7 @@ it('the help shows each command once, in a group, with a summary', async () => {
   const listed = [...out.matchAll(/^ {2}([a-z]+) {2,}[A-Z]/gm)].map(([, name]) => name);
   const all = /"carillon"\) words="([a-z ]+) --/.exec((await cli(['completion', 'bash'])).out)?.[1]?.split(' ') ?? [];
   expect(listed.toSorted()).toEqual([...all, 'help'].toSorted());
-  expect(all.length).toBeLessThanOrEqual(38);
+  expect(all.length).toBeLessThanOrEqual(39);
   expect(out).toMatch(/\nEveryday\n {2}apply [\s\S]*\nExamples:\n/);
   expect((await cli(['jobs', '--help'])).out).not.toMatch(/^ {2}(?:apply|run|list\|ls)\b/m);
 });
