@@ -14,6 +14,7 @@ import {
   mayAccessJob,
   secretIn,
 } from './access/authentication.ts';
+import { rankOf } from './nodes/lost-nodes.ts';
 import { limitOfRequester } from './reruns/passed-pauses.ts';
 import { routes } from './routes.ts';
 import {
@@ -412,7 +413,8 @@ export class Api implements HttpHandler {
   #servicesFor({ request, address, onAborted }: Exchange, { priority }: Route, caller: Caller | null): Services {
     if (request.method === 'GET' || caller === null) return this.#services;
     const runnable = limitOfRequester(caller);
-    const by = { who: caller.name, from: address(), atMs: this.#services.nowMs(), ...(runnable && { runnable }) };
+    const limits = { ...(runnable && { runnable }), ...rankOf(this.#services, caller) };
+    const by = { who: caller.name, from: address(), atMs: this.#services.nowMs(), ...limits };
     const load = { priority, bytes: request.body.length };
     return { ...this.#services, writes: this.#services.writes.onBehalfOf(by, onAborted, load) };
   }

@@ -29,6 +29,7 @@ import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
+import { rankOf } from '../nodes/lost-nodes.ts';
 import { countPlannedRuns } from '../pauses/paused-jobs.ts';
 import { limitOfRequester } from '../reruns/passed-pauses.ts';
 import { timeOf } from '../server/answers.ts';
@@ -38,7 +39,16 @@ import { describeError } from '../server/errors.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { propose, type Reply, route } from '../server/route.ts';
 import { findJob, type Services } from '../server/services.ts';
-import { checkChannelSecrets, eachSchema, editOf, patchSchema, previewEdit, previewSchema } from './bulk-edits.ts';
+import {
+  checkChannelSecrets,
+  type Editing,
+  eachSchema,
+  editOf,
+  patchSchema,
+  previewEdit,
+  previewSchema,
+  unlessNodesAreLost,
+} from './bulk-edits.ts';
 import { limitSelector, maySelect, selectorJson } from './job-selection.ts';
 
 export const limits = {
@@ -157,13 +167,17 @@ const changeJobs = route('POST /v1/bulk-changes', {
   invalid: changeInvalid,
   answers: { 202: ['The bulk change, which is now in progress.', changeSchema] },
   errors: ['job_not_found', 'has_dependents', 'limit_reached', 'servers_too_old', ...writeCodes],
-  handle({ body: { action, settings, each, moved_minutes = {}, ...jobs }, caller, call }, services: Changing) {
+  handle(
+    { body: { action, settings, each, moved_minutes = {}, ...jobs }, caller, call },
+    services: Changing & Editing,
+  ) {
     const moves = Object.entries(moved_minutes).map(([job, minutes]) => ({ job: jobName(job), minutes }));
     const stray = moves.find(({ job }) => each === undefined || !Object.hasOwn(each, job));
     if (stray !== undefined) reject('moved_minutes', `moved_minutes contains ${stray.job}, which must also be in each`);
     if (action === 'change') {
       const change = requestedEdit(call, services, { settings, each, ...jobs });
-      return begin(call, services, moves.length === 0 ? change : { ...change, edit: { ...change.edit, moves } });
+      const moved = moves.length === 0 ? change : { ...change, edit: { ...change.edit, moves } };
+      return unlessNodesAreLost(services, change, call, () => begin(call, services, moved));
     }
     if (settings !== undefined || each !== undefined) reject('settings', `"${action}" can't change settings`);
     const { selector, names } = jobs;
@@ -190,10 +204,17 @@ const previewChange = route('POST /v1/bulk-changes/preview', {
   invalid: changeInvalid,
   answers: { 200: ['The differences.', previewSchema] },
   errors: ['job_not_found'],
-  handle:
-    ({ body, call }, services: Changing & Parameters<typeof previewEdit>[0]) =>
-    ({ answer }) =>
-      previewEdit(services, requestedEdit(call, services, body), call, answer),
+  handle: ({ body, call }, services: Changing & Editing) => {
+    const change = requestedEdit(call, services, body);
+    return unlessNodesAreLost(
+      services,
+      change,
+      call,
+      () =>
+        ({ answer }) =>
+          previewEdit(services, change, call, answer),
+    );
+  },
 });
 
 /** Reverts the change for each job that nobody has changed since then. */
@@ -261,7 +282,8 @@ function begin(
   requested: RequestedChange,
 ): Reply<ValueOf<typeof changeSchema>> {
   const runnable = limitOfRequester(caller);
-  const by = { who: caller?.name ?? local.name, from: address, atMs: nowMs(), ...(runnable && { runnable }) };
+  const limits = { ...(runnable && { runnable }), ...rankOf({ state }, caller) };
+  const by = { who: caller?.name ?? local.name, from: address, atMs: nowMs(), ...limits };
   const id = uuid().slice(0, 8);
   const progress = { handledTo: '', isComplete: false, changed: 0, refused: 0, refusal: '' };
   const change: BulkChange = { id, ...requested, by, ...progress };

@@ -25,10 +25,13 @@ import { OwnerChanges } from '../../../src/state/jobs/owner-change.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
+import { rankOf, refuseSaveThatLosesNodes } from '../nodes/lost-nodes.ts';
 import { listActivePauses } from '../pauses/pause-json.ts';
 import { belongsToChannel, findSecretAmong, forbiddenChannelSecrets } from '../secrets/secrets.ts';
 import type { Call } from '../server/call.ts';
+import type { Failure } from '../server/outcomes.ts';
 import { refuse, reject } from '../server/refusals.ts';
+import type { Reply } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { settingsJson } from './job-changes.ts';
 import { type Checking, warningContext } from './job-warnings.ts';
@@ -148,7 +151,7 @@ interface Selected {
  * stops if the client has disconnected. The web interface does so whenever the user changes the settings.
  */
 export function previewEdit(
-  services: Checking & Pick<Services, 'secrets' | 'after' | 'jobPage' | 'requests'>,
+  services: Editing,
   change: Selected,
   call: Pick<Call, 'onAborted'>,
   done: (preview: Preview) => void,
@@ -157,21 +160,69 @@ export function previewEdit(
   call.onAborted(() => {
     isAborted = true;
   });
-  const compare = (names: readonly JobName[]): void =>
+  readNames(services, change, (names) =>
     services.requests.hasMailServer((hasMailServer) => {
       const warnings = new NewWarnings(warningContext(services, hasMailServer));
       const work = comparison(services, change, names, warnings, () => isAborted);
       runInSlices(work, services.after, (preview) => preview !== null && done(preview));
-    });
+    }),
+  );
+}
+
+export type Editing = Checking & Pick<Services, 'secrets' | 'after' | 'jobPage' | 'requests'>;
+
+/** Refuses an operator's change as a whole if one of its jobs would lose a node. Otherwise, `proceed` gives the reply. */
+export function unlessNodesAreLost<Body>(
+  services: Editing,
+  change: Selected,
+  { caller }: Call,
+  proceed: () => Reply<Body>,
+): Reply<Body> {
+  if (rankOf(services, caller).isOperator !== true) return proceed();
+  return (responder) =>
+    readNames(services, change, (names) =>
+      runInSlices(findLoss(services, change, names, caller), services.after, (failure) =>
+        failure === null ? responder.reply(proceed) : responder.refuse(failure),
+      ),
+    );
+}
+
+function* findLoss(
+  services: Editing,
+  change: Selected,
+  names: readonly JobName[],
+  caller: Call['caller'],
+): TimeSliced<Failure | null> {
+  const edited = editorOf(services, change);
+  for (const [at, name] of names.entries()) {
+    if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
+    const before = selectedJob(services, change, name);
+    const result = before === undefined ? null : edited(before);
+    const failure =
+      result === null || 'problem' in result ? null : refuseSaveThatLosesNodes(services, caller, result.job);
+    if (failure !== null) return failure;
+  }
+  return null;
+}
+
+const editorOf = ({ state, rules, nowMs }: Pick<Services, 'state' | 'rules' | 'nowMs'>, change: Selected) =>
+  bulkEditor(change, { rules, nowMs: nowMs(), nodes: null, ...namesIn(state) });
+
+function selectedJob({ state }: Pick<Services, 'state'>, change: Selected, name: JobName): JobRecord | undefined {
+  const job = state.job(name);
+  return job !== undefined && (change.names.length > 0 || selectsJob(change.selector, job)) ? job : undefined;
+}
+
+function readNames(services: Editing, change: Selected, done: (names: readonly JobName[]) => void): void {
   if (change.names.length > 0) {
-    compare(change.names);
+    done(change.names);
     return;
   }
   const { jobs: prefix, owner, tags, metadata } = change.selector;
   const filter = { search: '', status: null, disabled: null, owner: owner === '' ? null : owner };
   const pairs = { tags: Object.entries(tags), metadata: Object.entries(metadata) };
   const order = { sort: 'name', descending: false, start: 0, end: null } as const;
-  services.jobPage({ ...order, ...filter, ...pairs, prefix }, ({ names }) => compare(names));
+  services.jobPage({ ...order, ...filter, ...pairs, prefix }, ({ names }) => done(names));
 }
 
 interface Group<Value> {
@@ -212,7 +263,7 @@ function* comparison(
   warnings: NewWarnings,
   isAborted: () => boolean,
 ): TimeSliced<Preview | null> {
-  const edited = bulkEditor(change, { rules, nowMs: nowMs(), nodes: null, ...namesIn(state) });
+  const edited = editorOf({ state, rules, nowMs }, change);
   const changes = new Groups<{ readonly before: JobRecord; readonly after: SubmittedJob }>();
   const problems = new Groups<string>();
   const pauses = new LeftPauses(listActivePauses(state, rules));
@@ -222,8 +273,8 @@ function* comparison(
   for (const [at, name] of names.entries()) {
     if (at % JOBS_PER_SLICE === JOBS_PER_SLICE - 1) yield;
     if (isAborted()) return null;
-    const before = state.job(name);
-    if (before === undefined || (change.names.length === 0 && !selectsJob(change.selector, before))) continue;
+    const before = selectedJob({ state }, change, name);
+    if (before === undefined) continue;
     total.jobs += 1;
     const result = edited(before);
     if (result === null) {

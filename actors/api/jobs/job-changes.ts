@@ -24,6 +24,7 @@ import type { JobDefinition, JobRecord, SubmittedJob } from '../../../src/state/
 import type { DeletedJob, JobChange } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import type { Caller } from '../access/authentication.ts';
+import { refuseSaveThatLosesNodes } from '../nodes/lost-nodes.ts';
 import { timeOf } from '../server/answers.ts';
 import { changeId, jobWriteCodes } from '../server/documentation.ts';
 import type { Header } from '../server/http.ts';
@@ -273,7 +274,7 @@ function settingsOf(job: Version | null): ReadonlyMap<string, string> {
   return settings;
 }
 
-type Changing = Pick<Services, 'state' | 'rules' | 'secrets' | 'writes' | 'pause' | 'nowMs'>;
+type Changing = Pick<Services, 'cluster' | 'state' | 'rules' | 'secrets' | 'writes' | 'pause' | 'nowMs'>;
 type ChangeInput = Pick<Input<'job' | 'change'>, 'path' | 'caller' | 'call'>;
 
 /** Returns the change that is named in the path, or the latest one. If there is none, the request is refused. */
@@ -390,7 +391,8 @@ function setVersion(
   const latest = stored ?? (removed && readVersion(removed.former));
   const failure = isSameDefinition(latest, version)
     ? null
-    : refuseDraft(services, caller, draftOfStored(version), path.job);
+    : (refuseDraft(services, caller, draftOfStored(version), path.job) ??
+      refuseSaveThatLosesNodes(services, caller, version));
   if (failure !== null) {
     done({ ok: false, failure });
     return;

@@ -39,6 +39,7 @@ import { runsAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { describeLostSecret } from '../../../src/state/secrets/job-secrets.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import { type Caller, mayAccessJob } from '../access/authentication.ts';
+import { refuseSaveThatLosesNodes } from '../nodes/lost-nodes.ts';
 import type { AttentionServices } from '../problems/attention/rows.ts';
 import { latestRunsJson } from '../runs/execution-texts.ts';
 import { warnOfInvalidPlans, warnOfOrphanedPlans } from '../runs/plan-warnings.ts';
@@ -436,7 +437,7 @@ const saving = {
         : withCopiedSecrets(services, caller, draft, query.secrets_from);
     if (!whole.ok) throw new Refusal(whole.failure);
     const { job } = whole.value;
-    checkOutcome(refuseMistakes(services, job, decoded));
+    checkOutcome(refuseMistakes(services, job, decoded) ?? refuseSaveThatLosesNodes(services, caller, job));
     const save = (hasMailServer?: boolean): Reply<never> => {
       const ofSpelling = (decoded.warnings ?? []).map((text) => ({ field: '', text }));
       const found = [...ofSpelling, ...findWarnings(services, job, { unknownKeys, hasMailServer })];

@@ -15,7 +15,7 @@ import {
 } from '../../../src/state/jobs/instances/names.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { cordonText, liveTags, noNodeReason } from '../../../src/state/nodes/live-tags.ts';
-import { neededTags } from '../../../src/state/nodes/targets.ts';
+import { neededTags, withOverrides } from '../../../src/state/nodes/targets.ts';
 import { findParentNodes, followsParentNodes, unknownParentNode } from '../../../src/state/runs/chains/parent-nodes.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
@@ -27,6 +27,7 @@ import { isQueued } from '../../../src/state/runs/timing/held-work.ts';
 import type { Caller } from '../access/authentication.ts';
 import { startRemaining } from '../jobs/instance-steps.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
+import { checkOperatorInput } from '../nodes/lost-nodes.ts';
 import { refusedSecret } from '../secrets/secrets.ts';
 import type { Call } from '../server/call.ts';
 import { jsonOf, location, writeCodes } from '../server/documentation.ts';
@@ -251,10 +252,14 @@ const startRun =
     make: (runStamp: Stamp) => Reply<Body>,
   ) =>
   ({ reply, refuse }: Responder<Body>): void => {
-    const giveUp = writes.run({ name: job.name, tags: neededTags(job), ...wish }, awaitsEnd, (outcome) => {
-      if (outcome.ok) reply(() => make(outcome.value));
-      else refuse(outcome.failure.code === 'no_targets' ? noNode(cluster, job, wish.input) : outcome.failure);
-    });
+    const giveUp = writes.run(
+      { name: job.name, tags: neededTags(withOverrides(job, wish.input)), ...wish },
+      awaitsEnd,
+      (outcome) => {
+        if (outcome.ok) reply(() => make(outcome.value));
+        else refuse(outcome.failure.code === 'no_targets' ? noNode(cluster, job, wish.input) : outcome.failure);
+      },
+    );
     call.onAborted(giveUp);
   };
 
@@ -377,7 +382,7 @@ function readInput({ caller, request: { body } }: Call, { cluster, state }: Runn
     ...(node === undefined ? {} : { node: nodeName(node) }),
   };
   checkOverrides(state, caller, job, input);
-  return { input: checkInput(input), unknownKeys };
+  return { input: checkInput(checkOperatorInput({ cluster, state }, caller, job, input)), unknownKeys };
 }
 
 /** A body that begins like an object only has a syntax error. */

@@ -60,6 +60,10 @@ async function createToken(name: string, { api, json, ...options }: CreateOption
         `Store this token now: it cannot be shown again. ${expires === null ? 'It never expires' : `It expires at ${expires}`}\n`,
       );
     if (jobs !== '') host.output.error(await describeMatches(client, jobs));
+    if (role === 'operator' && !json)
+      host.output.error(
+        `Its commands run on agents. To allow them on a server, too: carillon nodes allow SERVER ${visible(jobs) || '--all'}\n`,
+      );
   });
 }
 

@@ -23,6 +23,7 @@ import { executorNames } from '../../state/jobs/executors.ts';
 import { isSameSetting } from '../../state/jobs/job-changes.ts';
 import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
+import type { NodeContext } from '../../state/nodes/lost-nodes.ts';
 import { outboundTag, tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
 import { describeRetiredUrl } from '../../state/notifications/retired-urls.ts';
@@ -109,8 +110,9 @@ interface AppliedFiles {
 }
 
 const maxWarnings = 20;
-/** Serf's status for a member that is alive. */
+/** Serf's statuses of a member. */
 const alive = 1;
+const left = 3;
 
 /**
  * Returns a warning for each setting in these jobs that has no effect, or probably not the intended one. `files`: what
@@ -191,6 +193,13 @@ export async function readRefusalContext(
     hasSize: jobs.some(({ pool }) => pool !== null) ? orPlanned(planned, 'pools', await sizedPools(client)) : undefined,
     calendarDays: calendars === null ? undefined : (name) => calendars.get(name),
   };
+}
+
+/** Returns the nodes on which jobs are expected to run, also those that are down. */
+export async function readExpectedNodes(client: ApiClient): Promise<Omit<NodeContext, 'job'>> {
+  const nodes = await readNodes(client, ({ Status }) => Status !== left);
+  const { untagged } = await settingsOf(client, []);
+  return { nodes: nodes ?? [], untagged: untagged?.() ?? 'all' };
 }
 
 export const contextWithoutServer = (host: CliHost): RefusalContext => ({

@@ -49,7 +49,8 @@ async function setLists(
       const text = visible(`${node} accepts ${textOf(result, 'accepts')} from others than admins`);
       host.output.out(`${json ? answer.text : text}\n`);
       const lost = listOf(result, 'lost_jobs');
-      if (lost.length > 0) host.output.error(visible(`These jobs no longer run on ${node}: ${lost.join(', ')}`) + '\n');
+      if (lost.length > 0)
+        host.output.error(`These jobs no longer run on ${visible(node)}: ${visible(lost.join(', '))}\n`);
     }
   });
 }

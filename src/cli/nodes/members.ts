@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { isJsonObject, type JsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { allowTag, describeRefusal } from '../../state/nodes/allow-lists.ts';
 import { selectorOf } from '../../state/nodes/node-selector.ts';
 import { copyTag, isReservedTag, outboundTag } from '../../state/nodes/targets.ts';
 import type { Listed } from '../client/answer-types.ts';
@@ -166,6 +167,7 @@ async function listMembers(options: MembersOptions, host: CliHost): Promise<void
     const rows = members.map((member) => memberRow(member, leaderName, time));
     host.output.out(renderTable(columns, rows, painter(host)));
     host.output.out(summaryOf(members) + versionsOf(members) + members.map(copyWarning).join(''));
+    host.output.out(members.map(allowListOf).join(''));
     if (leaderName !== '') host.output.out(await readCopyProgress(client));
     for (const { node, reason } of (await refusingNodes(client)) ?? []) {
       const why = `${node} receives no jobs, because it belongs to another cluster`;
@@ -286,6 +288,11 @@ function copyWarning({ Name, Tags }: Listed<'GET /v1/members'>): string {
   const copy = isJsonObject(Tags) ? textOf(Tags, copyTag) : '';
   const advice = 'If that host was cloned, delete its data directory, and add it with its own token';
   return copy === '' ? '' : `\n${visible(`A copy of ${Name} was refused, from ${copy}. ${advice}`)}\n`;
+}
+
+function allowListOf({ Name, Tags }: Listed<'GET /v1/members'>): string {
+  const list = isJsonObject(Tags) ? textOf(Tags, allowTag) : '';
+  return list === '' ? '' : `${visible(describeRefusal(Name, { [allowTag]: list }))}\n`;
 }
 
 function leaderOf(text: string): string {

@@ -135,7 +135,13 @@ export class SchedulerScript {
   found(zone: string): void {
     this.#jobs = new JobScript();
     this.state.adoptRules();
-    if (zone === 'UTC') this.state.apply({ type: 'setTimezone', timezone: 'UTC', changedAtMs: null });
+    if (zone === 'UTC')
+      this.state.apply({
+        type: 'adoptScheduleDefaults',
+        timezone: 'UTC',
+        clockChange: 'once',
+        catchupWindow: 'half_interval',
+      });
     this.#actor = new ActorHarness('scheduler');
     this.restart(zone);
   }
@@ -286,7 +292,7 @@ function maintenanceText(command: Sent): string {
       return `${command.type} ${command.runs.map(({ job }) => job).join(', ')}`;
     case 'resumeSchedules':
       return `${command.type} ${command.id}`;
-    case 'setTimezone':
+    case 'adoptScheduleDefaults':
       return `${command.type} ${command.timezone}`;
     default:
       return command.type;

@@ -24,6 +24,7 @@ import { describeDisabledImports } from './disabled-imports.ts';
 import { findFirstRuns } from './first-runs.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
+import { refuseLostNodes } from './lost-nodes.ts';
 import { nameMistakes, nameMistakesOffline, outsideParents } from './name-mistakes.ts';
 import { withNodeChanges } from './node-changes.ts';
 import { pauseNotes } from './pause-notes.ts';
@@ -215,6 +216,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     refuseUsedDeletions(plan.settings, [...jobs, ...stored.filter(({ name }) => !replaced.has(name))]);
     if (!dryRun && caller !== null) await refuseUnstorable(plan.settings, caller, client);
     await refuseFormerNames(plan, client);
+    await refuseLostNodes(plan, stored, client);
     const firstRuns = await findFirstRuns(plan, read.settings, client, wallMs(host.clock.nowMs()));
     const ofSchedules = new Map([...firstRuns.effects, ...(await rehearsePlan(plan, client))]);
     const rehearsals = await withNodeChanges(ofSchedules, plan, stored, client);

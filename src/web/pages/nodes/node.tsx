@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import type { Member } from '../../../../dist/api-types.d.ts';
+import { describeAllowed } from '../../../state/nodes/allow-lists.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { useRefusingNodes } from '../../api/targets.ts';
 import { Crumbs } from '../../components/crumbs.tsx';
@@ -100,6 +101,10 @@ function Vitals({ member }: { readonly member: Member }) {
       <div>
         <dt>Version</dt>
         <dd>{member.Tags.version}</dd>
+      </div>
+      <div>
+        <dt>Operators may run</dt>
+        <dd>{describeAllowed(member.Tags)}</dd>
       </div>
       {tags.length > 0 && (
         <div>

@@ -69,6 +69,7 @@ export function Definition({ job }: { readonly job: Job }) {
   const facts: readonly Fact[] = [
     ...main.filter((field) => field !== commandField || commandOf(job) === '').map(factOf),
     ['Runs on', mayRun && (job.tags?.[bindingTag] ?? placement)],
+    ['Saved by', job.saved_by_operator === true && 'An operator, so it only runs on nodes that allow it'],
     ['Independently', job.per_node === true && 'Each node has its own runs'],
     ...fields.filter((field) => field !== latestOnlyField && !shownElsewhere.test(field.path)).map(factOf),
     ['Needed runs', typeof job.latest_only === 'boolean' && (job.latest_only ? 'Only the latest' : 'Each one')],

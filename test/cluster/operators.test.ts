@@ -1,0 +1,155 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { cli } from '../support/cli/cli.ts';
+import { checksTokens, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { TemporaryFolder } from '../support/temporary-folder.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+let nodes: readonly NodeProcess[] = [];
+let server: NodeProcess;
+let admin = '';
+let operator = '';
+
+async function send(token: string, method: string, path: string, body?: object) {
+  const headers = { authorization: `Bearer ${token}` };
+  const { status, text } = await server.request({ method, path, headers, ...(body && { body: JSON.stringify(body) }) });
+  return { status, text };
+}
+
+const carillon = (token: string, ...args: string[]) =>
+  cli(args, { environment: { CARILLON_API: server.url, CARILLON_TOKEN: token } });
+
+const shell = (name: string, node: string, more: object = {}) => ({
+  name,
+  schedule: '@manually',
+  executor: 'shell',
+  executor_config: { command: 'true' },
+  tags: { node },
+  ...more,
+});
+
+const save = (token: string, job: object) => send(token, 'POST', '/v1/jobs', job);
+const stored = async (name: string) => JSON.parse((await send(admin, 'GET', `/v1/jobs/${name}`)).text);
+
+async function attempts(name: string): Promise<readonly string[]> {
+  const list: { node_name: string; success: boolean; finished_at: string }[] = JSON.parse(
+    (await send(admin, 'GET', `/v1/jobs/${name}/executions`)).text,
+  );
+  return list
+    .filter(({ finished_at: end }) => !end.startsWith('0001'))
+    .map(({ node_name: node, success }) => `${node} ${success ? 'succeeded' : 'failed'}`);
+}
+
+beforeAll(async () => {
+  nodes = await NodeProcess.startCluster({ servers: 1, agents: 2, flags: [fewThreads, checksTokens] });
+  const [first] = nodes;
+  if (first === undefined) throw new Error('there is no node');
+  server = first;
+  await server.request({ method: 'PUT', path: '/v1/settings', body: '{"tokens":"everywhere"}' });
+  admin = await server.ownToken();
+  const created = await carillon(
+    admin,
+    'tokens',
+    'create',
+    'team',
+    '--role',
+    'operator',
+    '--jobs',
+    'team-',
+    '--expires',
+    'never',
+  );
+  expect(created.error).toContain('carillon nodes allow SERVER team-');
+  operator = created.out.trim();
+  const members = async () => JSON.parse((await send(admin, 'GET', '/v1/members')).text).length;
+  await waitUntil(async () => (await members()) === 3, { what: 'all nodes have joined' });
+  expect((await carillon(admin, 'nodes', 'allow', 'a2', 'data-')).exitCode).toBe(0);
+}, 240_000);
+
+afterAll(() => Promise.all(nodes.map((node) => node.dispose())));
+
+describe('an operator with a prefix', { timeout: 60_000 }, () => {
+  const request = { executor: 'http', executor_config: { method: 'GET', url: 'http://127.0.0.1:9/' } };
+
+  it.each([
+    ['a command', {}],
+    ['a container', { executor: 'container', executor_config: { image: 'alpine' } }],
+    ['a request with a file', { ...request, executor_config: { ...request.executor_config, tlsRootCAsFile: '/x' } }],
+    ['the processor files', { tags: { node: 'a1' }, processors: { files: { log_dir: '/tmp' } } }],
+  ])("can't save %s for a server, and learns both ways out", async (_, more) => {
+    const { status, text } = await save(operator, shell('team-refused', 's1', more));
+    expect(status).toBe(403);
+    expect(text).toContain('add a host');
+    expect(text).toContain('carillon nodes allow s1 team-');
+  });
+
+  it('can save a request for a server, and a command for an agent', async () => {
+    expect((await save(operator, shell('team-request', 's1', request))).status).toBe(201);
+    expect((await save(operator, shell('team-command', 'a1'))).status).toBe(201);
+    expect(await stored('team-command')).toMatchObject({ saved_by_operator: true });
+    expect((await carillon(operator, 'run', 'team-command')).exitCode).toBe(0);
+  });
+
+  it("can't reach a reserved node, whose list the nodes show", async () => {
+    const { status, text } = await save(operator, shell('team-reserved', 'a2'));
+    expect([status, text]).toEqual([403, expect.stringContaining('carillon nodes allow a2 data- team-')]);
+    expect((await carillon(operator, 'nodes')).out).toContain('a2 accepts only jobs that begin with data-');
+    expect((await carillon(operator, 'nodes', 'allow', 'a2', '--all')).exitCode).not.toBe(0);
+  });
+
+  it('gets the nodes that allow a job for any one node', async () => {
+    expect((await save(operator, shell('team-any', '', { tags: { region: 'global:1' } }))).status).toBe(201);
+    for (let run = 0; run < 6; run += 1) await send(operator, 'POST', '/v1/jobs/team-any/run?wait=true');
+    expect(await attempts('team-any')).toEqual(Array(6).fill('a1 succeeded'));
+  });
+
+  it("can run and disable an admin's job on a server, but not change it or override it", async () => {
+    expect((await save(admin, shell('team-admins', 's1'))).status).toBe(201);
+    const run = (body: object) => send(operator, 'POST', '/v1/jobs/team-admins/run?wait=true', body);
+    expect((await run({ command: 'id' })).status).toBe(403);
+    expect((await run({ env: 'BASH_ENV=/x' })).status).toBe(403);
+    expect((await run({ node: 'a2' })).status).toBe(403);
+    expect((await run({ node: 's1', command: 'id' })).status).toBe(403);
+    expect((await run({ node: 'a1', command: 'id' })).status).toBe(200);
+    expect((await run({})).status).toBe(200);
+    expect((await attempts('team-admins')).toSorted()).toEqual(['a1 succeeded', 's1 succeeded']);
+
+    expect((await save(operator, shell('team-admins', 's1', { executor_config: { command: 'id' } }))).status).toBe(403);
+    const edit = { action: 'change', names: ['team-admins'], settings: { executor_config: { command: 'id' } } };
+    expect((await send(operator, 'POST', '/v1/bulk-changes', edit)).status).toBe(403);
+    expect((await save(operator, shell('team-admins', 's1', { disabled: true }))).status).toBe(201);
+    expect(await stored('team-admins')).not.toHaveProperty('saved_by_operator');
+  });
+
+  it("can't add a step that follows an admin's job onto a server", async () => {
+    expect((await save(admin, shell('team-parent', 's1'))).status).toBe(201);
+    const step = shell('team-step', '', { schedule: '', tags: {}, parent_job: 'team-parent', placement: 'parent' });
+    expect((await save(operator, step)).status).toBe(403);
+
+    // The parent moves after the step was saved.
+    expect((await save(admin, shell('team-parent', 'a1'))).status).toBe(201);
+    expect((await save(operator, step)).status).toBe(201);
+    expect((await save(admin, shell('team-parent', 's1'))).status).toBe(201);
+    await send(operator, 'POST', '/v1/jobs/team-parent/run?wait=true');
+    await expect.poll(() => attempts('team-step'), { timeout: 30_000 }).toEqual(['s1 failed']);
+  });
+
+  it('applies nothing until the one command that apply names has been run', async () => {
+    const folder = new TemporaryFolder();
+    onTestFinished(() => folder.remove());
+    const file = join(folder.path, 'jobs.json');
+    folder.write('jobs.json', [shell('team-first', 'a1'), shell('team-second', 's1')]);
+    const refused = await carillon(operator, 'apply', file, '--yes');
+    expect(refused.error).toContain('carillon nodes allow s1 team-');
+    expect((await send(admin, 'GET', '/v1/jobs/team-first')).status).toBe(404);
+
+    expect((await carillon(admin, 'nodes', 'allow', 's1', 'team-')).exitCode).toBe(0);
+    expect((await carillon(operator, 'apply', file, '--yes')).exitCode).toBe(0);
+    expect((await carillon(operator, 'run', 'team-second')).exitCode).toBe(0);
+
+    const reset = await carillon(admin, 'nodes', 'allow', 's1', '--reset');
+    expect(reset.error).toBe('These jobs no longer run on s1: team-any, team-second\n');
+    expect((await carillon(operator, 'run', 'team-second')).error).toContain('s1 accepts only HTTP and broker jobs');
+    expect((await carillon(operator, 'why', 'team-second')).out).toContain('s1 accepts only HTTP and broker jobs');
+  });
+});
