@@ -10,6 +10,7 @@ async function shop(fields: object = {}) {
   await cluster.ask('PUT', '/v1/settings', {
     default_recipients: ['mail:ops@example.com', 'webhook:https://pager.example.com/'],
   });
+  await cluster.ask('PUT', '/v1/pools/mailer', { size: 1 });
   await cluster.apply({
     name: 'remind',
     schedule: '@manually',
@@ -80,7 +81,6 @@ it.each([
 
 it('a backlog behind a pool is told after ten minutes, with its size', { ...slow, ...onlyInFull }, async () => {
   const { cluster, plan, alerts, events, titles, metric } = await shop({ pool: 'mailer' });
-  await cluster.ask('PUT', '/v1/pools/mailer', { size: 1 });
   cluster.script = () => ({ runMs: 60 * MINUTE_MS });
   for (let at = 0; at < 1_500; at += 1) await plan(`k${at}`, '1m');
   await cluster.runFor(9 * MINUTE_MS);

@@ -79,6 +79,8 @@ export class User {
       parent_job: job.parent_job && nameOf(job.parent_job),
       after: job.after && { ...job.after, jobs: job.after.jobs.map(nameOf) },
       recipients: undefined,
+      // The keys are drawn one by one, but delays without retries are refused.
+      retry: (job.retries ?? 0) > 0 || job.on_lost === 'rerun' ? job.retry : undefined,
       notify: job.notify && { ...job.notify, to: recipientsOf(this.#scenario, job) },
       ...(job.heartbeat === undefined
         ? { executor: 'shell', executor_config: { ...job.executor_config, command: job.name } }
