@@ -46,7 +46,6 @@ describe('the Nodes page', needsBrowser, () => {
     await page.getByText('Add a server, or an agent').press('Enter');
     const command = (await page.locator('.how-to-add pre').last().textContent()) ?? '';
     expect(command).toContain('carillon agent --encrypt KEY');
-    await page.getByText('Each new node also runs all jobs without tags.').waitFor();
     const [, address] = /--retry-join (\S+)/.exec(command) ?? [];
     const flags = [`--retry-join=${address}`, '--retry-interval=500ms', '--tag=kind=web', fewThreads, key];
     const agent = await NodeProcess.start({ name: 'web-1', isAgent: true, servesWithinMs: 90_000, flags });

@@ -224,16 +224,17 @@ describe('the Settings page', needsBrowser, () => {
     }
   });
 
-  it('changes one default of the cluster, or all to the recommended values', async () => {
+  it('changes some defaults of the cluster, or all to the recommended values', async () => {
     await visit('/ui/settings', async (page) => {
       const save = page.getByRole('button', { name: 'Save changes' });
       await page.getByLabel('Time zone').selectOption('Asia/Tokyo');
+      await page.getByLabel('When clocks change').selectOption('wall_clock');
       await save.click();
       await expect
         .poll(() => ask('GET', '/v1/settings'))
-        .toMatchObject({ timezone: 'Asia/Tokyo', untagged_jobs: 'all' });
+        .toMatchObject({ timezone: 'Asia/Tokyo', clock_change: 'wall_clock' });
       await page.reload();
-      await page.getByText('Recommended: run on one node.').waitFor();
+      await page.getByText('Recommended: run once.').waitFor();
       expect(await barriersOf(page, 'cluster')).toEqual([]);
       await page.getByRole('button', { name: 'Use recommended values' }).click();
       await save.click();
@@ -241,7 +242,7 @@ describe('the Settings page', needsBrowser, () => {
         .poll(() => ask('GET', '/v1/settings'))
         .toMatchObject({
           timezone: 'Asia/Tokyo',
-          untagged_jobs: 'one',
+          untagged_jobs: 'all',
           clock_change: 'once',
           catchup_window: 'half_interval',
         });

@@ -113,7 +113,10 @@ const planSchema = named(
   }),
 );
 
-type Reads = Pick<Services, 'after' | 'cluster' | 'jobIndex' | 'nowMs' | 'requests' | 'rules' | 'secretKeys' | 'state'>;
+type Reads = Pick<
+  Services,
+  'after' | 'cluster' | 'jobIndex' | 'node' | 'nowMs' | 'requests' | 'rules' | 'secretKeys' | 'state'
+>;
 
 const planImport = route('POST /v1/crontab-files', {
   id: 'convertCrontab',
@@ -303,7 +306,7 @@ class ImportPlanner {
     const { job: definition, problems } = readJob(job);
     if (problems.length > 0) return refusedLine(line, problems.join('; '));
     const json = JSON.stringify(definition);
-    const decoded = decodeBody(Buffer.from(json), services.rules);
+    const decoded = decodeBody(Buffer.from(json), services);
     if (!decoded.ok) return refusedLine(line, explain(decoded));
     const failure =
       refuseDraft(services, caller, decoded.value) ?? refuseMistakes(services, submittedJob(decoded.value), decoded);

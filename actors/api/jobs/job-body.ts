@@ -1,11 +1,12 @@
 import { isJsonObject, type JsonObject } from '../../../src/encoding/json-object.ts';
 import { decodeJob, explain } from '../../../src/state/jobs/definition/job-json.ts';
-import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { onOneNode } from '../../../src/state/jobs/spelling/implied-tags.ts';
 import { withZonedTimes } from '../../../src/state/jobs/spelling/local-times.ts';
 import { readJob } from '../../../src/state/jobs/spelling/read-job.ts';
 import { inShortSpelling } from '../../../src/state/jobs/spelling/short-keys.ts';
 import { usualSchedule } from '../../../src/state/jobs/spelling/usual-forms.ts';
 import { zoneOfJob } from '../../../src/state/schedules/local-time.ts';
+import type { Services } from '../server/services.ts';
 
 export type DecodedBody = ReturnType<typeof decodeJob> & {
   /** Warnings about the short spelling. */
@@ -13,19 +14,22 @@ export type DecodedBody = ReturnType<typeof decodeJob> & {
   readonly isShort?: true;
 };
 
+/** The facts of the cluster that complete the short spelling. */
+export type Reading = Pick<Services, 'rules' | 'node'>;
+
 const actionKeys = ['command', 'script', 'url', 'image'];
 
 /**
  * Decodes a job in Dkron's spelling, or in that of job files. A job without `executor` could never run in Dkron, so its
  * short keys change the meaning of no request that has worked.
  */
-export function decodeEitherSpelling(body: Uint8Array, rules: JobRules): DecodedBody {
+export function decodeEitherSpelling(body: Uint8Array, { rules, node }: Reading): DecodedBody {
   const long = decodeJob(body);
   const given = long.ok && long.value.executor !== '' ? null : findShortJob(body);
   if (given === null) return long;
   const { job: read, problems, warnings, localTimeKeys } = readJob(given);
   if (problems.length > 0) return { ok: false, error: problems.join('; ') };
-  const job = withZonedTimes(read, localTimeKeys, (timing) => zoneOfJob(rules, timing));
+  const job = withZonedTimes(onOneNode(read, node.region), localTimeKeys, (timing) => zoneOfJob(rules, timing));
   const short = decodeJob(new TextEncoder().encode(JSON.stringify(job)));
   if (short.ok) return { ...short, warnings, isShort: true };
   return { ...short, error: inShortSpelling(explain(short)), explanation: undefined };

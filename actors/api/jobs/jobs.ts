@@ -21,7 +21,7 @@ import {
   jobJson,
   submittedJob,
 } from '../../../src/state/jobs/definition/job-json.ts';
-import { isJobName, isJobOrInstanceName, type JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobName, isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { findMailRecipients, locateWarnings } from '../../../src/state/jobs/definition/job-warnings.ts';
 import {
   inheritedPlaceholderMode,
@@ -57,7 +57,7 @@ import { type AttentionPage, groupSizesHeader, readAttentionPage } from './atten
 import { chainNoteTexts } from './chain-notes.ts';
 import { healthJson } from './health-json.ts';
 import { deleteCompletely } from './instance-steps.ts';
-import { type DecodedBody, decodeEitherSpelling } from './job-body.ts';
+import { type DecodedBody, decodeEitherSpelling, type Reading } from './job-body.ts';
 import { changeHeader } from './job-changes.ts';
 import { refuseDraft, refuseMistakes } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
@@ -359,7 +359,17 @@ const getJob = route('GET /v1/jobs/:job', {
 
 type Saving = Pick<
   Services,
-  'state' | 'rules' | 'secrets' | 'secretKeys' | 'writes' | 'cluster' | 'requests' | 'pause' | 'nowMs' | 'warn'
+  | 'state'
+  | 'rules'
+  | 'secrets'
+  | 'secretKeys'
+  | 'writes'
+  | 'cluster'
+  | 'requests'
+  | 'pause'
+  | 'nowMs'
+  | 'warn'
+  | 'node'
 >;
 
 const warning = {
@@ -409,7 +419,7 @@ const saving = {
         'Carillon-Notes': { description: 'The notes that `notes` has requested, as a JSON array.', schema: text },
         'Carillon-Warning-Fields': {
           description:
-            'A JSON array with the `field` of each warning and, if a secret is missing, its name as `secret`. `untagged` marks the warning that a job without tags runs on all nodes.',
+            'A JSON array with the `field` of each warning and, if a secret is missing, its name as `secret`.',
           schema: text,
         },
       },
@@ -419,7 +429,7 @@ const saving = {
   handle({ path, query, caller, call }: SavingInput, services: Saving): Reply<never> {
     if (services.pause.isPaused) refuse('submissions_paused', 'New job submissions are currently paused');
     const { request } = call;
-    const decoded = decodeBody(request.body, services.rules);
+    const decoded = decodeBody(request.body, services);
     if (!decoded.ok) {
       const messageOf = (error: string): string => `Unable to parse payload: ${error}.`;
       const explanation = messageOf(explain(decoded));
@@ -574,9 +584,9 @@ export function writeDraft(
   }, done);
 }
 
-export function decodeBody(body: Uint8Array, rules: JobRules): DecodedBody {
+export function decodeBody(body: Uint8Array, reading: Reading): DecodedBody {
   try {
-    return decodeEitherSpelling(utf8Of(body, requestLimits.requestBodyBytes), rules);
+    return decodeEitherSpelling(utf8Of(body, requestLimits.requestBodyBytes), reading);
   } catch (error) {
     if (error instanceof InputError) return { ok: false, error: error.message };
     throw error;
@@ -594,9 +604,8 @@ const maxWarnings = 10;
 const warningFields = (warnings: readonly (Pick<Remark, 'field'> & Partial<Remark>)[]): Header => [
   'Carillon-Warning-Fields',
   JSON.stringify(
-    warnings.slice(0, maxWarnings).map(({ field, secret, name }) => ({
+    warnings.slice(0, maxWarnings).map(({ field, secret }) => ({
       field,
-      untagged: name === 'untagged' || undefined,
       secret: secret && headerText(secret),
     })),
   ),

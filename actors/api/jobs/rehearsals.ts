@@ -78,8 +78,8 @@ const rehearseChange = route('POST /v1/rehearsals', {
   answers: { 200: ['The runs in one week, before and after the change.', rehearsalSchema] },
   invalid: 'schedule_invalid',
   errors: ['payload_unreadable'],
-  handle({ caller, call }, services: Pick<Services, 'nowMs' | 'after' | 'rules' | 'state'>) {
-    const decoded = decodeBody(call.request.body, services.rules);
+  handle({ caller, call }, services: Pick<Services, 'nowMs' | 'after' | 'rules' | 'state' | 'node'>) {
+    const decoded = decodeBody(call.request.body, services);
     if (!decoded.ok) return refuse('payload_unreadable', `Unable to parse payload: ${explain(decoded)}.`);
     const job = submittedJob(decoded.value);
     // If a new job has no name yet, there is no stored job to compare it with.

@@ -20,6 +20,7 @@ import { type Reply, route } from '../server/route.ts';
 import { findJobToStart, type Services } from '../server/services.ts';
 import { toApiErrorCode } from '../server/writes.ts';
 import { type PreparedSetting, plannedRun, prepareSetting, wishMembers } from './planned-runs.ts';
+import type { Placing } from './untagged-plans.ts';
 
 export const limits = {
   /** Maximum number of planned runs in one request. */
@@ -51,7 +52,7 @@ const result = named(
 type ItemResult = ValueOf<typeof result>;
 const results = { ...listOf(result), description: 'One result for each run, in the same order.' };
 
-type Planning = Pick<Services, 'state' | 'rules' | 'nowMs' | 'writes' | 'after'>;
+type Planning = Placing & Pick<Services, 'state' | 'rules' | 'nowMs' | 'writes' | 'after'>;
 type Body = { readonly results: readonly ItemResult[]; readonly code?: string; readonly message?: string };
 
 const setPlannedRuns = route('PUT /v1/jobs/:job/planned-runs', {

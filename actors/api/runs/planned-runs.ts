@@ -90,6 +90,7 @@ import { findJobOrInstance, findJobToStart, type Services } from '../server/serv
 import { explainedJson, perhapsExplained } from './launch-schemas.ts';
 import { countPlans } from './remaining-work.ts';
 import { givenParams, inputOf, readRunKey } from './run-input.ts';
+import { type Placing, refuseUntaggedPlan } from './untagged-plans.ts';
 
 const limits = {
   /** Maximum number of runs that are still planned on one page. */
@@ -206,7 +207,10 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
   invalid: 'run_invalid',
   answers: { 201: ['The planned run.', plannedRun] },
   errors: ['job_not_found', 'job_disabled', 'job_is_heartbeat', 'limit_reached', 'servers_too_old', ...writeCodes],
-  handle({ path, body: { at, params }, caller, call }, services: Reads & Pick<Services, 'nowMs' | 'uuid' | 'writes'>) {
+  handle(
+    { path, body: { at, params }, caller, call },
+    services: Reads & Placing & Pick<Services, 'nowMs' | 'uuid' | 'writes'>,
+  ) {
     const job = findJobToStart(services, caller, path.job);
     const key = readRunKey(call);
     checkKey(key, 'the Idempotency-Key');
@@ -218,6 +222,7 @@ const planRun = route('POST /v1/jobs/:job/planned-runs', {
     if (known !== undefined)
       return isSamePlan(known, input) ? changeJson(services, known, known) : refuse('run_invalid', reusedKeyMessage);
     const atMs = startTime(services, job, at);
+    refuseUntaggedPlan(services, job);
     const id = key || services.uuid().replaceAll('-', '').slice(-16);
     const run: PlannedRun = { id, job: job.name, atMs, input, by: caller?.name ?? '', failure: '' };
     return propose(
@@ -250,7 +255,7 @@ const setPlannedRun = route('PUT /v1/jobs/:job/planned-runs/:run', {
     'servers_too_old',
     ...writeCodes,
   ],
-  handle({ path, query, body, caller }, services: Reads & Pick<Services, 'nowMs' | 'writes'>) {
+  handle({ path, query, body, caller }, services: Reads & Placing & Pick<Services, 'nowMs' | 'writes'>) {
     const job = findJobToStart(services, caller, path.job);
     const sender = { by: caller?.name ?? '', creates: query.create === true };
     const { setting, conclude } = prepareSetting(services, job, { ...body, key: path.run }, sender);
@@ -271,7 +276,7 @@ export interface PreparedSetting {
 
 /** Checks a request to plan or move a run, and throws if it is refused. */
 export function prepareSetting(
-  services: Reads & Pick<Services, 'nowMs'>,
+  services: Reads & Placing & Pick<Services, 'nowMs'>,
   job: JobRecord,
   { key, at, params }: ValueOf<typeof wish> & { readonly key: string },
   { by, creates }: { readonly by: string; readonly creates: boolean },
@@ -297,6 +302,7 @@ export function prepareSetting(
     known !== undefined && isEndedByOperator(known) && isDated(at) && compareTime(services, job, known, at) === 'same';
   if (isRepeated(known) || (keepsDecision && isSamePlan(known, input))) return { setting: null, conclude };
   const run: PlannedRun = { id: key, job: job.name, atMs: startTime(services, job, at), input, by, failure: '' };
+  if (creates && known === undefined) refuseUntaggedPlan(services, job);
   return { setting: { run, timeText: at, ...reuse }, conclude };
 }
 

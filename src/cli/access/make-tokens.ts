@@ -51,9 +51,6 @@ export function makeTokens({ kind, names, directory, days, addresses }: TokenReq
       `Created ${name}.join, with which ${name} can join as ${kind === 'server' ? 'a server' : 'an agent'} until ${until}\n`,
     );
   }
-  host.output.error(
-    'Unless the cluster has the setting untagged-jobs: one, each new node also runs all jobs without tags. To run them on one node only: carillon settings --untagged-jobs one\n',
-  );
 }
 
 /**

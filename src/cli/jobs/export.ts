@@ -15,6 +15,7 @@ import {
   sections,
 } from '../../state/jobs/definition/file-format.ts';
 import { jobFileSchemaText } from '../../state/jobs/definition/file-schema.ts';
+import { withStatedTags } from '../../state/jobs/spelling/implied-tags.ts';
 import {
   findPasswords,
   findPasswordsInVariable,
@@ -30,6 +31,7 @@ import { contentOfText } from './apply/job-files.ts';
 import { jobYaml } from './apply/job-yaml.ts';
 import { withoutSecrets } from './apply/settings-plan.ts';
 import { permissionsOfCaller, storedSettings } from './apply/stored-settings.ts';
+import { readPlacement } from './job-notes.ts';
 
 /** No job can have these names, because they contain dots. `apply` ignores files whose names begin with a dot. */
 const settingsFile = 'cluster.settings.yaml';
@@ -88,7 +90,8 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
       throw new CliError(
         `${visible(ofSettings.file)} isn't a valid file with only settings, so it isn't overwritten. 'carillon jobs check' shows errors in it`,
       );
-    const files = wanted.map((job) => fileOf(directory, job, options));
+    const placement = await readPlacement(client);
+    const files = wanted.map((job) => fileOf(directory, withStatedTags(job, placement), options));
     const foreign = files.filter(({ isForeign }) => isForeign).map(({ file }) => visible(file));
     if (foreign.length > 0)
       throw new CliError(

@@ -22,6 +22,7 @@ import { describeIgnoredKeys } from '../../state/jobs/definition/unknown-keys.ts
 import { executorNames } from '../../state/jobs/executors.ts';
 import { isSameSetting } from '../../state/jobs/job-changes.ts';
 import type { SubmittedJob } from '../../state/jobs/records.ts';
+import type { Placement } from '../../state/jobs/spelling/implied-tags.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
 import { outboundTag, tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
@@ -187,7 +188,7 @@ export async function readRefusalContext(
   return {
     rules: rulesOf(timezone, calendars),
     nowMs: wallMs(host.clock.nowMs()),
-    nodes: await readNodes(client, () => true),
+    nodes: await knownNodes(client),
     hasSize: jobs.some(({ pool }) => pool !== null) ? orPlanned(planned, 'pools', await sizedPools(client)) : undefined,
     calendarDays: calendars === null ? undefined : (name) => calendars.get(name),
   };
@@ -526,6 +527,9 @@ const liveNodes = (client: ApiClient) => readNodes(client, (member) => numberOf(
 export const expectedNodes = (client: ApiClient) =>
   readNodes(client, ({ statusText, Tags }) => statusText !== 'left' || (isJsonObject(Tags) && outboundTag in Tags));
 
+/** Also includes the agents that were shut down, which the list of members doesn't tell from drained ones. */
+export const knownNodes = (client: ApiClient) => readNodes(client, () => true);
+
 /** Returns the tags of the wanted nodes. Null if the server doesn't report them. */
 async function readNodes(
   client: ApiClient,
@@ -553,6 +557,12 @@ async function regionOf(client: ApiClient): Promise<string> {
   const answer = await client.send({ method: 'GET', path: 'v1/', about: 'the node' });
   const { tags } = answer.status === 200 ? objectIn(answer) : {};
   return isJsonObject(tags) ? textOf(tags, 'region') : '';
+}
+
+/** Reads where jobs without tags run, once the `planned` settings are stored. */
+export async function readPlacement(client: ApiClient, planned: readonly Setting[] = []): Promise<Placement> {
+  const { untagged } = await settingsOf(client, planned);
+  return { untagged: untagged?.() ?? 'all', region: await regionOf(client) };
 }
 
 const maxNames = 20;

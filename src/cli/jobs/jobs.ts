@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { oncePerKey } from '../../common/caches.ts';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
+import { type Placement, withStatedTags } from '../../state/jobs/spelling/implied-tags.ts';
 import { shortChange } from '../../state/jobs/spelling/short-change.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
 import { nodeTag } from '../../state/nodes/targets.ts';
@@ -42,7 +43,7 @@ import { addBulkCommands, undoBulkChange } from './bulk-changes.ts';
 import { addChangeSettingsCommand } from './change.ts';
 import { addExportCommand } from './export.ts';
 import { addImportCommand } from './import/command.ts';
-import { jobNotes, warningsOf } from './job-notes.ts';
+import { jobNotes, readPlacement, warningsOf } from './job-notes.ts';
 import { describeDeletedWork, readRemainingWork } from './remaining-work.ts';
 import { addRenameCommand } from './rename.ts';
 import { addSchemaCommand } from './schema.ts';
@@ -51,7 +52,7 @@ import { addSchemaCommand } from './schema.ts';
  * Formats a job as a file for `jobs apply`: the settings as YAML, preceded by comments with the values that the server
  * has computed.
  */
-export function jobDocument(job: AnyJob, time: TimeFormat): string {
+export function jobDocument(job: AnyJob, time: TimeFormat, placement: Placement): string {
   const children = listOf(job, 'dependent_jobs');
   const facts = [
     ['status', healthText(job) || 'not run yet'],
@@ -65,7 +66,7 @@ export function jobDocument(job: AnyJob, time: TimeFormat): string {
     ['children', children.join(', ')],
   ] as const;
   const comments = facts.filter(([, text]) => text !== '').map(([title, text]) => `# ${title}: ${visible(text)}\n`);
-  return `${comments.join('')}${jobYaml(job, 'short')}`;
+  return `${comments.join('')}${jobYaml(withStatedTags(job, placement), 'short')}`;
 }
 
 interface ListOptions extends ApiOptions {
@@ -265,7 +266,8 @@ async function getJob(name: string, { api, json, secrets }: GetOptions, host: Cl
       about: `job ${visible(name)}`,
     });
     const job = objectIn(answer);
-    host.output.out(json ? `${answer.text}\n` : jobDocument(job, await timeFormatFor(client, name)));
+    if (json) host.output.out(`${answer.text}\n`);
+    else host.output.out(jobDocument(job, await timeFormatFor(client, name), await readPlacement(client)));
     host.output.error(await warningsOf(client, [job], host));
   });
 }

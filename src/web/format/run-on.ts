@@ -1,4 +1,5 @@
 import type { Member, NodeMatches } from '../../../dist/api-types.d.ts';
+import type { Placement } from '../../state/jobs/spelling/implied-tags.ts';
 import { type NodeSelector, selectorOf } from '../../state/nodes/node-selector.ts';
 import { UNLIMITED, withCount } from '../../state/nodes/tag-conditions.ts';
 import { neededTags, tagsWithName } from '../../state/nodes/targets.ts';
@@ -6,13 +7,7 @@ import { pairTexts } from './formats.ts';
 
 export type Tags = Readonly<Record<string, string>>;
 
-/** Settings of the cluster that determine on which nodes jobs without tags run. */
-export interface Placement {
-  /** Whether jobs without tags run on one node or on all nodes (`untagged_jobs`). */
-  readonly untagged: 'all' | 'one';
-  /** The region of the servers. Jobs only run on nodes in this region. */
-  readonly region: string;
-}
+export type { Placement };
 
 /** The nodes on which a job runs, as displayed in the job form. */
 export interface RunOn {
@@ -33,11 +28,10 @@ export function readRunOn(given: Tags | null | undefined, { untagged, region }: 
 }
 
 /** Converts the selected nodes to the tags with which the server runs the job on exactly these nodes. */
-export function writeRunOn({ count, tags }: RunOn, { untagged, region }: Placement): Tags {
+export function writeRunOn({ count, tags }: RunOn, { region }: Placement): Tags {
   const [first] = selectorOf(tags).selecting;
-  if (count === null && (first !== undefined || untagged === 'all')) return tags;
-  // If the job runs on one node, this is stored even if the cluster runs all jobs without tags on one node, because the
-  // cluster's setting can be changed later.
+  if (count === null && first !== undefined) return tags;
+  // The choice is stored even if the cluster does the same with jobs without tags, because its setting can be changed later.
   const { key, text } = first ?? { key: 'region', text: tags.region ?? region };
   return { ...tags, [key]: count === null ? text : withCount(text, count) };
 }

@@ -26,6 +26,7 @@ import { type FileContents, type JobFiles, readJobs, standardInput } from './job
 import { withoutKeptOffsets } from './kept-offsets.ts';
 import { nameMistakes, nameMistakesOffline, outsideParents } from './name-mistakes.ts';
 import { withNodeChanges } from './node-changes.ts';
+import { withChosenNodes } from './node-choice.ts';
 import { pauseNotes } from './pause-notes.ts';
 import { switchChain } from './per-node-chains.ts';
 import {
@@ -184,7 +185,9 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const relevant = await relevantJobs(client, read, pruned, !dryRun);
     const stored = await withoutKeptOffsets(client, relevant, read.jobs);
     const zoned = await withTimesOfJobs(read, client);
-    const chosen = await withChosenShells(zoned.jobs, stored, !yes && !dryRun, host);
+    const mayAsk = !yes && !dryRun;
+    const placed = await withChosenNodes(zoned, stored, mayAsk, client, host);
+    const chosen = await withChosenShells(placed, stored, mayAsk, host);
     const { files, maybeOutdated } = withStoredIds({ ...zoned, jobs: chosen }, stored);
     const caller = read.sections.size === 0 ? null : await permissionsOfCaller(client);
     const settings = planSettings({

@@ -9,6 +9,7 @@ import { YamlFault, YamlText } from '../../../encoding/yaml.ts';
 import { parseCrontab } from '../../../importers/crontab/crontab.ts';
 import type { SectionKey } from '../../../state/jobs/definition/file-format.ts';
 import { fileFormat, formatKey, isSectionKey, sectionKeys } from '../../../state/jobs/definition/file-format.ts';
+import { isInShortSpelling } from '../../../state/jobs/spelling/implied-tags.ts';
 import { readJob } from '../../../state/jobs/spelling/read-job.ts';
 import { scriptNotes } from '../../../state/jobs/spelling/script-notes.ts';
 import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
@@ -300,7 +301,7 @@ function withKnownKeys(
   warnings.push(...own.warnings.map((warning) => about + warning));
   const aboutScript = scriptNotes(own.job, 'file').map(({ text }) => text);
   notes.push(...[...own.notes, ...aboutScript].map((note) => about + note));
-  if (typeof name === 'string' && !('executor_config' in given)) shortJobs.push(name);
+  if (typeof name === 'string' && isInShortSpelling(given)) shortJobs.push(name);
   if (own.localTimeKeys.length > 0) localTimes.push([name, own.localTimeKeys]);
   return withPlaceholderModeInJson(own.job, 'strict');
 }

@@ -13,7 +13,7 @@ const changesNodes = ({ changes }: PlannedWrite): boolean =>
   changes?.some(({ key }) => /^(?:tags|executor)(?:\.|$)/.test(key)) ?? false;
 
 /** Null if the tags of the job don't decide where it runs. */
-function selectorIn(json: JsonObject): NodeSelector | null {
+export function selectorIn(json: JsonObject): NodeSelector | null {
   const [job] = readSubmitted([json]);
   return job === undefined || job.heartbeat !== null || job.placement === 'parent' ? null : selectorOf(neededTags(job));
 }

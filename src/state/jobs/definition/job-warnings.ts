@@ -8,7 +8,7 @@ import { crontabKey } from '../../crontabs/crontab-key.ts';
 import { inboundRemarks } from '../../inbound/job-warnings.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import { spellingHints } from '../../nodes/tag-spellings.ts';
-import { neededTags, outboundTag } from '../../nodes/targets.ts';
+import { neededTags } from '../../nodes/targets.ts';
 import { describeCaseMismatch, findLeftOutAgents, kubernetesProblem } from '../../nodes/unmatched-nodes.ts';
 import { namesDefault, recipientSourceOf } from '../../notifications/job-recipients.ts';
 import { alarmEvents, type NotifyPolicy, type ReportedEvent } from '../../notifications/notify-policy.ts';
@@ -207,7 +207,6 @@ function* nodeRemarks(job: JobDefinition, context: WarningContext): Generator<Re
       exclusionNotes(selector, nodes, job.perNode === true ? 'all' : untagged?.()),
     );
   }
-  if (untagged !== undefined) yield* remarks('untagged', 'tags', untaggedWarnings(tags, nodes, untagged));
 }
 
 /** `--strict` judges the files, so a host that is only down gives no warning. */
@@ -236,19 +235,6 @@ function leftOutNote(names: readonly string[]): string | null {
   if (names.length === 0) return null;
   const more = names.length > NAMED_AGENTS ? ` and ${names.length - NAMED_AGENTS} more` : '';
   return `the job doesn't run on ${names.slice(0, NAMED_AGENTS).join(', ')}${more}, because built-in tags such as dc don't select outbound agents. To include them, use a tag of your own, such as kind=db`;
-}
-
-function untaggedWarnings(
-  tags: StringMap | null,
-  all: readonly StringMap[],
-  untagged: () => UntaggedRule,
-): readonly string[] {
-  const nodes = all.filter((own) => own[outboundTag] === undefined);
-  if (Object.keys(tags ?? {}).length > 0 || nodes.length < 2 || untagged() !== 'all') return [];
-  const region = nodes[0]?.region ?? 'global';
-  return [
-    `the job has no tags, so it runs on all ${nodes.length} nodes. To run it on one of them, add the tag region=${region}:1`,
-  ];
 }
 
 function* retiredUrlNotes({ notify, processors, executorConfig }: JobDefinition): Generator<Remark> {

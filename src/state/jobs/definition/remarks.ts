@@ -84,7 +84,6 @@ export const remarkTable = {
   latestOnlyParams: note('The job itself asks for latest_only'),
 
   // Nodes.
-  untagged: warning("Dkron's documentation says that such a job runs on all nodes"),
   unknownTagValue: note('A node with this value may join later, or may have left'),
   exclusionScope: note('It says where the job runs, because an exclusion alone does not'),
   leftOutAgents: risky(note("Dkron's jobs select built-in tags, and must not begin to run on outbound agents")),

@@ -3,7 +3,6 @@ import type { Member } from '../../../../dist/api-types.d.ts';
 import { request } from '../../api/client.ts';
 import { useLiveQuery } from '../../api/live.ts';
 import { useRefusal } from '../../api/session.ts';
-import { usePlacement } from '../../api/targets.ts';
 import { ActionButton } from '../../components/action-button.tsx';
 import { Problem } from '../../components/dialog-parts.tsx';
 import { DocLink } from '../../components/doc-link.tsx';
@@ -124,7 +123,6 @@ function Arrival({ name, command, hint, node, onNext }: ArrivalProps) {
 function HowToJoin({ servers }: Props) {
   const first = servers.find(isLive);
   const { answer } = useLiveQuery('GET /v1', {}, { concerns: () => false });
-  const placement = usePlacement();
   if (first === undefined || answer === undefined) return null;
   const hasCertificates = first.Tags.cert_until !== undefined;
   if (!hasCertificates && answer.body.serf.encrypted !== 'true') {
@@ -141,11 +139,6 @@ function HowToJoin({ servers }: Props) {
       {/^(?:127\.|::1$)/.test(first.Addr) && (
         <Notice title={`${first.Name} only accepts connections from its own machine.`}>
           To connect other machines, restart it with --bind-addr and a network address.
-        </Notice>
-      )}
-      {placement?.untagged === 'all' && (
-        <Notice title="Each new node also runs all jobs without tags.">
-          To run them on one node only: carillon settings --untagged-jobs one
         </Notice>
       )}
       <p>Servers also store and schedule jobs. With three servers, one can fail. To add a server:</p>

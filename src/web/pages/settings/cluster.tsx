@@ -33,7 +33,7 @@ const choices: readonly Choice[] = [
   {
     key: 'untagged_jobs',
     name: 'Jobs without tags',
-    about: 'Where a job runs if it names no nodes.',
+    about: "Where a job in Dkron's spelling runs if it names no nodes.",
     options: [
       ['one', 'Run on one node'],
       ['all', 'Run on every node'],
@@ -59,7 +59,7 @@ const choices: readonly Choice[] = [
   },
 ];
 
-const recommended: Values = { untagged_jobs: 'one', clock_change: 'once', catchup_window: 'half_interval' };
+const recommended: Values = { clock_change: 'once', catchup_window: 'half_interval' };
 
 /** The time zone of the cluster, and what applies to jobs that don't say otherwise. */
 export function ClusterDefaults() {

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { jobsInText } from '../../../../src/cli/jobs/apply/job-files.ts';
 import { definedPart } from '../../../../src/state/jobs/definition/defined-part.ts';
 import { chosenShellOf, readValue, withScript } from '../../../../src/state/jobs/spelling/edit-job.ts';
+import { onOneNode, withStatedTags } from '../../../../src/state/jobs/spelling/implied-tags.ts';
 import {
   bodyOf,
   changes,
@@ -222,8 +223,8 @@ describe('the job form', () => {
     'jobs:\n  - {name: a, depends_on: b}',
     '{"retries": 2}',
   ])('the YAML %j means the same as in a file', (text) => {
-    expect(readYaml(text)).toMatchObject({ problems: [] });
-    expect(readYaml(text).job).toEqual(jobsInText(text, false)[0]);
+    expect(readYaml(text, 'eu')).toMatchObject({ problems: [] });
+    expect(readYaml(text, 'eu').job).toEqual(onOneNode(jobsInText(text, false)[0] ?? {}, 'eu'));
   });
 
   it.each([
@@ -232,15 +233,17 @@ describe('the job form', () => {
     ['a: &x\n  b: *x', 'Line 2: the anchor &x contains itself'],
     ['comand: date', 'did you mean command?'],
   ])('refuses the YAML %j', (text, problem) => {
-    expect(readYaml(text).problems).toEqual([expect.stringContaining(problem)]);
+    expect(readYaml(text, 'eu').problems).toEqual([expect.stringContaining(problem)]);
   });
 
-  it('opening and saving a job changes nothing, in the form and in its YAML view', () => {
+  it('opening and saving a job changes nothing, except that the YAML view states its tags', () => {
     fc.assert(
       fc.property(variedJobs, (stored) => {
         const draft = definedPart(stored);
         expect(asStored({ ...bodyOf(draft) })).toEqual(stored);
-        expect(asStored(readYaml(writeYaml(draft)).job)).toEqual(stored);
+        const placement = { untagged: 'all', region: 'eu' } as const;
+        const fromYaml = readYaml(writeYaml(draft, placement), 'eu').job;
+        expect(asStored(fromYaml)).toEqual(withStatedTags(stored, placement));
       }),
     );
   });

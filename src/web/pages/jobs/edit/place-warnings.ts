@@ -9,7 +9,6 @@ export interface ServerWarning {
   readonly text: string;
   readonly field?: string;
   readonly secret?: string | undefined;
-  readonly untagged?: boolean | undefined;
 }
 
 /** Fields that contain only the name of a secret. */

@@ -1,4 +1,5 @@
 import { useLocation } from 'wouter';
+import { usePlacement } from '../../../api/targets.ts';
 import { Notice } from '../../../components/notice.tsx';
 import { useTitle } from '../../../components/use-title.ts';
 import { jobPath } from '../../../format/job-state.ts';
@@ -16,6 +17,7 @@ interface Props {
 export default function ReadOnly({ name, job, refusal }: Props) {
   useTitle(name);
   const [, navigate] = useLocation();
+  const placement = usePlacement();
   return (
     <>
       <div className="head">
@@ -25,7 +27,7 @@ export default function ReadOnly({ name, job, refusal }: Props) {
         {refusal}.
       </Notice>
       <section className="definition" tabIndex={0} aria-label="Job definition">
-        <pre>{writeYaml(job)}</pre>
+        <pre>{placement !== null && writeYaml(job, placement)}</pre>
       </section>
     </>
   );

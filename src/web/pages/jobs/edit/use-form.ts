@@ -72,12 +72,11 @@ export function useForm(start: Draft, isNew: boolean, query: SavingQuery): Form 
   const chainNotes = (answer.notes ?? []).map((text) => ({ field: 'schedule', text: inWordsOfForm(text) }));
   const gaps = [...gapsIn(draft, kind), ...(isRestored ? forgottenIn(draft) : [])];
   const mistakes = withGaps(answer.mistakes, gaps, kind);
-  // Omits warnings that the form doesn't need: those about a setting that has an error, and the one about missing tags,
-  // because the form always shows where the job runs.
   const command = textAt(draft, commandField.path);
   const ofScript = withScript(draft, command, shell).warnings.map((text): ServerWarning => ({ text }));
+  // A setting that has an error needs no warning.
   const warnings = [...answer.warnings, ...(hasScript(draft) ? ofScript : []), ...bodyWarnings(completed)]
-    .filter(({ text, untagged }) => !untagged && mistakes.every(({ path }) => path === null || !text.startsWith(path)))
+    .filter(({ text }) => mistakes.every(({ path }) => path === null || !text.startsWith(path)))
     .map((warning) => placeWarning(warning, draft));
   const form: JobForm = {
     draft,
@@ -208,8 +207,8 @@ async function checkedOnce(draft: Draft, query: SavingQuery, signal: AbortSignal
     const texts: readonly string[] = JSON.parse(headers.get('Carillon-Warnings') ?? '[]');
     const fields: readonly Omit<ServerWarning, 'text'>[] = JSON.parse(headers.get('Carillon-Warning-Fields') ?? '[]');
     const warnings = texts.map((text, at) => {
-      const { field = '', secret, untagged } = fields[at] ?? {};
-      return { text: textOfHeader(text), field, untagged, secret: secret && textOfHeader(secret) };
+      const { field = '', secret } = fields[at] ?? {};
+      return { text: textOfHeader(text), field, secret: secret && textOfHeader(secret) };
     });
     const notes: readonly string[] = JSON.parse(headers.get('Carillon-Notes') ?? '[]');
     return { mistake: null, warnings, notes: notes.map(textOfHeader) };

@@ -3,8 +3,10 @@ import { Link } from 'wouter';
 import { withZonedTimes } from '../../../../state/jobs/spelling/local-times.ts';
 import { scriptNotes } from '../../../../state/jobs/spelling/script-notes.ts';
 import { useClusterZone } from '../../../api/cluster-zone.ts';
+import { usePlacement } from '../../../api/targets.ts';
 import { Icon } from '../../../components/icon.tsx';
 import { capital, countText } from '../../../format/formats.ts';
+import type { Placement } from '../../../format/run-on.ts';
 import { jobZone } from '../../../format/zone.ts';
 import { allowLeaving } from '../../../layout/leave-guard.tsx';
 import { pastedCrontab } from '../import/handover.ts';
@@ -37,12 +39,18 @@ interface Typed {
 }
 
 /** A text editor for the job as YAML. */
-export default function YamlView({ base, draft, warnings, refused, replace, broken, setBroken }: Props) {
+export default function YamlView(props: Props) {
+  const placement = usePlacement();
+  return placement === null ? <div /> : <YamlEditor {...props} placement={placement} />;
+}
+
+function YamlEditor(props: Props & { readonly placement: Placement }) {
+  const { base, draft, warnings, refused, replace, broken, setBroken, placement } = props;
   const [typed, setTyped] = useState<Typed | null>(null);
   const clusterZone = useClusterZone();
   // If the draft was typed here and hasn't changed since, its text is displayed as typed, without reformatting.
-  const text = broken ?? (typed?.draft === draft ? typed.text : writeYaml(draft));
-  const read = readEditedYaml(text, base);
+  const text = broken ?? (typed?.draft === draft ? typed.text : writeYaml(draft, placement));
+  const read = readEditedYaml(text, base, placement.region);
   const errors = [...read.problems.map(capital), ...refused.flatMap(({ keyMessage }) => keyMessage ?? [])];
   const error = errors.length === 0 ? null : errors.join('\n');
   const allWarnings = [
@@ -50,7 +58,7 @@ export default function YamlView({ base, draft, warnings, refused, replace, brok
     ...warnings.map(({ keyMessage, secret }) => ({ message: keyMessage, secret })),
   ];
   const change = (next: string): void => {
-    const { job: typedJob, problems, localTimeKeys } = readEditedYaml(next, base);
+    const { job: typedJob, problems, localTimeKeys } = readEditedYaml(next, base, placement.region);
     const job = withZonedTimes(typedJob, localTimeKeys, (timing) => jobZone(timing, clusterZone));
     setBroken(problems.length > 0 ? next : null);
     if (problems.length > 0) return;
@@ -66,7 +74,7 @@ export default function YamlView({ base, draft, warnings, refused, replace, brok
     (note): LineMark => ({ type: 'note', line: yamlLineOfNote(note, read.job, text), text: capital(note.text) }),
   );
   const wrong = [...errorLines(read.problems), ...refused.flatMap(({ path }) => keyLine(text, path ?? ''))];
-  const changed = changedLines(text, base).filter(({ line }) => wrong.every((mark) => mark.line !== line));
+  const changed = changedLines(text, base, placement).filter(({ line }) => wrong.every((mark) => mark.line !== line));
   const marks = [...changed, ...wrong, ...notes];
   return (
     <Line label="Definition">
@@ -102,9 +110,9 @@ export default function YamlView({ base, draft, warnings, refused, replace, brok
   );
 }
 
-function changedLines(text: string, base: Draft | null): readonly LineMark[] {
+function changedLines(text: string, base: Draft | null, placement: Placement): readonly LineMark[] {
   if (base === null) return [];
-  const saved = new Set(writeYaml(base).split('\n'));
+  const saved = new Set(writeYaml(base, placement).split('\n'));
   return text.split('\n').flatMap((line, at) => (saved.has(line) ? [] : { type: 'changed', line: at + 1 }));
 }
 

@@ -6,6 +6,7 @@ import { makePlan, type Plan } from '../../../../../src/cli/jobs/apply/plan.ts';
 import { jobDocument } from '../../../../../src/cli/jobs/jobs.ts';
 import { timesIn } from '../../../../../src/cli/show/time-zone.ts';
 import type { JsonObject } from '../../../../../src/encoding/json-object.ts';
+import { withStatedTags } from '../../../../../src/state/jobs/spelling/implied-tags.ts';
 import { ApiHarness, testRules, textOf } from '../../../../support/api/api-harness.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 8 });
@@ -121,8 +122,10 @@ describe('carillon jobs apply', () => {
     fc.assert(
       fc.property(family, (jobs) => {
         const server = new Server();
-        server.apply(server.plan(jobs));
-        const shown = server.jobs().flatMap((job) => jobsInText(jobDocument(job as AnyJob, timesIn('UTC')), false));
+        const placement = { untagged: 'all', region: 'global' } as const;
+        server.apply(server.plan(jobs.map((job) => withStatedTags(job, placement))));
+        const documents = server.jobs().map((job) => jobDocument(job as AnyJob, timesIn('UTC'), placement));
+        const shown = documents.flatMap((text) => jobsInText(text, false));
         expect(server.plan(shown)).toMatchObject({ writes: [], prunes: [] });
       }),
       { numRuns: 30 },

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../../src/cli/jobs/apply/plan.ts';
 import { plainRules } from '../../../../../src/cli/jobs/apply/value-mistakes.ts';
 import type { Terminal } from '../../../../../src/cli/program/types.ts';
-import { jobName, nodeName } from '../../../../../src/common/units.ts';
+import { jobName } from '../../../../../src/common/units.ts';
 import { textOf } from '../../../../support/api/api-harness.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
@@ -275,24 +275,15 @@ describe('carillon jobs apply', () => {
     expect((await run('diff')).error).toBe('');
   });
 
-  it('warns about jobs that run on all nodes, and about email without a mail server', async () => {
-    api.harness.members = ['n1', 'n2'].map((name) => ({
-      name: nodeName(name),
-      address: '10.0.0.1',
-      port: 8946,
-      status: 'alive' as const,
-      tags: { region: 'global' },
-    }));
+  it('warns about email without a mail server', async () => {
     api.harness.hasMailServer = false;
     folder.write('a.json', [job('a', { notify: { on: ['output'], to: ['mail:ann@b.c'] } })]);
     expect((await run('apply', '--dry-run')).error).toBe(
       [
-        'Warning: job a: the job has no tags, so it runs on all 2 nodes. To run it on one of them, add the tag region=global:1',
         'Warning: job a: ann@b.c will receive no email, because the servers have no mail server: set mail-host on each server',
         '',
       ].join('\n'),
     );
-    await api.cli(['settings', '--untagged-jobs', 'one']);
     api.harness.hasMailServer = true;
     expect((await run('apply', '--dry-run')).error).toBe('');
   });

@@ -169,7 +169,6 @@ const clusterCases: readonly (readonly [Keys, Cluster, Cluster, ((warning: strin
   [{ tags: { region: 'global:0' } }, twoNodes, twoNodes, () => ({ tags: { region: 'global:1' } })],
   [{ retry: '30s' }, {}, {}, (warning) => ({ retries: part(warning, /retries: (\d)/) })],
   [{ tags: { dc: 'dc1' } }, withAgent, withAgent, (warning) => ({ tags: { kind: part(warning, /kind=(\w+)/) } })],
-  [{}, twoNodes, twoNodes, (warning) => ({ tags: { region: part(warning, /region=(\S+)/) } })],
 ];
 
 it.for(clusterCases)('following the warning about %j in a cluster removes it', ([keys, before, after, follow]) => {

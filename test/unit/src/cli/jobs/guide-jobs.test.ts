@@ -53,5 +53,5 @@ it.each(jobs)('$job.name in $page is stored the same from a file, the API and th
     expect(exitCode, error).toBe(0);
   });
   expect(await storedBy(job, (api) => post(api, job)), 'the API').toEqual(fromFile);
-  expect(await storedBy(job, (api) => post(api, readYaml(text).job)), 'the YAML view').toEqual(fromFile);
+  expect(await storedBy(job, (api) => post(api, readYaml(text, 'global').job)), 'the YAML view').toEqual(fromFile);
 });

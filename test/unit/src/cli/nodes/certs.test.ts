@@ -33,7 +33,7 @@ describe('carillon certs', () => {
     const agent = await certs('agent', 'a:1', '--days', '2');
     expect([agent.out, agent.error]).toEqual([
       'Created a:1.join, with which a:1 can join as an agent until 1970-01-03\n',
-      expect.stringMatching(/^Unless .* jobs without tags.* carillon settings --untagged-jobs one\n$/),
+      '',
     ]);
 
     const [s1, a1] = [tokenOf('s1'), tokenOf('a:1')];

@@ -42,7 +42,7 @@ describe('hours in a job file', () => {
   });
 
   it('can be a list in the YAML view', () => {
-    expect(JSON.stringify(readYaml(`name: a\ncommand: work\n${listed}`))).toContain(periods.join('; '));
+    expect(JSON.stringify(readYaml(`name: a\ncommand: work\n${listed}`, 'global'))).toContain(periods.join('; '));
   });
 
   it.each([

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { ClusterMember } from '../../../../../actors/api/nodes/cluster-view.ts';
-import { nodeName, wallMs } from '../../../../../src/common/units.ts';
+import { wallMs } from '../../../../../src/common/units.ts';
 import { decodeJob, submittedJob } from '../../../../../src/state/jobs/definition/job-json.ts';
 import { jobWarnings } from '../../../../../src/state/jobs/definition/job-warnings.ts';
 import { detectShellOperators, splitCommand } from '../../../../../src/state/jobs/definition/shell-config.ts';
@@ -270,29 +269,6 @@ describe('POST /v1/jobs', () => {
       .send('POST', '/v1/jobs', { body: JSON.stringify({ name: 'a', ...shell, ...fields }) })
       .headers.filter(([name]) => name === 'Carillon-Warning')
       .map(([, value]) => value);
-
-  it('warns that a job without tags runs on all nodes', () => {
-    const api = new ApiHarness();
-    const inRegion = (region: string, count: number): readonly ClusterMember[] =>
-      Array.from({ length: count }, (_, at) => ({
-        name: nodeName(`${region}${at}`),
-        address: '10.0.0.1',
-        port: 8946,
-        status: 'alive',
-        tags: { region, dc: 'dc1' },
-      }));
-    api.members = [...inRegion('global', 7), ...inRegion('other', 2)];
-    const onAll =
-      'the job has no tags, so it runs on all 7 nodes. To run it on one of them, add the tag region=global:1';
-    expect(warningsOf(api, {})).toEqual([onAll]);
-    expect(warningsOf(api, { tags: {} })).toEqual([onAll]);
-    expect(warningsOf(api, { tags: { region: 'global:1' } })).toEqual([]);
-    api.state.apply({ type: 'setUntagged', untagged: 'one' });
-    expect(warningsOf(api, {})).toEqual([]);
-    api.state.apply({ type: 'setUntagged', untagged: 'all' });
-    api.members = inRegion('global', 1);
-    expect(warningsOf(api, {})).toEqual([]);
-  });
 
   it.each([
     ['the owner', { owner_email: 'Ann <ann@b.c>' }, 'ann@b.c'],
