@@ -13,6 +13,7 @@ import { arrivalRoutes } from './inbound/arrivals.ts';
 import { hookRoutes } from './inbound/hooks.ts';
 import { jobUrlRoutes } from './inbound/job-urls.ts';
 import { pingRoutes } from './inbound/pings.ts';
+import { appliedJobRoutes } from './jobs/applied-jobs.ts';
 import { bulkChangeRoutes } from './jobs/bulk-changes.ts';
 import { deletedJobRoutes } from './jobs/deleted-jobs.ts';
 import { jobActionRoutes } from './jobs/job-actions.ts';
@@ -140,6 +141,7 @@ export const routes: readonly Route[] = [
   ...failedNodeRoutes,
   ...jobChangeRoutes,
   ...jobVersionRoutes,
+  ...appliedJobRoutes,
   ...deletedJobRoutes,
   ...orphanedPlanRoutes,
   ...jobNameRoutes,

@@ -14,6 +14,7 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
+import { appliedMarks } from '../../../src/state/jobs/applied-jobs.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../../src/state/jobs/job-fields.ts';
 import { renamedFromKey, shortKeys } from '../../../src/state/jobs/spelling/short-keys.ts';
 import { jobActions } from '../../../src/state/runs/actions/actions.ts';
@@ -110,6 +111,11 @@ export const listedJobSchema = named('ListedJob', {
     paused_steps: optional({
       ...listOf(text),
       description: 'With `health`: later steps that are paused, but start after a manual run or a backfill.',
+    }),
+    applied: optional({
+      ...oneOf(appliedMarks),
+      description:
+        'With `applied`: set if `apply` has had the job in its files. `disabled` if its file has disabled it.',
     }),
     keeps_offsets: optional({
       ...flag,

@@ -53,6 +53,7 @@ import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
 import { findJob, jobNotFound, refuseJob, type Services, shownJob, timesOfSave } from '../server/services.ts';
 import type { JobSource } from '../server/writes.ts';
+import { appliedMarkOf } from './applied-jobs.ts';
 import { type AttentionPage, groupSizesHeader, readAttentionPage } from './attention-page.ts';
 import { chainNoteTexts } from './chain-notes.ts';
 import { healthJson } from './health-json.ts';
@@ -94,6 +95,7 @@ const shownData = unchecked({
     description: 'Include this number of latest attempts, newest first, and what `health` includes.',
   },
   health: { ...flag, description: 'Include `actions`, `blocked_by`, `not_repeated` and `first_due`.' },
+  applied: { ...flag, description: 'Include `applied`.' },
   secrets: secretsParameter,
 });
 
@@ -257,15 +259,18 @@ class JobTexts {
   readonly #wantsSecrets: boolean;
   readonly #runs: number;
   readonly #wantsHealth: boolean;
+  readonly #wantsApplied: boolean;
   readonly #pauses: readonly SchedulePause[];
   #hideSecrets = false;
 
-  constructor(services: Listed, caller: Caller | null, { runs = '', secrets, health }: QueryValues<typeof shownData>) {
+  constructor(services: Listed, caller: Caller | null, query: QueryValues<typeof shownData>) {
+    const { runs = '', secrets, health, applied } = query;
     this.#services = services;
     this.#caller = caller;
     this.#wantsSecrets = secrets === 'shown';
     this.#runs = Math.min(parseLenientInteger(runs), limits.runsPerListedJob);
     this.#wantsHealth = this.#runs > 0 || String(health) === 'true';
+    this.#wantsApplied = String(applied) === 'true';
     this.#pauses = this.#wantsHealth ? services.state.list('schedulePauses') : [];
   }
 
@@ -304,6 +309,8 @@ class JobTexts {
       if (!wantsSecrets && text.id !== undefined && view === undefined) store(text);
     }
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
+    if (this.#wantsApplied)
+      text = { ...text, json: withProperties(text.json, { applied: appliedMarkOf(state, name) }) };
     if (!this.#wantsHealth) return text;
     const stored = job ?? state.forPage(() => state.job(name));
     const runs = stored !== undefined && this.#runs > 0 ? latestRunsJson(state, stored, this.#runs) : {};
@@ -359,17 +366,7 @@ const getJob = route('GET /v1/jobs/:job', {
 
 type Saving = Pick<
   Services,
-  | 'state'
-  | 'rules'
-  | 'secrets'
-  | 'secretKeys'
-  | 'writes'
-  | 'cluster'
-  | 'requests'
-  | 'pause'
-  | 'nowMs'
-  | 'warn'
-  | 'node'
+  'state' | 'rules' | 'secrets' | 'secretKeys' | 'writes' | 'cluster' | 'requests' | 'pause' | 'nowMs' | 'warn' | 'node'
 >;
 
 const warning = {

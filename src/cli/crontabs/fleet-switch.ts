@@ -60,7 +60,7 @@ export async function switchFleet(names: readonly string[], options: SwitchOptio
     const edited = withEdits(read.jobs, jobsByOrigin(before));
     const filed = await shareLines(withOwners(edited, ownerRules), { stored: before, report }, options, client);
     const files = { jobs: filed, scopes: [], hasOtherFiles: false };
-    const plan = makePlan({ files, stored: before, prune: null, rules: plainRules() });
+    const plan = makePlan({ files, stored: before, prune: null, rules: plainRules(), enablesAll: true });
     const { created, changed } = countsOf(plan);
     const jobs = filed.map(({ job }) => job);
     await checkEmail(jobs, options, client, host);

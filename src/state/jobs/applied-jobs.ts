@@ -18,6 +18,12 @@ export const justApplied: AppliedJob = { isEdited: false, disables: false };
 
 export const isJustApplied = ({ isEdited, disables }: AppliedJob): boolean => !isEdited && !disables;
 
+/** How the API shows such a record: whether the file of the job has disabled it. */
+export const appliedMarks = ['enabled', 'disabled'] as const;
+export type AppliedMark = (typeof appliedMarks)[number];
+
+export const markOf = (disables: boolean): AppliedMark => (disables ? 'disabled' : 'enabled');
+
 const withFlags = fields(appliedJob);
 
 /** The most common record is empty. */

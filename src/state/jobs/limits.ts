@@ -1,4 +1,6 @@
 export const jobLimits = {
+  /** Maximum number of jobs that `apply` reports as unchanged in one request. */
+  filedJobsPerRequest: 500,
   /** Maximum length of a job name, in bytes. Names are part of LMDB keys, which are limited to 1,978 bytes. */
   jobNameBytes: 512,
   /** Largest `retention.count` of a job. Listing the executions of a job reads all of them. */

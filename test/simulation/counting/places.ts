@@ -110,6 +110,7 @@ export const countedCommands: readonly Command['type'][] = [
   'resumeSchedules',
   'renameJob',
   'releaseName',
+  'noteFiledJobs',
   'startRerun',
   'stopRerun',
   'deleteJob',

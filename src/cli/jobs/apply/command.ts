@@ -18,6 +18,7 @@ import {
 } from '../job-notes.ts';
 import { describePrunedWork, readRemainingWork } from '../remaining-work.ts';
 import { refuseFormerNames } from '../rename.ts';
+import { sendMarks } from './applied-marks.ts';
 import { calendarNotes } from './calendar-notes.ts';
 import { withUndoneDeletions } from './deleted-jobs.ts';
 import { describeDisabledImports } from './disabled-imports.ts';
@@ -156,7 +157,7 @@ function addPlanOptions(command: Command): Command {
     .option(...strictTexts)
     .option(
       '--prune',
-      'Also delete jobs that are missing from the files, and entries that are missing from their sections such as vars. If all files are imported crontabs, this only deletes jobs of these crontabs',
+      'Also delete applied jobs that are now missing from the files, and entries that are missing from their sections such as vars. If all files are imported crontabs, this only deletes jobs of these crontabs',
     )
     .option(
       '--selector <key=value>',
@@ -231,6 +232,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     ];
     host.output.error(notes.map((note) => `Note: ${visible(note)}\n`).join(''));
     noteScopes(plan, files, options, host);
+    noteOthersJobs(plan, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);
     const prunedWork = await readRemainingWork(client, plan.prunes.flat());
@@ -258,6 +260,7 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
       );
     else if (refused.length === 0 && steps(plan) > 0) host.output.out('Applied\n');
     failOnRefused(plan, refused);
+    await sendMarks(plan.marks, client, host);
     host.output.error(describeDisabledImports(plan, files.jobs, stored));
   });
 }
@@ -331,6 +334,14 @@ function noteScopes(plan: Plan, { scopes, hasOtherFiles }: JobFiles, options: Ap
         'To delete those of one crontab, add --selector crontab=NAME\n',
     );
   }
+}
+
+function noteOthersJobs({ othersJobs }: Plan, host: CliHost): void {
+  if (othersJobs.length === 0) return;
+  host.output.error(
+    `Note: --prune keeps ${quantity(othersJobs.length, 'job')} that apply has never had in its files: ${listed(othersJobs)}. ` +
+      'To delete one: carillon jobs delete NAME\n',
+  );
 }
 
 /** Prints a note about stored jobs that may come from an older version of an imported crontab. */

@@ -20,6 +20,7 @@ import { withRespacedLines } from '../../crontabs/respaced-lines.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
 import { lineDifferences } from '../../show/line-differences.ts';
 import type { Paint } from '../../show/table.ts';
+import { type FiledMark, isFromFiles, lacksMark, staysDisabled } from './applied-marks.ts';
 import type { Setting } from './file-settings.ts';
 import type { FiledJob, JobFiles } from './job-files.ts';
 import { planSwitches, type SwitchStep } from './per-node-chains.ts';
@@ -150,6 +151,12 @@ export interface Plan {
   readonly willBeDisabled: readonly string[];
   /** Enabled imported jobs that `--prune` deletes, although nothing else may run their crontab lines. */
   readonly prunedImports: readonly string[];
+  /** Jobs that stay disabled, because it wasn't their file that has disabled them. */
+  readonly stayDisabled: readonly string[];
+  /** Jobs that are missing in the files, but that `--prune` keeps, because they have never been in any. */
+  readonly othersJobs: readonly string[];
+  /** What the server has to record about the jobs in the files, once they are applied. */
+  readonly marks: readonly FiledMark[];
 }
 
 interface PlanInput {
@@ -164,18 +171,21 @@ interface PlanInput {
   readonly rules: JobRules;
   /** Whether the server's secrets are unknown, so that each `***` may stand for one. */
   readonly isOffline?: boolean;
+  /** Whether the user has asked to start these jobs, so that it doesn't matter who has disabled them. */
+  readonly enablesAll?: boolean;
 }
 
 /** Maximum number of problems that an error message lists. Further problems are only counted. */
 const maxProblems = 20;
 
 /** Plans the changes that make the jobs on the server match the files. Throws a `CliError` if this is impossible. */
-export function makePlan({ files: read, stored: current, prune, rules, isOffline }: PlanInput): Plan {
+export function makePlan({ files: read, stored: current, prune, rules, isOffline, enablesAll }: PlanInput): Plan {
   const files = withRespacedLines(read, current);
   const { formerNames, stored, problems: renameProblems } = planRenames(files.jobs, current);
   failOn(renameProblems);
   const { scopes } = files;
-  const missing = missingInFiles(files, stored, prune);
+  const absent = missingInFiles(files, stored, prune);
+  const missing = namesOf(prune === null ? absent : absent.filter(isFromFiles));
   const replaceable = new Set(prune === null ? [] : missing);
   const filed = withStoredNames(files.jobs, stored, replaceable);
   const remaining = stored.filter((job) => !replaceable.has(textOf(job, 'name')));
@@ -183,19 +193,17 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
   const present = new Map(stored.map((job) => [textOf(job, 'name'), job]));
   const problems: string[] = [];
   const writes: PlannedWrite[] = [];
-  const stayEnabled: string[] = [];
-  const willBeDisabled: string[] = [];
+  const marks: FiledMark[] = [];
+  const switchings = new Map<string, Switching>();
   for (const [name, entry] of wanted) {
     const { file } = entry;
     const before = present.get(name);
-    const isStopped = disablesEnabledJob(entry, before);
-    // If a job was enabled since the import, usually by `--switch`, it stays enabled. Otherwise, applying the file
-    // again would disable the job, and neither cron nor Carillon would run its crontab line. This only applies to the
-    // output of `jobs import`. In other files, a job that a user has disabled and exported looks the same.
-    const staysEnabled = isStopped && entry.origin !== undefined && hasHash(entry.job) && hasHash(before);
-    if (isStopped) (staysEnabled ? stayEnabled : willBeDisabled).push(name);
-    const job = staysEnabled ? { ...entry.job, disabled: false } : withUsersChoice(withoutStaleHash(entry), before);
+    const switching = switchingOf(entry, before, enablesAll === true);
+    switchings.set(name, switching);
+    const job = withSwitching(entry, before, switching);
     const write = planWrite(name, file, job, before, rules, isOffline ? job : before);
+    const mark = { name, disabled: job.disabled === true && switching !== 'stays disabled' };
+    if (lacksMark(mark, before, write !== null)) marks.push(mark);
     if (typeof write === 'string') {
       for (const mistake of new Set([withShortSchedules(write), ...findValueMistakes(job, rules)]))
         problems.push(`${file}: job ${JSON.stringify(name)}: ${mistake}`);
@@ -210,6 +218,8 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
   const switches = switchesOf(writes, wanted, present);
   const depthsBefore = depthsOf(new Map(pruned.map((name) => [name, parentsIn(present.get(name) ?? {})])));
   const written = new Set(writes.map(({ name }) => name));
+  const jobsThat = (wish: Switching): readonly string[] =>
+    [...wanted.keys()].filter((name) => switchings.get(name) === wish);
   return {
     settings: [],
     formerNames,
@@ -221,8 +231,11 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
     missingInFiles: prune === null && scopes.length > 0 ? unlisted : [],
     otherCrontabs: crontabsMissingInFiles(stored, (job) => wanted.has(textOf(job, 'name')), scopes),
     linesWithoutJob: switchedLinesWithoutJob(stored, scopes),
-    stayEnabled,
-    willBeDisabled,
+    stayEnabled: jobsThat('stays enabled'),
+    willBeDisabled: jobsThat('import is disabled'),
+    stayDisabled: jobsThat('stays disabled'),
+    othersJobs: prune === null ? [] : namesOf(absent.filter((job) => !isFromFiles(job))),
+    marks,
     prunedImports: findPrunedImports(
       pruned.map((name) => present.get(name) ?? {}),
       wanted.values(),
@@ -248,7 +261,27 @@ function findPrunedImports(
       lines.has(line) || scopes.some(({ selector, isComplete }) => isComplete && isSelected(job, selector));
     return line !== null && job.disabled !== true && !isInFiles;
   });
-  return found.map((job) => textOf(job, 'name'));
+  return namesOf(found);
+}
+
+const namesOf = (jobs: readonly JsonObject[]): readonly string[] => jobs.map((job) => textOf(job, 'name'));
+
+/** What becomes of the key `disabled` of a job. */
+type Switching = 'as in the file' | 'import is disabled' | 'stays enabled' | 'stays disabled';
+
+function switchingOf(entry: FiledJob, stored: JsonObject | undefined, enablesAll: boolean): Switching {
+  if (!enablesAll && staysDisabled(entry.job, stored)) return 'stays disabled';
+  if (!disablesEnabledJob(entry, stored)) return 'as in the file';
+  // If a job was enabled since the import, usually by `--switch`, it stays enabled. Otherwise, applying the file
+  // again would disable the job, and neither cron nor Carillon would run its crontab line. This only applies to the
+  // output of `jobs import`. In other files, a job that a user has disabled and exported looks the same.
+  return entry.origin !== undefined && hasHash(entry.job) && hasHash(stored) ? 'stays enabled' : 'import is disabled';
+}
+
+function withSwitching(entry: FiledJob, stored: JsonObject | undefined, switching: Switching): JsonObject {
+  if (switching === 'stays enabled') return { ...entry.job, disabled: false };
+  const job = withoutStaleHash(entry);
+  return withUsersChoice(switching === 'stays disabled' ? { ...job, disabled: true } : job, stored);
 }
 
 /** Whether the file would disable a job that was imported from a crontab and is enabled on the server. */
@@ -285,7 +318,7 @@ function withoutMetadata(job: JsonObject, keys: ReadonlySet<string>): JsonObject
 }
 
 /**
- * Returns the names of stored jobs that aren't in the files. `--prune` deletes these jobs. Without `--prune`, `prune`
+ * Returns the stored jobs that aren't in the files. `--prune` deletes its own among them. Without `--prune`, `prune`
  * is null, and the result only contains jobs that belong to a scope in the files, such as a crontab. A job from a
  * crontab is identified by its line instead of its name, so another job in the files may have the same name.
  */
@@ -293,12 +326,12 @@ function missingInFiles(
   { jobs, scopes, hasOtherFiles }: JobFiles,
   stored: readonly JsonObject[],
   prune: Selector | null,
-): readonly string[] {
+): readonly JsonObject[] {
   const names = new Set(jobs.filter(({ origin }) => origin === undefined).map(({ job }) => textOf(job, 'name')));
   const lines = new Set(jobs.flatMap(({ origin }) => origin ?? []));
   const isInFiles = (job: JsonObject): boolean => names.has(textOf(job, 'name')) || lines.has(originOf(job) ?? '');
   const coverage = { scopes, hasOtherFiles: hasOtherFiles && prune !== null, selector: prune ?? new Map() };
-  return jobsMissingInFiles(stored, isInFiles, coverage).map((job) => textOf(job, 'name'));
+  return jobsMissingInFiles(stored, isInFiles, coverage);
 }
 
 /**
@@ -567,8 +600,8 @@ export function countsOf(plan: Plan): PlanCounts {
 }
 
 /**
- * Describes the plan with one line per job or setting: `-` for deleted, `~` for changed (with the keys), `+` for created.
- * Deletions come first. `maxLines`: null for no limit.
+ * Describes the plan with one line per job or setting: `-` for deleted, `~` for changed (with the keys), `+` for created,
+ * `=` for a job that stays disabled. Deletions come first. `maxLines`: null for no limit.
  */
 export function planText(plan: Plan, rehearsals: Rehearsals, maxLines: number | null, paint: Paint): string {
   const { created, changed, pruned } = stepsOf(plan);
@@ -579,6 +612,7 @@ export function planText(plan: Plan, rehearsals: Rehearsals, maxLines: number | 
   const lines = [
     ...pruned.map((name) => paint('red', `- ${visible(name)}`)),
     ...[...changed, ...created].flatMap(writeLines),
+    ...plan.stayDisabled.map((name) => `= ${visible(name)} ${staysDisabledText}`),
   ];
   const shown = maxLines === null ? lines : lines.slice(0, maxLines);
   const more = lines.length - shown.length;
@@ -588,6 +622,8 @@ export function planText(plan: Plan, rehearsals: Rehearsals, maxLines: number | 
 
 const countsText = ({ created, changed, unchanged, pruned }: PlanCounts): string =>
   `${created} to create, ${changed} to change, ${pruned} to delete, ${unchanged} unchanged`;
+
+const staysDisabledText = `stays disabled, because its file hasn't disabled it. To enable it, write "disabled: false"`;
 
 const undoLine = '    undoes its deletion: it gets back its URL, its planned runs and its work that is not done';
 
@@ -641,6 +677,7 @@ export function planJson(
     ...(restored.length > 0 && { restored }),
     changed: changed.map(({ name, changes }) => ({ name, changes, effects: rehearsals.get(name)?.effects ?? [] })),
     pruned,
+    ...(plan.stayDisabled.length > 0 && { stay_disabled: plan.stayDisabled }),
     unchanged: plan.unchanged,
     refused,
   });

@@ -16,6 +16,8 @@ import { originOf, type Selector } from './scopes.ts';
 /** One list is faster than a request for each job, unless the server has many more jobs than the files. */
 const maxListedJobs = (filedJobs: number): number => 100 + 5 * filedJobs;
 
+const withMarks = 'applied=true';
+
 /**
  * Requests jobs with their secrets, so that these can be compared too. If the token isn't allowed to see secrets,
  * requests the jobs without them. Then jobs with secrets always count as changed. `isLatest`: whether the response must
@@ -55,7 +57,8 @@ export async function relevantJobs(
   prune: Selector | null,
   isLatest: boolean,
 ): Promise<readonly JsonObject[]> {
-  const list = async (filters: readonly string[]) => objectsIn(await storedJobs(client, isLatest, filters));
+  const list = async (filters: readonly string[]) =>
+    objectsIn(await storedJobs(client, isLatest, [withMarks, ...filters]));
   // An imported job is identified by its origin, so it may be stored under any name.
   const hasImports = scopes.length > 0 || jobs.some(({ job }) => originOf(job) !== null);
   if (hasImports || prune?.size === 0) return await list([]);
@@ -89,7 +92,7 @@ async function withNamedJobs(
     wanted = [];
     await eachAtOnce(missing, async (name) => {
       requested.add(name);
-      const answer = await requestWithSecrets(client, `v1/jobs/${encodeURIComponent(name)}`, [], isLatest);
+      const answer = await requestWithSecrets(client, `v1/jobs/${encodeURIComponent(name)}`, [withMarks], isLatest);
       // The list doesn't contain the jobs of other teams either.
       if (answer.status === 404 || answer.status === 403) return;
       if (answer.status >= 300) throw refusalOf(answer, `job ${name}`);

@@ -31,6 +31,7 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'only_earlier',
   'actions',
   'waiting_deliveries',
+  'applied',
 ]);
 
 const computedKeys: ReadonlySet<string> = new Set([

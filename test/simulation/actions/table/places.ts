@@ -70,6 +70,7 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
   'POST /v1/reruns': 'repeat',
   'DELETE /v1/reruns/:rerun': { because: 'it only applies to the steps of one rerun' },
   'POST /v1/not-repeated-runs/dismiss': 'dismiss',
+  'POST /v1/applied-jobs': noWork,
   'POST /v1/rehearsals': onlyReads,
   'POST /v1/nodes/match': onlyReads,
   'POST /v1/forecast/plan': 'move',

@@ -144,6 +144,7 @@ function withVariable(api: ApiHarness): void {
   api.send('PUT', '/v1/vars/region', { body: '{"value":"eu"}' });
 }
 
+const filedJobs = '{"jobs":[{"name":"ended","disabled":false}]}';
 const newName = '{"name":"renamed"}';
 function withFormerName(api: ApiHarness): void {
   api.send('POST', '/v1/jobs/ended/rename', { body: newName });
@@ -463,6 +464,9 @@ const nodeCases: Case[] = [
   ...failing('POST /v1/jobs/ended/rename', ['job_exists', 'backfill_running', 'servers_too_old', ...writes], {
     body: newName,
   }),
+  { ask: 'POST /v1/applied-jobs', body: filedJobs },
+  { ask: 'POST /v1/applied-jobs', body: '{"jobs":[{}]}', code: 'applied_jobs_invalid' },
+  ...failing('POST /v1/applied-jobs', writes, { body: filedJobs }),
   { ask: 'GET /v1/orphaned-planned-runs' },
   { ask: 'GET /v1/deleted-jobs' },
   { ask: 'GET /v1/deleted-jobs/gone', given: withDeletedJob },

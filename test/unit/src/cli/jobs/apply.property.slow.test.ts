@@ -62,7 +62,7 @@ class Server {
   }
 
   jobs(): readonly JsonObject[] {
-    return JSON.parse(textOf(this.#harness.send('GET', '/v1/jobs')));
+    return JSON.parse(textOf(this.#harness.send('GET', '/v1/jobs?applied=true')));
   }
 
   plan(files: readonly JsonObject[]): Plan {
@@ -81,7 +81,7 @@ class Server {
       ...writes.flat().map(
         ({ body }) =>
           () =>
-            this.#harness.send('POST', '/v1/jobs', { body }).status,
+            this.#harness.send('POST', '/v1/jobs?applied', { body }).status,
       ),
       ...prunes.flat().map((name) => () => this.#harness.send('DELETE', `/v1/jobs/${name}`).status),
     ];
