@@ -97,6 +97,8 @@ describe('carillon jobs apply on a terminal', () => {
       const names = writeJobs(folder, manyJobs);
       await dkron.create({ name: 'extra' });
       await dkron.create({ name: 'extra-child', parent_job: 'extra' });
+      const jobs = ['extra', 'extra-child'].map((name) => ({ name, disabled: false }));
+      await node.request({ method: 'POST', path: '/v1/applied-jobs', body: JSON.stringify({ jobs }) });
       const half = manyJobs / 2;
 
       // The client only gets responses for half of the jobs. More jobs are stored, but the client doesn't know about

@@ -75,7 +75,7 @@ describe('the page of a node', needsBrowser, () => {
     const probe = () => node().request({ method: 'POST', path: '/v1/jobs/probe/run?wait' });
     await waitUntil(async () => (await probe()).status === 200, { what: 'the agent runs jobs' });
     const name = 'rotate_the_access_logs_of_all_sites';
-    await create({ name, latest_only: false, executor_config: { command: 'false' } });
+    await create({ name, tags: { region: 'global' }, latest_only: false, executor_config: { command: 'false' } });
     await node().request({ method: 'POST', path: `/v1/jobs/${name}/planned-runs`, body: '{"at": "1s"}' });
     await visit(`/ui/nodes/${node().name}`, async (page) => {
       const button = page.getByRole('button', { name: `Rerun ${name} on failed nodes` });

@@ -69,9 +69,14 @@ export class HttpApi {
     return cli(args, { environment: { CARILLON_API: this.url }, workingDirectory }, 0, terminal, input);
   }
 
-  create(job: Readonly<Record<string, unknown>>): void {
+  /** Saves a job as `apply` does, so that `--prune` may delete it. */
+  createApplied(job: Readonly<Record<string, unknown>>): void {
+    this.create(job, '?applied');
+  }
+
+  create(job: Readonly<Record<string, unknown>>, query = ''): void {
     const body = JSON.stringify({ schedule: '@manually', executor: 'shell', ...job });
-    const answer = this.harness.send('POST', '/v1/jobs', { body });
+    const answer = this.harness.send('POST', `/v1/jobs${query}`, { body });
     if (answer.status !== 201) throw new Error(`the job was rejected: ${String(answer.body)}`);
   }
 

@@ -72,7 +72,7 @@ describe('importing a changed crontab', () => {
     const prune = ['apply', '-f', '.', '--prune', '--yes'];
     const ofWeb2 = ['web2-bank-run', 'web2-shop-run'];
     beforeEach(async () => {
-      api.create({ name: 'manual', metadata: { team: 'a' } });
+      api.createApplied({ name: 'manual', metadata: { team: 'a' } });
       folder.write('crontab.yaml', (await imported(later, ...web1)).out);
     });
 

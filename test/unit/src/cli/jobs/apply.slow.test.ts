@@ -28,6 +28,8 @@ const job = (name: string, fields: object = {}): object => ({
   executor_config: { command: 'true' },
   ...fields,
 });
+/** An export would add these to a job without tags. */
+const onAll = { region: 'global' };
 const run = (command: 'apply' | 'diff', ...args: string[]) =>
   api.cli(['jobs', command, '-f', '.', ...args], noTerminal, folder.path);
 const writes = (): string[] => api.requests.filter((request) => !request.startsWith('GET'));
@@ -83,19 +85,19 @@ describe('carillon jobs apply', () => {
         '',
       ].join('\n'),
     );
-    expect(writes()).toEqual(['POST /v1/jobs?applied', 'POST /v1/jobs?applied']);
+    expect(writes()).toEqual(['POST /v1/jobs?applied', 'POST /v1/jobs?applied', 'POST /v1/applied-jobs']);
     expect((await run('apply', '--yes')).out).toBe('0 to create, 0 to change, 0 to delete, 3 unchanged\n');
   });
 
   it('finds no difference in a job that was restored without `concurrency`', async () => {
-    api.harness.state.setJob('a', { concurrency: '' });
+    api.harness.state.setJob('a', { concurrency: '', tags: onAll });
     await api.cli(['jobs', 'export', '.'], noTerminal, folder.path);
     expect((await run('diff')).out).toBe('0 to create, 0 to change, 0 to delete, 1 unchanged\n');
   });
 
   it('lists the changed lines of a script', async () => {
     const script = (command: string): object => job('sync', { executor_config: { shell: 'true', command } });
-    api.create(script('cd /srv\n./import\n./verify') as Record<string, unknown>);
+    api.createApplied(script('cd /srv\n./import\n./verify') as Record<string, unknown>);
     folder.write('a.json', [script('cd /srv\n./verify')]);
     const lines = ['~ sync', '    executor_config.command:', '        cd /srv', '      - ./import', '        ./verify'];
     expect((await run('diff')).out).toContain(`${lines.join('\n')}\n`);
@@ -103,8 +105,8 @@ describe('carillon jobs apply', () => {
 
   it('never prints secrets, and keeps a secret that is masked in the file', async () => {
     const nats = (password: string): object =>
-      job('a', { executor: 'nats', executor_config: { url: 'nats://u:pw@h', subject: 's', password } });
-    api.create(nats('one') as Record<string, unknown>);
+      job('a', { tags: onAll, executor: 'nats', executor_config: { url: 'nats://u:pw@h', subject: 's', password } });
+    api.createApplied(nats('one') as Record<string, unknown>);
     const shown = await api.cli(['jobs', 'get', 'a']);
     expect([shown.out.includes('one'), shown.out.includes('***')]).toEqual([false, true]);
     expect((await api.cli(['jobs', 'get', 'a', '--secrets'])).out).toContain('password: one');
@@ -126,7 +128,7 @@ describe('carillon jobs apply', () => {
   });
 
   it('shows each changed setting under the key that job files use, such as retry.interval', async () => {
-    api.create(
+    api.createApplied(
       job('a', { retries: 1, retry: { interval: '5s', max_interval: '1m' }, retention: { count: 5 } }) as Record<
         string,
         unknown
@@ -157,7 +159,7 @@ describe('carillon jobs apply', () => {
   });
 
   it('shows how many runs per day a changed job will have, and warns if there are at least 10 times as many as before, even for jobs from standard input', async () => {
-    api.create(job('report', { schedule: '0 0 6 * * *' }) as Record<string, unknown>);
+    api.createApplied(job('report', { schedule: '0 0 6 * * *' }) as Record<string, unknown>);
     const changed = JSON.stringify(job('report', { schedule: '* * 6 * * *' }));
     folder.write('a.json', changed);
     const effects = '    schedule: "0 6 * * *" → "* * 6 * * *"\n    1 → 3,600 runs a day\n';
@@ -194,7 +196,7 @@ describe('carillon jobs apply', () => {
     folder.write('own/b.yaml', { ...job('b'), executor_config: { command: 'date' } });
     symlinkSync(path.join(folder.path, '.shared'), path.join(folder.path, 'shared'));
     symlinkSync(path.join(folder.path, 'own'), path.join(folder.path, 'current'));
-    api.create({ name: 'a' });
+    api.createApplied({ name: 'a' });
     expect(await run('apply', '--prune', '--strict', '--yes')).toMatchObject({ exitCode: 0, error: '' });
     expect(api.names()).toEqual(['a', 'b']);
   });
@@ -206,7 +208,7 @@ describe('carillon jobs apply', () => {
   ])('warns about %s, and deletes nothing', async (_, add) => {
     folder.write('b.json', job('b'));
     add();
-    api.create({ name: 'a' });
+    api.createApplied({ name: 'a' });
     const refused = await run('apply', '--prune', '--yes');
     expect(refused).toMatchObject({
       exitCode: 3,
@@ -326,7 +328,7 @@ describe('carillon jobs apply', () => {
   });
 
   it('prints each change as JSON with --json', async () => {
-    api.create(job('a') as Record<string, unknown>);
+    api.createApplied(job('a') as Record<string, unknown>);
     folder.write('a.json', job('a', { owner: 'me' }));
     expect(JSON.parse((await run('apply', '--json', '--yes')).out)).toMatchObject({
       applied: true,
@@ -337,10 +339,10 @@ describe('carillon jobs apply', () => {
 
 describe('carillon jobs apply --prune', () => {
   beforeEach(() => {
-    api.create(job('p', { metadata: { team: 'a' } }) as Record<string, unknown>);
-    api.create(job('q', { parent_job: 'p', metadata: { team: 'a' } }) as Record<string, unknown>);
-    api.create(job('r', { parent_job: 'q', metadata: { team: 'a', zone: 'x' } }) as Record<string, unknown>);
-    api.create(job('other', { metadata: { team: 'b' } }) as Record<string, unknown>);
+    api.createApplied(job('p', { metadata: { team: 'a' } }) as Record<string, unknown>);
+    api.createApplied(job('q', { parent_job: 'p', metadata: { team: 'a' } }) as Record<string, unknown>);
+    api.createApplied(job('r', { parent_job: 'q', metadata: { team: 'a', zone: 'x' } }) as Record<string, unknown>);
+    api.createApplied(job('other', { metadata: { team: 'b' } }) as Record<string, unknown>);
     folder.write('a.json', job('kept', { metadata: { team: 'a' } }));
   });
 
@@ -441,7 +443,7 @@ describe('carillon jobs apply with an invalid file', () => {
     folder.write('a.json', job('a', { schedule }));
     const { exitCode, error } = await run('apply', '--yes');
     expect([exitCode, error]).toEqual([3, expect.stringContaining('did you mean "0 9 * * MON-FRI"?')]);
-    api.create(job('a', { schedule }) as Record<string, unknown>);
+    api.createApplied(job('a', { schedule }) as Record<string, unknown>);
     folder.write('a.json', job('a', { schedule, retries: 1 }));
     expect((await run('apply', '--yes')).exitCode).toBe(0);
   });
@@ -520,7 +522,7 @@ describe('the confirmation prompt of carillon jobs apply', () => {
       'a.json',
       Array.from({ length: 100 }, (_, index) => job(`a-${index}`)),
     );
-    api.create(job('extra') as Record<string, unknown>);
+    api.createApplied(job('extra') as Record<string, unknown>);
     const { out } = await apply(answering('n'), '--prune');
     expect(out.split('\n')[0]).toContain('- extra');
     expect(out).toContain('… and 141 more lines; --dry-run shows all');
@@ -548,7 +550,7 @@ describe('carillon jobs apply after a failed request', () => {
 
   it('reports how many changes were made before the connection was lost, and makes the remaining changes when the command is repeated', async () => {
     folder.write('a.json', many);
-    api.create(job('extra') as Record<string, unknown>);
+    api.createApplied(job('extra') as Record<string, unknown>);
     let left = 30;
     api.intercept = ({ request }) => {
       if (request.method === 'POST') left -= 1;
@@ -580,7 +582,7 @@ describe('carillon jobs apply after a failed request', () => {
 
   it('continues after a rejected job, but skips its children and deletes nothing', async () => {
     folder.write('a.json', [job('bad'), job('child', { parent_job: 'bad' }), job('good')]);
-    api.create(job('extra') as Record<string, unknown>);
+    api.createApplied(job('extra') as Record<string, unknown>);
     const served = api.harness.api.handle.bind(api.harness.api);
     api.harness.api.handle = (exchange) => {
       const isBad = Buffer.from(exchange.request.body).toString().includes('"name":"bad"');
@@ -636,7 +638,7 @@ describe('carillon jobs apply -f -', () => {
   });
 
   it('accepts the output of `carillon jobs get`', async () => {
-    api.create(job('a', { retries: 2, metadata: { team: 'x' } }) as Record<string, unknown>);
+    api.createApplied(job('a', { retries: 2, tags: onAll, metadata: { team: 'x' } }) as Record<string, unknown>);
     for (const format of [[], ['--json']]) {
       const { out } = await api.cli(['jobs', 'get', 'a', ...format]);
       expect((await pipe(out, '--dry-run')).out).toBe('0 to create, 0 to change, 0 to delete, 1 unchanged\n');
@@ -653,7 +655,7 @@ describe('carillon jobs apply -f -', () => {
     ['name: a\nmoon: 1', 'standard input: job "a": unknown key "moon"'],
     ['[{"name":"a"},{"name":"a"}]', 'standard input: job "a" is defined twice'],
   ])('refuses %j on standard input', async (input, message) => {
-    api.create({ name: 'kept' });
+    api.createApplied({ name: 'kept' });
     const { exitCode, error } = await pipe(input, '--yes', '--prune');
     expect([exitCode, error.split('\n')[0]]).toEqual([1, expect.stringContaining(`Error: ${message}`)]);
     expect(api.names()).toEqual(['kept']);
@@ -680,7 +682,7 @@ describe('carillon jobs apply -f -', () => {
 it('plans changes in linear time if 100,000 jobs run after the same job', () => {
   const children = Array.from({ length: 100_000 }, (_, at) => ({ name: `j${at}`, parent_job: 'first' }));
   const files = { jobs: [], scopes: [], hasOtherFiles: false };
-  const stored = [{ name: 'first' }, ...children];
+  const stored = [{ name: 'first' }, ...children].map((one) => ({ ...one, applied: 'enabled' }));
   const { prunes } = makePlan({ files, stored, prune: new Map(), rules: plainRules() });
   expect(prunes.map((names) => names.length)).toEqual([100_000, 1]);
 });
@@ -689,7 +691,7 @@ describe('several paths', () => {
   const carillon = (line: string) => api.cli(line.split(' '), noTerminal, folder.path);
   beforeEach(() => {
     for (const name of ['common', 'staging']) {
-      api.create({ ...job(name) });
+      api.createApplied({ ...job(name) });
       folder.write(`${name}/a.json`, job(name));
     }
   });
@@ -712,7 +714,7 @@ describe('several paths', () => {
 
 it('the plan has the spelling of the file, and says what stays with a former owner', async () => {
   const notify = { to: ['billing@b.c'] };
-  api.create({ ...job('a', { owner: 'billing', notify }) });
+  api.createApplied({ ...job('a', { owner: 'billing', notify }) });
   folder.write('a.json', { name: 'a', schedule: '@every 1h', command: 'date', owner: 'shop', notify });
   const { out, error } = await run('diff');
   expect(out).toContain('    command: "true" → "date"');

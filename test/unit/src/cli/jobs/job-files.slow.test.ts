@@ -224,6 +224,8 @@ describe('the JSON Schema', () => {
 });
 
 describe('with a server', () => {
+  /** An export would add these to a job without tags. */
+  const onAll = { region: 'global' };
   let api: HttpApi;
   let folder: TemporaryFolder;
   beforeEach(async () => {
@@ -263,7 +265,7 @@ describe('with a server', () => {
 
   it('shows the difference to a body whose values were stored as texts, and keeps it in an export', async () => {
     const settings = { url: 'http://a/', method: 'POST', expectCode: '2xx', body: '{"dry_run":"false"}' };
-    api.create({ name: 'a', executor: 'http', executor_config: settings });
+    api.create({ name: 'a', tags: onAll, executor: 'http', executor_config: settings });
     await run('jobs export out');
     expect((await run('jobs diff out')).out).toContain('1 unchanged');
     const { out } = await apply(
@@ -273,7 +275,7 @@ describe('with a server', () => {
     expect(out).toContain(String.raw`headers: not set → "[\"Content-Type: application/json\"]"`);
   });
 
-  const withDate = { name: 'a', schedule: '@manually', executor: 'shell' };
+  const withDate = { name: 'a', tags: onAll, schedule: '@manually', executor: 'shell' };
   const dated = { command: 'date', env: 'DAY=${run.date}' };
   const modeOfJob = () => api.harness.state.job('a')?.executorConfig?.placeholders;
 
@@ -316,7 +318,7 @@ describe('with a server', () => {
 
   it('shows the interpreter that a file adds to a stored script, which an export leaves as it is', async () => {
     const script = '#!/bin/bash -e\nfalse\necho done\n';
-    api.create({ name: 'a', executor_config: { command: script, shell: 'true' } });
+    api.create({ name: 'a', tags: onAll, executor_config: { command: script, shell: 'true' } });
     for (const options of ['', ' --short']) {
       await run(`jobs export out${options}`);
       const { out, error } = await run('jobs diff out --strict');
@@ -608,7 +610,7 @@ login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
   it('exports files without passwords that match the schema, and that apply finds unchanged', async () => {
     await apply(everything);
     for (const name of ['x'.repeat(300), `${'x'.repeat(299)}y`, 'é'.repeat(200)])
-      api.create({ name, metadata: { '<<': 'kept' }, executor_config: { command: 'date' } });
+      api.create({ name, tags: onAll, metadata: { '<<': 'kept' }, executor_config: { command: 'date' } });
     expect(await run('jobs export out')).toMatchObject({ exitCode: 0, error: '' });
     expect((await run('jobs diff out --prune')).out).toBe('0 to create, 0 to change, 0 to delete, 9 unchanged\n');
     const textOf = (name: string): string => readFileSync(join(folder.path, 'out', name), 'utf8');

@@ -134,6 +134,7 @@ describe('carillon jobs get', () => {
       name: 'a',
       schedule: '@manually',
       retries: 2,
+      tags: { region: 'global' },
       command: 'echo "x"',
       shell: 'true',
     });

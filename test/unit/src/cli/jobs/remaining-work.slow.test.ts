@@ -13,6 +13,7 @@ afterEach(() => folder.remove());
 /** The files only contain another job than `a`. */
 async function pruning(settings: object) {
   const world = new FateWorld(settings);
+  world.ask('POST', '/v1/applied-jobs', { jobs: [{ name: 'a', disabled: false }] });
   const cli = await commandLineOf(world);
   folder.write('jobs.yaml', 'name: other\nschedule: "@manually"\nurl: http://127.0.0.1/\n');
   const apply = (...more: readonly string[]) => cli('apply', folder.path, '--prune', '--yes', ...more);

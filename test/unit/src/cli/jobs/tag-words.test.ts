@@ -39,7 +39,7 @@ describe('a job file', () => {
     ['tags: { role: web or api:1 }', { role: 'web or api:1' }, /web or api:1/],
     ['node: [web-1, gate]', { node: 'web-1 or gate' }, /node: \[web-1, gate]|- gate/],
     ['node: web-1 or gate:1', { node: 'web-1 or gate:1' }, /node: .?web-1 or gate:1/],
-    ['node: except web-1 or gate', { node: 'except web-1 or gate' }, /node: except web-1 or gate/],
+    ['node: except web-1 or gate', { node: 'except web-1 or gate', region: 'global:1' }, /node: except web-1 or gate/],
     ['tags: { version: [1.10, 2] }', { version: '1.10 or 2' }, /1\.10/],
   ])('with %j is unchanged by an export, and by a client of Dkron', async (lines, stored, written) => {
     const { harness, apply, applyFile, tags } = await serve();
