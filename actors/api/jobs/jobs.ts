@@ -21,7 +21,7 @@ import {
   jobJson,
   submittedJob,
 } from '../../../src/state/jobs/definition/job-json.ts';
-import { isJobName, isJobOrInstanceName, type JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
+import { isJobName, isJobOrInstanceName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { findMailRecipients, locateWarnings } from '../../../src/state/jobs/definition/job-warnings.ts';
 import {
   inheritedPlaceholderMode,
@@ -54,11 +54,12 @@ import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
 import { findJob, jobNotFound, refuseJob, type Services, shownJob, timesOfSave } from '../server/services.ts';
 import type { JobSource } from '../server/writes.ts';
+import { appliedMarkOf } from './applied-jobs.ts';
 import { type AttentionPage, groupSizesHeader, readAttentionPage } from './attention-page.ts';
 import { chainNoteTexts } from './chain-notes.ts';
 import { healthJson } from './health-json.ts';
 import { deleteCompletely } from './instance-steps.ts';
-import { type DecodedBody, decodeEitherSpelling } from './job-body.ts';
+import { type DecodedBody, decodeEitherSpelling, type Reading } from './job-body.ts';
 import { changeHeader } from './job-changes.ts';
 import { refuseDraft, refuseMistakes } from './job-checks.ts';
 import type { JobText } from './job-json-cache.ts';
@@ -95,6 +96,7 @@ const shownData = unchecked({
     description: 'Include this number of latest attempts, newest first, and what `health` includes.',
   },
   health: { ...flag, description: 'Include `actions`, `blocked_by`, `not_repeated` and `first_due`.' },
+  applied: { ...flag, description: 'Include `applied`.' },
   secrets: secretsParameter,
 });
 
@@ -258,15 +260,18 @@ class JobTexts {
   readonly #wantsSecrets: boolean;
   readonly #runs: number;
   readonly #wantsHealth: boolean;
+  readonly #wantsApplied: boolean;
   readonly #pauses: readonly SchedulePause[];
   #hideSecrets = false;
 
-  constructor(services: Listed, caller: Caller | null, { runs = '', secrets, health }: QueryValues<typeof shownData>) {
+  constructor(services: Listed, caller: Caller | null, query: QueryValues<typeof shownData>) {
+    const { runs = '', secrets, health, applied } = query;
     this.#services = services;
     this.#caller = caller;
     this.#wantsSecrets = secrets === 'shown';
     this.#runs = Math.min(parseLenientInteger(runs), limits.runsPerListedJob);
     this.#wantsHealth = this.#runs > 0 || String(health) === 'true';
+    this.#wantsApplied = String(applied) === 'true';
     this.#pauses = this.#wantsHealth ? services.state.list('schedulePauses') : [];
   }
 
@@ -305,6 +310,8 @@ class JobTexts {
       if (!wantsSecrets && text.id !== undefined && view === undefined) store(text);
     }
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
+    if (this.#wantsApplied)
+      text = { ...text, json: withProperties(text.json, { applied: appliedMarkOf(state, name) }) };
     if (!this.#wantsHealth) return text;
     const stored = job ?? state.forPage(() => state.job(name));
     const runs = stored !== undefined && this.#runs > 0 ? latestRunsJson(state, stored, this.#runs) : {};
@@ -360,7 +367,7 @@ const getJob = route('GET /v1/jobs/:job', {
 
 type Saving = Pick<
   Services,
-  'state' | 'rules' | 'secrets' | 'secretKeys' | 'writes' | 'cluster' | 'requests' | 'pause' | 'nowMs' | 'warn'
+  'state' | 'rules' | 'secrets' | 'secretKeys' | 'writes' | 'cluster' | 'requests' | 'pause' | 'nowMs' | 'warn' | 'node'
 >;
 
 const warning = {
@@ -410,7 +417,7 @@ const saving = {
         'Carillon-Notes': { description: 'The notes that `notes` has requested, as a JSON array.', schema: text },
         'Carillon-Warning-Fields': {
           description:
-            'A JSON array with the `field` of each warning and, if a secret is missing, its name as `secret`. `untagged` marks the warning that a job without tags runs on all nodes.',
+            'A JSON array with the `field` of each warning and, if a secret is missing, its name as `secret`.',
           schema: text,
         },
       },
@@ -420,7 +427,7 @@ const saving = {
   handle({ path, query, caller, call }: SavingInput, services: Saving): Reply<never> {
     if (services.pause.isPaused) refuse('submissions_paused', 'New job submissions are currently paused');
     const { request } = call;
-    const decoded = decodeBody(request.body, services.rules);
+    const decoded = decodeBody(request.body, services);
     if (!decoded.ok) {
       const messageOf = (error: string): string => `Unable to parse payload: ${error}.`;
       const explanation = messageOf(explain(decoded));
@@ -575,9 +582,9 @@ export function writeDraft(
   }, done);
 }
 
-export function decodeBody(body: Uint8Array, rules: JobRules): DecodedBody {
+export function decodeBody(body: Uint8Array, reading: Reading): DecodedBody {
   try {
-    return decodeEitherSpelling(utf8Of(body, requestLimits.requestBodyBytes), rules);
+    return decodeEitherSpelling(utf8Of(body, requestLimits.requestBodyBytes), reading);
   } catch (error) {
     if (error instanceof InputError) return { ok: false, error: error.message };
     throw error;
@@ -595,9 +602,8 @@ const maxWarnings = 10;
 const warningFields = (warnings: readonly (Pick<Remark, 'field'> & Partial<Remark>)[]): Header => [
   'Carillon-Warning-Fields',
   JSON.stringify(
-    warnings.slice(0, maxWarnings).map(({ field, secret, name }) => ({
+    warnings.slice(0, maxWarnings).map(({ field, secret }) => ({
       field,
-      untagged: name === 'untagged' || undefined,
       secret: secret && headerText(secret),
     })),
   ),
