@@ -105,7 +105,7 @@ export class Books {
   }
 
   #assignRuns(job: Job, requests: readonly Request[]): ReadonlyMap<Request, StartedRun> {
-    const free = new Set(this.started.filter((run) => run.job === job));
+    const free = new Set(this.started.filter((run) => run.job === job && !run.isPostponed));
     const runs = new Map<Request, StartedRun>();
     const assign = (request: Request | undefined, run: StartedRun | undefined): void => {
       if (request === undefined || run === undefined) return;

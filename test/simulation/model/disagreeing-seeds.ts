@@ -12,15 +12,6 @@ export interface DisagreeingSeed {
  */
 export const disagreeingSeeds: readonly DisagreeingSeed[] = [
   {
-    seed: 9233,
-    rule: 'a run has no request, or is the second one for it',
-    known:
-      'A gap in the model. Two backfills repeat one due time of a job for all hosts while a host is away. That host gets its ' +
-      'part of the first backfill as a separate run, which the model takes for the second backfill. No host runs more often ' +
-      'than was requested.',
-  },
-
-  {
     seed: 13062,
     rule: 'a message is missing (missed)',
     known:

@@ -149,7 +149,10 @@ function isListed(books: Books, entry: Entry, atMs: number): Answer {
   // A late success is lost if retention has deleted its attempt.
   const mayCountAsLost = run.mayBeLate && (!isOver || run.job.retention !== undefined);
   const isReplaced =
-    may(run, 'none') && run.processes.length > 0 && run.job.concurrency === 'replace' && request.origin !== 'due';
+    may(run, 'none') &&
+    run.processes.length > 0 &&
+    run.job.concurrency === 'replace' &&
+    (request.origin !== 'due' || eachCounts(run));
   const isStoppedButOwed =
     (eachCounts(run) || books.timeline.isStep(run.job)) &&
     may(run, 'none') &&

@@ -42,6 +42,8 @@ export interface Run extends Purpose, Result {
 }
 
 export interface StartedRun extends Run {
+  /** Whether it is the part of a host that was away, and so has the request of an earlier run. */
+  readonly isPostponed: boolean;
   readonly first: Process;
 }
 
@@ -162,15 +164,26 @@ class RunReader {
     const isOnOneNode = request?.type === 'runOn' && isOnAllNodes(job);
     const sameTime = earlier.findLast((run) => run.first.scheduledMs === first.scheduledMs);
     const isOnlyNode = latest?.processes.every(({ node }) => node === first.node) === true;
-    const isPart = isOnOneNode && (sameTime !== undefined || !isOnlyNode || latest?.order !== first.order);
-    const continued = request?.type === 'runFailed' ? latest : isOnOneNode ? sameTime : undefined;
+    const isPostponed = request === undefined && this.#isPostponedPart(job, first, processes, earlier);
+    const isPart =
+      isPostponed || (isOnOneNode && (sameTime !== undefined || !isOnlyNode || latest?.order !== first.order));
+    const continued = request?.type === 'runFailed' ? latest : isOnOneNode || isPostponed ? sameTime : undefined;
     const { work, forMs, order, inputs, isRequested } = continued ?? this.#purposeOf(job, first, earlier);
     const purpose = { job, work: first.isTrial ? '' : work, forMs, order, inputs, isRequested };
     const isOnSomeNodes = first.cause === 'manual' && !this.#timeline.isDisturbed(first.startMs, first.startMs);
     const result = this.#resultOf(job, first, processes, isOnSomeNodes);
     const completesSuccess = result.outcomes.includes('idle') && hasSucceededElsewhere(purpose, processes, earlier);
     const outcomes = completesSuccess ? [...new Set<Outcome>([...result.outcomes, 'success'])] : result.outcomes;
-    this.runs.push({ ...purpose, first, processes, isPart, ...result, outcomes });
+    this.runs.push({ ...purpose, first, processes, isPart, isPostponed, ...result, outcomes });
+  }
+
+  /** At its return, a host does its part of a due time in a run of its own, if the run on the others has ended. */
+  #isPostponedPart(job: Job, first: Process, processes: readonly Process[], earlier: readonly StartedRun[]): boolean {
+    const { scheduledMs, startMs, cause } = first;
+    if (cause !== 'manual' || !isOnAllNodes(job)) return false;
+    const others = earlier.filter((run) => run.first.scheduledMs === scheduledMs);
+    const hasRun = ({ node }: Process): boolean => others.some((run) => run.processes.some((one) => one.node === node));
+    return others.length > 0 && !processes.some(hasRun) && this.#timeline.isDisturbed(startMs, startMs, agentFaults);
   }
 
   #purposeOf(job: Job, first: Process, earlier: readonly StartedRun[]): Purpose {

@@ -276,7 +276,7 @@ function checkWaiting({ job, executions, work, notes }: JobHistory, tally: Tally
   checkCount(job, 'executions that wait for a node', job.executionsWaitingForNode, count('node'));
   if (count('replace') > 1) expect.fail(`${count('replace')} launches of ${job.name} wait to replace others`);
   // A manual run always gets its turn.
-  const queued = work.filter(({ waits, reason }) => waits?.for === 'queue' && reason !== 'manual').length;
+  const queued = work.filter(({ waits, cause }) => waits?.for === 'queue' && cause !== 'manual').length;
   if (queued > (job.queueLimit ?? 1)) expect.fail(`${queued} launches of ${job.name} wait in the queue`);
   const running = executions.filter(({ state }) => state.result === 'running').length;
   checkCount(job, 'executions that run', job.executionsRunning, running);

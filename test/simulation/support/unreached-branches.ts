@@ -25,6 +25,10 @@ export const unreachedBranches: Readonly<Record<string, string>> = {
     'The leader decides whether it proposes a kind of problem that the previous release lacks.',
   "actors/api/secrets/key-file.ts: if (isUpgradingFrom013(state)) return { type: 'note', action: `secrets_key_${how}`, about: ids.join(', ') };":
     'A server decides whether it proposes `recordSavedKeys`, which the previous release lacks.',
+  'actors/api/jobs/applied-jobs.ts: if (jobs.length === 0 || isUpgradingFrom013(state)) return { changed: 0 };':
+    'A server decides whether it proposes `noteFiledJobs`, which the previous release lacks.',
+  "actors/api/nodes/lost-nodes.ts: caller === null || caller.role === 'admin' || isUpgradingFrom013(state) ? {} : { isOperator: true };":
+    'A server decides whether a command says that an operator has requested it.',
   'actors/scheduler/bulk-changes.ts: return !isUpgradingFrom013(this.#reader)':
     'The leader proposes an error for a job of a bulk change, instead of a definition with newer keys.',
   'actors/state/actor.ts: const isUpgrading = this.#ledger.hasRules(oldestLevel) && isUpgradingFrom013(this.#ledger);':

@@ -96,7 +96,7 @@ export function recordAbsence(ledger: Ledger, absence: Absence, out: Change[], i
   const allotted = earlier?.runStamp ?? ledger.allotStamp(wallNsOf(toMs));
   const added = runOfAbsence(absence, earlier?.runStamp ?? absence.runStamp ?? allotted);
   if (earlier === undefined) storeAbsence(ledger, added);
-  else ledger.runs.putAbsence(runOfAbsence(absence, added.runStamp, earlier));
+  else ledger.runs.putAbsence(runOfAbsence(absence, added.runStamp, earlier), earlier);
   out.push({
     type: 'launchNoted',
     note: noteOf(added),

@@ -123,7 +123,7 @@ export class RunLedger {
       if (absence?.times.some(({ firstMs, lastMs }) => firstMs <= scheduledAtMs && scheduledAtMs <= lastMs) !== true)
         return true;
       this.history.add(run);
-      this.putAbsence({ ...run, absence: { ...absence, times: [] } });
+      this.putAbsence({ ...run, absence: { ...absence, times: [] } }, this.absence(run));
       return true;
     });
   }
@@ -276,16 +276,14 @@ export class RunLedger {
     return this.#runs.get(absentRuns(job) + runStamp);
   }
 
-  /** Stores or replaces the record of runs that didn't start. */
-  putAbsence(run: Run): void {
+  /** Stores the record of runs that didn't start. `earlier`: the record that it replaces, from `absence`. */
+  putAbsence(run: Run, earlier?: Run): void {
     const { job, runStamp, absence } = run;
     const isFull = absence !== undefined && absence.times.length > limits.rangesInRun;
     if (isFull) this.history.add(run);
-    this.#runs.put(
-      absentRuns(job) + runStamp,
-      isFull ? { ...run, absence: { ...absence, times: [] } } : run,
-      this.absence(run),
-    );
+    const stored = isFull ? { ...run, absence: { ...absence, times: [] } } : run;
+    if (earlier === undefined) this.#runs.add(absentRuns(job) + runStamp, stored);
+    else this.#runs.put(absentRuns(job) + runStamp, stored, earlier);
   }
 
   /** Visits the runs of a job that didn't start, oldest first. */

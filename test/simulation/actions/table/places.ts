@@ -89,7 +89,10 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
 /** All routes below these segments of `/v1` have the same place. */
 const placesOfSubjects: readonly (readonly [string, Place])[] = [
   ['members servers leave clusters keys registration-tokens pause unpause', ofNodes],
-  ['pools calendars calendar-files secrets vars settings', { because: 'it changes a setting that jobs share' }],
+  [
+    'pools calendars calendar-files secrets secrets-key vars settings',
+    { because: 'it changes a setting that jobs share' },
+  ],
   [
     'causes crontab-files problems notifications unheard-jobs webhooks summaries former-names tokens whoami login logout',
     noWork,
