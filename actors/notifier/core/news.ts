@@ -78,7 +78,8 @@ export function concerns(event: TroubleEvent, { topics, afterFailures, isPerson 
       const code = event.evidence.reason?.code;
       if (topics.has('unlaunched') && (code === 'not_in_time' || code === 'rolled_back')) return true;
       // A disabled job has no problems, but somebody still counts on the runs that it has accepted.
-      const wasAccepted = event.evidence.reason?.request === 'plan' || (code === 'disabled' && event.evidence.reason?.isOwed === true);
+      const wasAccepted =
+        event.evidence.reason?.request === 'plan' || (code === 'disabled' && event.evidence.reason?.isOwed === true);
       const isProblem = event.problem !== undefined && event.evidence.absent?.counting !== 0;
       if (topics.has('absence') && (isProblem || (wasAccepted && event.isSkipped !== true))) return true;
       return topics.has('missed') || (topics.has('not_run') && event.isSkipped !== true);

@@ -1,8 +1,8 @@
 import type { JobName } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
+import { keepPartitioner } from '../jobs/definition/broker-config.ts';
 import { impliesEachRun } from '../jobs/definition/counted-days.ts';
 import { instanceNames } from '../jobs/instances/instance-reads.ts';
-import { keepPartitioner } from '../jobs/definition/broker-config.ts';
 import type { JobDefinition } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';

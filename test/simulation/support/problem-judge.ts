@@ -1,5 +1,3 @@
-import { emptyTotals } from '../../../src/state/runs/node-rows/records.ts';
-import { countingNodes } from '../../../src/state/runs/node-rows/spread.ts';
 import { expect } from 'vitest';
 import { Prng } from '../../../bench/support/prng.ts';
 import {
@@ -18,6 +16,8 @@ import { causeOf } from '../../../src/state/problems/causes.ts';
 import { limits } from '../../../src/state/problems/problem-ledger.ts';
 import { isAffected, jobsOf, openProblems, partKey, problemsOfJob } from '../../../src/state/problems/problem-reads.ts';
 import type { AffectedJob, AffectedRun } from '../../../src/state/problems/records.ts';
+import { emptyTotals } from '../../../src/state/runs/node-rows/records.ts';
+import { countingNodes } from '../../../src/state/runs/node-rows/spread.ts';
 import { isBlocked } from '../../../src/state/runs/reasons/reasons.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { type Entries, Replica } from './replica.ts';

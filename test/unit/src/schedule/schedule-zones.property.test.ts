@@ -173,7 +173,7 @@ describe('due times around changes of the UTC offset', () => {
         const plain = isPlain(clock, change);
         fc.assert(
           fc.property(spec, (wanted) => {
-            const schedule = compiled(`CRON_TZ=${name} ${textOf(wanted)}`);
+            const schedule = compiled(`CRON_TZ=${name} ${textOf(wanted)}`, { clockChange: 'wall_clock' });
             const next = (after: number): number => {
               const dueMs = nextDueMs(schedule, wallMs(after * 1000), wallMs(0));
               return dueMs === null ? Number.POSITIVE_INFINITY : dueMs / 1000;

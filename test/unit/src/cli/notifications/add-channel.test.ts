@@ -49,5 +49,7 @@ it('a file can name the service of a channel, and an export does so', async () =
   expect(await run('apply', 'jobs.yaml', '--yes')).toMatchObject({ exitCode: 0 });
   expect(stored('on-call')).toEqual(added);
   await run('export', 'out');
-  expect(readFileSync(join(folder.path, 'out/cluster.settings.yaml'), 'utf8')).toMatch(/on-call:\s+(?:\{ )?service: PagerDuty/);
+  expect(readFileSync(join(folder.path, 'out/cluster.settings.yaml'), 'utf8')).toMatch(
+    /on-call:\s+(?:\{ )?service: PagerDuty/,
+  );
 });

@@ -42,7 +42,10 @@ it('a subcommand of `nodes` gets the options that `nodes` has too', async () => 
 
 it('`runs --id` shows one run', async () => {
   const [{ run }] = JSON.parse((await cli('runs load --attempts --json')).out);
-  expect(await cli(`runs --id ${run}`)).toMatchObject({ exitCode: 0, out: expect.stringMatching(/^load, .*\nFailed on n0/) });
+  expect(await cli(`runs --id ${run}`)).toMatchObject({
+    exitCode: 0,
+    out: expect.stringMatching(/^load, .*\nFailed on n0/),
+  });
 });
 
 it('`rerun JOB` only starts its plan with --run, and only repeats this job', async () => {
