@@ -16,7 +16,7 @@ import { auditKey } from '../access/audit-log.ts';
 import type { CalendarRecord } from '../calendars/records.ts';
 import { type PreviousExecution, type PreviousNote, previousNote } from '../conversion/previous-records.ts';
 import { noNode } from '../inbound/records.ts';
-import { type AppliedJob, isJustApplied } from '../jobs/applied-jobs.ts';
+import { type AppliedJob, isJustApplied } from '../jobs/applied-records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
 import { jobForPreviousRelease } from '../jobs/newer-features.ts';
 import type { JobRecord } from '../jobs/records.ts';

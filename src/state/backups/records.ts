@@ -14,7 +14,7 @@ import {
 } from '../../encoding/shapes.ts';
 import { accessToken, auditShape, loginGroup, tokenRules } from '../access/records.ts';
 import { delivery } from '../inbound/records.ts';
-import { appliedJob } from '../jobs/applied-jobs.ts';
+import { appliedJob } from '../jobs/applied-records.ts';
 import { formerName, jobChangeRecord } from '../jobs/history-records.ts';
 import { progressFields } from '../jobs/records.ts';
 import { allowList, cordon } from '../nodes/records.ts';

@@ -13,7 +13,7 @@ import {
   unhashed,
   withChecksum,
 } from '../machine/table-row.ts';
-import { appliedJobCodec } from './applied-jobs.ts';
+import { appliedJobCodec } from './applied-records.ts';
 import { bulkChange } from './bulk-changes.ts';
 import { deletedJobRecord, deletedJobsSize, formerName, jobChangeRecord, jobDeletion } from './history-records.ts';
 import { jobSettings } from './job-codec.ts';
