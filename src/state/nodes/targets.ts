@@ -113,6 +113,7 @@ const reservedTags = [
 export const isReservedTag = (name: string): boolean => reservedTags.some((tag) => tag === name);
 
 const tagsOfProcess: ReadonlySet<string> = new Set([
+  diskFullTag,
   ...Object.values(endDateTags),
   inboundUrlTag,
   secretKeysTag,

@@ -39,6 +39,7 @@ export const exampleJob = {
   max_executions: 2,
   latest_only: true,
   hours: '22:00-05:00',
+  saved_by_operator: true,
   retry: { interval: '30s', backoff: 2, max_interval: '1h', elsewhere: true },
   retention: { count: 50, age: '720h' },
   notify: {

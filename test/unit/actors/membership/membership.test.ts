@@ -4,6 +4,7 @@ import type { Member, MembersEvent, MembershipCommand } from '../../../../actors
 import { voterId } from '../../../../src/common/servers.ts';
 import { epoch, nodeName } from '../../../../src/common/units.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
+import { allowTag } from '../../../../src/state/nodes/allow-lists.ts';
 import { bindingTag, copyTag, outboundTag, ownTags } from '../../../../src/state/nodes/targets.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 
@@ -51,7 +52,7 @@ describe('membership of one node', () => {
     );
   });
 
-  it('a node sets exactly the tags in `ownTags` that are not for outbound agents, and `role`', () => {
+  it("a node sets exactly the tags in `ownTags` that servers don't add, and `role`", () => {
     boot({
       maxExecutions: 4,
       httpConnectionsPerHost: 50,
@@ -59,7 +60,9 @@ describe('membership of one node', () => {
       managesCrontabs: true,
       isShortLived: true,
       inboundUrl: 'http://a/',
+      riskyJobDirectory: '/srv',
     });
+    membership.deliver({ type: 'announceFullDisk', sinceMs: 1 });
     membership.deliver({ type: 'announceCertificate', until: '2030-01-31' });
     membership.deliver({ type: 'announceSecretKeys', ids: ['a', 'b'] });
     membership.deliver({ type: 'announceUploadError', reason: 'refused' });
@@ -68,7 +71,7 @@ describe('membership of one node', () => {
     membership.deliver({ type: 'announceStop' });
     membership.deliver({ type: 'announceSilentKeepers', pids: ['7'] });
     membership.deliver({ type: 'replaceUserTags', tags: {}, sharedSettings: 'mail-host:1a' });
-    const names = [...Object.keys(list()[0]?.tags ?? {}), bindingTag, outboundTag, copyTag];
+    const names = [...Object.keys(list()[0]?.tags ?? {}), allowTag, bindingTag, outboundTag, copyTag];
     expect(names.sort()).toEqual([...ownTags, 'role'].sort());
     membership.deliver({ type: 'announceUploadError', reason: '' });
     expect(list()[0]?.tags).not.toHaveProperty('carillon_upload_error');

@@ -68,6 +68,7 @@ function setUpEverything(): StateHarness {
     { type: 'setDefaultRecipients', recipients: ['webhook:chat'] },
     { type: 'setWeeklySummary', isSent: false },
     { type: 'setCordon', node: nodeName('n9'), value: { node: nodeName('n9'), by: 'ann', sinceMs: T0 } },
+    { type: 'setAllowList', node: nodeName('n9'), prefixes: ['team-'] },
     { type: 'changeAccess', change: { type: 'setRule', rule: 'everywhere' } },
     { type: 'changeAccess', change: { type: 'setToken', token: token('ann') } },
     { type: 'changeAccess', change: { type: 'setToken', token: token('bob') } },
@@ -132,6 +133,7 @@ function withoutTimeOfRestore(table: Table, value: unknown): unknown {
   if (table === 'jobs') return { ...(value as object), effectiveFromMs: 0, scheduleRevision: 0, next: null };
   if (table === 'progress') return { ...(value as object), excusedUntilMs: 0, returnedMs: 0 };
   if (table === 'outboundAgents') return { ...(value as object), taggedMs: 0, restored: null };
+  if (table === 'expectedNodes') return { ...(value as object), taggedMs: 0 };
   if (table !== 'runs') return value;
   const run = value as { readonly plan?: object };
   return { ...run, plan: { ...run.plan, restoredMs: 0 } };

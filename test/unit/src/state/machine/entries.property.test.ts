@@ -402,6 +402,8 @@ describe('log entries', () => {
       recordFindings: 90,
       raiseAlarms: 91,
       recordTold: 92,
+      setAllowList: 128,
+      noteFiledJobs: 129,
     });
   });
 });
