@@ -32,8 +32,9 @@ export class Query {
     this.dropped = this.#droppedPairs[0] ?? null;
   }
 
-  names(): readonly string[] {
-    return [...this.#values.keys()];
+  /** Leaves out the parameters that `map` reads for one of the names in `maps`. */
+  names(maps: readonly string[] = []): readonly string[] {
+    return [...this.#values.keys()].filter((text) => maps.every((name) => memberKey(text, name) === ''));
   }
 
   has(key: string): boolean {

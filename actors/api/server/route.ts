@@ -284,7 +284,7 @@ export function route<
     };
     responder.reply(() => {
       const path = Object.fromEntries(names.map((name, at) => [name, parameters[at] ?? '']));
-      checkQuery(unknownInput, call.query, Object.keys(query ?? {}));
+      checkQuery(unknownInput, call.query, query ?? {});
       if (content === undefined) checkUnreadBody(unknownInput, call.request.body);
       const values = readQuery(query ?? {}, call.query);
       code = invalid ?? code;

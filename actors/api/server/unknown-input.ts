@@ -1,6 +1,6 @@
 import { findNearest } from '../../../src/common/nearest-word.ts';
 import { isJsonObject } from '../../../src/encoding/json-object.ts';
-import { InvalidValue } from '../../../src/encoding/json-schema.ts';
+import { InvalidValue, type Schema } from '../../../src/encoding/json-schema.ts';
 import type { Query } from './query.ts';
 
 /**
@@ -87,13 +87,15 @@ const SHOWN_CHARACTERS = 60;
 const quoted = (name: string): string => JSON.stringify(name.slice(0, SHOWN_CHARACTERS));
 
 /** Throws `InvalidValue` if the route would ignore a part of the query, and mustn't. */
-export function checkQuery(rule: UnknownInput, query: Query, declared: readonly string[]): void {
+export function checkQuery(rule: UnknownInput, query: Query, schemas: Readonly<Record<string, Schema>>): void {
   if (rule === 'ignored') return;
   if (rule === 'refused' && query.dropped !== null)
     throw new InvalidValue('', `can't decode ${query.dropped.slice(0, SHOWN_CHARACTERS)}: write % as %25 and ; as %3B`);
   if (rule === 'refused' && query.repeated !== null)
     throw new InvalidValue('', `the parameter ${quoted(query.repeated)} can only be sent once`);
-  const unknown = query.names().filter((name) => !declared.includes(name) && !commonParameters.includes(name));
+  const declared = Object.keys(schemas);
+  const maps = declared.filter((name) => schemas[name]?.type === 'object');
+  const unknown = query.names(maps).filter((name) => !declared.includes(name) && !commonParameters.includes(name));
   const refused = rule === 'refused' ? unknown[0] : unknown.find(mayLimit);
   if (refused === undefined) return;
   throw new InvalidValue('', `unknown parameter ${quoted(refused)}: ${adviceFor(refused, declared)}`);

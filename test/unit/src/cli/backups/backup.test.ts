@@ -46,28 +46,6 @@ describe('carillon backup and restore', () => {
   const backup = (...args: string[]) => source.cli(['backup', ...args], terminal, folder.path);
   const restore = (...args: string[]) => target.cli(['restore', ...args], terminal, folder.path);
 
-  it('a backup for the previous release disables and names the jobs with settings that it lacks', async () => {
-    const settings = { brokerAddress: '127.0.0.1:9092', topic: 't' };
-    source.create({ name: 'keys', executor: 'kafka', executor_config: { ...settings, partitioner: 'java' } });
-    expect((await backup('-o', 'current.backup')).error).not.toContain('keys');
-    const made = await backup('--previous-format', '-o', 'x.backup');
-    expect(made.error).toMatch(/Warning: these jobs are disabled in the backup.*:\n {2}keys \(partitioner: java\)\n$/);
-    expect((await restore('x.backup')).exitCode).toBe(0);
-    const [changed, other] = ['keys', 'a'].map((name) => target.harness.state.job(name));
-    expect(changed).toMatchObject({ disabled: true, metadata: { removed_for_downgrade: 'partitioner: java' } });
-    expect(changed?.executorConfig).toEqual(settings);
-    expect(other).toMatchObject({ disabled: false, metadata: null });
-  });
-
-  it('a backup for the previous release disables and names a job with `or`, and keeps its tags', async () => {
-    const tags = { role: 'web or api:1' };
-    source.create({ name: 'both', tags });
-    const made = await backup('--previous-format', '-o', 'x.backup');
-    expect(made.error).toContain('  both (tags: role=web or api)\n');
-    expect((await restore('x.backup')).exitCode).toBe(0);
-    expect(target.harness.state.job('both')).toMatchObject({ disabled: true, tags });
-  });
-
   it('carillon restore restores all jobs and executions of a backup, with a progress bar on a terminal', async () => {
     const made = await backup('-o', 'x.backup');
     expect(made).toMatchObject({

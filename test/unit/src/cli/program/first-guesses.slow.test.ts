@@ -192,7 +192,7 @@ describe('keys of a job', () => {
     'secrets: [db-password]',
     'parameters: {day: monday}',
   ])('%j causes an error with the right form', async (key) => {
-    await type('pools set default 1');
+    await type('pools set database 1');
     const { error } = await applied(`${base}${key}\n`);
     const [, form = ''] = /Write it like this:\n((?: {4}.*\n)+)/.exec(error) ?? [];
     expect(form).not.toBe('');

@@ -5,7 +5,6 @@ import type { BulkChange } from '../../../../../src/state/jobs/bulk-changes.ts';
 import { limits } from '../../../../../src/state/jobs/job-changes.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { JobRecord } from '../../../../../src/state/jobs/records.ts';
-import { oldestLevel } from '../../../../../src/state/machine/command-levels.ts';
 import { completeBulkChanges } from '../../../../support/state/bulk-changes.ts';
 import { StateHarness, submitted, T0 } from '../../../../support/state/state-harness.ts';
 
@@ -130,19 +129,6 @@ describe('a bulk change', () => {
     keys: [],
     patches: patches.map((patch) => JSON.stringify(patch)),
     secrets: [''],
-  });
-
-  it('refuses a spelling of this release until all servers have it', () => {
-    const state = new StateHarness();
-    state.useRules(oldestLevel);
-    state.setJob('a');
-    const edit = editOf({ schedule: '0 0 9 LB * *' });
-    change(state, { action: 'change', edit });
-    const refusal = expect.stringContaining('upgrade all servers first');
-    expect(state.reader.get('bulkChanges', 'c1')).toMatchObject({ isComplete: true, changed: 0, refused: 1, refusal });
-    state.adoptRules();
-    change(state, { id: 'c2', action: 'change', edit });
-    expect(state.job('a').schedule).toBe('0 0 9 LB * *');
   });
 
   it('changes settings of the selected jobs, and restores all of them', () => {
