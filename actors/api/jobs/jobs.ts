@@ -54,7 +54,7 @@ import { Refusal, refuse } from '../server/refusals.ts';
 import { type Input, type QueryValues, type Reply, route } from '../server/route.ts';
 import { findJob, jobNotFound, refuseJob, type Services, shownJob, timesOfSave } from '../server/services.ts';
 import type { JobSource } from '../server/writes.ts';
-import { appliedMarkOf } from './applied-records.ts';
+import { appliedMarkOf } from './applied-jobs.ts';
 import { type AttentionPage, groupSizesHeader, readAttentionPage } from './attention-page.ts';
 import { chainNoteTexts } from './chain-notes.ts';
 import { healthJson } from './health-json.ts';
