@@ -1,7 +1,7 @@
 import { type JobName, jobName } from '../../../src/common/units.ts';
 import { count, flag, listOf, objectOf, text } from '../../../src/encoding/json-schema.ts';
 import { hasRoleFor } from '../../../src/state/access/sessions.ts';
-import { type AppliedMark, markOf } from '../../../src/state/jobs/applied-jobs.ts';
+import { type AppliedMark, markOf } from '../../../src/state/jobs/applied-records.ts';
 import { isJobName } from '../../../src/state/jobs/definition/job-rules.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { isUpgradingFrom013 } from '../../../src/state/machine/command-levels.ts';

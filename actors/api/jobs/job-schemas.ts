@@ -14,7 +14,7 @@ import {
   text,
   time,
 } from '../../../src/encoding/json-schema.ts';
-import { appliedMarks } from '../../../src/state/jobs/applied-jobs.ts';
+import { appliedMarks } from '../../../src/state/jobs/applied-records.ts';
 import { type FieldType, keyOf, namedFields, type Part } from '../../../src/state/jobs/job-fields.ts';
 import { renamedFromKey, shortKeys } from '../../../src/state/jobs/spelling/short-keys.ts';
 import { jobActions } from '../../../src/state/runs/actions/actions.ts';
