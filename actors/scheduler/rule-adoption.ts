@@ -1,7 +1,7 @@
 import { type MonoMs, monoMs, nodeName, type WallMs, wallMs } from '../../src/common/units.ts';
 import { type Context, localRef } from '../../src/runtime/types.ts';
 import type { ZoneSource } from '../../src/schedule/zone-table.ts';
-import { movesToOwnZone, type ZonesAtUpgrade } from '../../src/state/conversion/upgrade-times.ts';
+import { movesToOwnZone, type ZonesAtUpgrade } from '../../src/state/conversion/zones-at-upgrade.ts';
 import { commandLevel } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import type { StateReader } from '../../src/state/machine/state-reader.ts';

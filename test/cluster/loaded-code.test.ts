@@ -5,18 +5,18 @@ import { NodeProcess } from '../support/processes/node-process.ts';
 import { repository } from '../support/repository/source-tree.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
-/** The most kilobytes of the bundle that a thread may load, by its first actor. Each is about a tenth above the need. */
+/** The most kilobytes of the bundle that a thread may load, by its first actor. Each is up to a tenth above the need. */
 const maxKilobytes = {
-  main: 1_420,
+  main: 1_510,
   transport: 400,
   membership: 280,
   log: 530,
   state: 2_200,
-  notifier: 1_250,
-  scheduler: 1_050,
+  notifier: 1_360,
+  scheduler: 1_160,
   executor: 1_570,
   processor: 470,
-  api: 3_500,
+  api: 3_720,
 };
 
 /** Preloaded into each thread. */

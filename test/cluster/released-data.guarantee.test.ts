@@ -24,8 +24,12 @@ const written: readonly Job[] = JSON.parse(readFileSync(path.join(folder, 'jobs.
 /** Removes `next`, because it depends on the current time. */
 const lasting = (jobs: readonly Job[]): readonly object[] => jobs.map(({ next, ...job }) => job);
 
+/** The recordings contain tokens, so the API needs one. */
+const ownersClient = (node: NodeProcess): DkronClient =>
+  new DkronClient({ request: (request) => node.requestAsOwner(request) });
+
 const jobsOf = async (node: NodeProcess): Promise<readonly Job[]> =>
-  JSON.parse((await node.request({ method: 'GET', path: '/v1/jobs' })).text);
+  JSON.parse((await node.requestAsOwner({ method: 'GET', path: '/v1/jobs' })).text);
 
 /** The results of runs that each recording contains. */
 const results = { fails: ['failed'], full: ['succeeded'], large: ['succeeded'], lost: ['lost'] };
@@ -39,13 +43,13 @@ async function untilResultsAreKnown(
   expected: Readonly<Record<string, readonly string[]>>,
 ): Promise<void> {
   const [job = ''] = Object.keys(expected);
-  const [execution] = await new DkronClient(node).executions(job);
+  const [execution] = await ownersClient(node).executions(job);
   const atMs = Date.parse(execution?.started_at ?? '');
   const [from, to] = [-3_600_000, 3_600_000].map((afterMs) => new Date(atMs + afterMs).toISOString());
   const path = `/v1/runs?from=${from}&to=${to}`;
   let known: Record<string, readonly string[]> = {};
   const areKnown = async (): Promise<boolean> => {
-    const { text } = await node.request({ method: 'GET', path });
+    const { text } = await node.requestAsOwner({ method: 'GET', path });
     const runs = JSON.parse(text) as readonly { readonly job: string; readonly result: string }[];
     const resultsOf = (name: string) => [
       ...new Set(runs.filter((run) => run.job === name).map(({ result }) => result)),
@@ -102,11 +106,32 @@ interface Cause {
   readonly acknowledged: object | null;
 }
 
-/** Removes values that depend on the current time: when jobs are next due, and problems that expire after a day. */
+/**
+ * Removes values that depend on the current time: when jobs are next due, problems that expire after a day, and the
+ * token that the server has just created for itself.
+ */
 function lastingPart(target: string, response: unknown): unknown {
+  if (target === '/v1/tokens' || target.startsWith('/v1/audit?'))
+    return (response as readonly object[]).filter((item) => !Object.values(item).includes('server:n0'));
   if (target.startsWith('/v1/jobs?')) return lasting(response as readonly Job[]);
   if (target !== '/v1/problems') return response;
   return (response as { readonly causes: readonly Cause[] }).causes.filter(({ acknowledged }) => acknowledged !== null);
+}
+
+/** Returns what a recorded value has become after the upgrade. */
+function upgraded(key: string, value: unknown): unknown {
+  // The API says that these sentences for people may change.
+  if (key === 'explanation') return expect.any(String);
+  // Nobody had chosen these rules.
+  if (key === 'clock_change' && value === 'wall_clock') return 'once';
+  if (key === 'catchup_window' && value === 'minute') return 'half_interval';
+  // The policy `skip` has no use for its window.
+  if (key === 'catchup' && isDeepStrictEqual(value, { policy: 'skip', window: '60s', cap: 100 }))
+    return { policy: 'skip', window: 'default', cap: 100 };
+  // Former versions are converted too, because they can be restored.
+  if (isDeepStrictEqual(value, { key: 'catchup.window', before: null, after: '60s' }))
+    return { key: 'catchup.window', before: null, after: 'default' };
+  return value;
 }
 
 it.each([
@@ -126,17 +151,18 @@ it.each([
   const recording = path.join(recordings, release);
   const recorded: Readonly<Record<string, unknown>> = JSON.parse(
     readFileSync(path.join(recording, 'responses.json'), 'utf8'),
-    // The API says that these sentences for people may change.
-    (key, value) => (key === 'explanation' ? expect.any(String) : value),
+    upgraded,
   );
   const node = await NodeProcess.start({
     dataArchive: path.join(recording, 'data.tar.gz'),
     flags: [fewThreads, `--secrets-key-file=${path.join(recordings, 'secrets.key')}`],
   });
   try {
+    const settings = async () => JSON.parse((await node.requestAsOwner({ method: 'GET', path: '/v1/settings' })).text);
+    await expect.poll(settings).toMatchObject({ clock_change: 'once', catchup_window: 'half_interval' });
     await expectCountedAttempts(node, recorded);
     for (const [target, response] of Object.entries(recorded).filter(([target]) => !isOfStatistics(target))) {
-      const { text } = await node.request({ method: 'GET', path: target });
+      const { text } = await node.requestAsOwner({ method: 'GET', path: target });
       // Newer releases may add keys.
       expect(lastingPart(target, JSON.parse(text)), target).toMatchObject(lastingPart(target, response) as object);
     }
@@ -144,9 +170,9 @@ it.each([
     await untilResultsAreKnown(node, results);
     // The new leader first has to record the due times that have passed since the recording.
     const jobs = async (): Promise<string> =>
-      (await node.request({ method: 'GET', path: '/v1/jobs?health=true' })).text;
+      (await node.requestAsOwner({ method: 'GET', path: '/v1/jobs?health=true' })).text;
     await expect.poll(jobs).not.toContain('"verdict":"unaccounted"');
-    const dkron = new DkronClient(node);
+    const dkron = ownersClient(node);
     const before = await dkron.executions(job);
     await dkron.run(job, '?wait');
     const after = await dkron.executions(job);
@@ -177,9 +203,9 @@ it.each([
       dataArchive,
       flags: [fewThreads, `--secrets-key-file=${path.join(recordings, 'secrets.key')}`],
     });
-    const dkron = new DkronClient(node);
+    const dkron = ownersClient(node);
     const backfill = async (): Promise<unknown> => {
-      const { text } = await node.request({ method: 'GET', path: '/v1/jobs/daily/backfill' });
+      const { text } = await node.requestAsOwner({ method: 'GET', path: '/v1/jobs/daily/backfill' });
       return JSON.parse(text).under_way;
     };
     try {
@@ -217,10 +243,10 @@ it.each([
       flags: [fewThreads, `--secrets-key-file=${path.join(recordings, 'secrets.key')}`],
     });
     try {
-      const { text } = await node.request({ method: 'GET', path: '/v1/launches?job=daily' });
+      const { text } = await node.requestAsOwner({ method: 'GET', path: '/v1/launches?job=daily' });
       expect(text).toContain(`${day}T03:00:00Z: may have run`);
       expect(text).toContain('3 more past due times were left out');
-      expect(await new DkronClient(node).executions('daily')).toEqual([]);
+      expect(await ownersClient(node).executions('daily')).toEqual([]);
     } finally {
       await node.dispose();
     }
@@ -235,7 +261,7 @@ async function expectCountedAttempts(node: NodeProcess, recorded: Readonly<Recor
   const steps = Object.entries(recorded).flatMap(([target, one]) =>
     isOfStatistics(target) ? (one as Statistics).steps : [],
   );
-  const { stats } = JSON.parse((await node.request({ method: 'GET', path: '/v1/stats?days=365' })).text);
+  const { stats } = JSON.parse((await node.requestAsOwner({ method: 'GET', path: '/v1/stats?days=365' })).text);
   for (const { date, success_count: counted } of stats) {
     const sum = steps.filter(({ at }) => at === date).reduce((total, { succeeded }) => total + succeeded, 0);
     expect(counted, date).toBeGreaterThanOrEqual(sum);

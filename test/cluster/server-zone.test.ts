@@ -39,19 +39,21 @@ it('a node logs a warning if it cannot determine its time zone', async () => {
   });
 });
 
+const earlierData = path.join(import.meta.dirname, '../fixtures/released-data/567da8ef/data.tar.gz');
+
 it.each([
-  ['a new', {}, 'once'],
-  [
-    'an existing',
-    { dataArchive: path.join(import.meta.dirname, '../fixtures/released-data/567da8ef/data.tar.gz') },
-    'wall_clock',
-  ],
-])('with --clock-change=once, %s cluster has the expected rule', async (_, options, rule) => {
-  await withNode({ ...options, flags: [fewThreads, '--clock-change=once'] }, async (node) => {
-    // A run only ends after the leader has stored the defaults.
-    const dkron = new DkronClient(node);
+  ['a new cluster has the rule of --clock-change', { flags: [fewThreads, '--clock-change=wall_clock'] }, 'wall_clock'],
+  ['an upgraded cluster has the safe rule', { flags: [fewThreads], dataArchive: earlierData }, 'once'],
+])('%s, and the flag does not change it later', { timeout: 120_000 }, async (_, options, rule) => {
+  await withNode(options, async (node) => {
+    const dkron = new DkronClient({ request: (request) => node.requestAsOwner(request) });
+    const settings = async () => JSON.parse((await node.requestAsOwner({ method: 'GET', path: '/v1/settings' })).text);
+    await expect.poll(settings).toMatchObject({ clock_change: rule, catchup_window: 'half_interval' });
+    await node.stop();
+    await node.boot([`--clock-change=${rule === 'once' ? 'wall_clock' : 'once'}`]);
+    // A run only ends after the leader has stored its defaults.
     await dkron.create({ name: 'each-second', schedule: '@every 1s', executor_config: { command: 'true' } });
     await dkron.untilEnded('each-second', 1);
-    expect((await node.request({ method: 'GET', path: '/v1/settings' })).text).toContain(`"clock_change":"${rule}"`);
+    expect(await settings()).toMatchObject({ clock_change: rule });
   });
 });

@@ -366,7 +366,8 @@ describe('the Jobs page', needsBrowser, () => {
     const [starts_at, expires_at] = [`${year}-01-01T00:00:00Z`, `${year}-04-27T12:00:00Z`];
     // In this time zone, the last Sunday of March has no 02:30, because daylight saving time starts.
     const schedule = '0 30 2 25-31 3,4 *';
-    await create({ name: 'in-spring', schedule, timezone: 'Europe/Berlin', starts_at, expires_at });
+    const timing = { schedule, timezone: 'Europe/Berlin', clock_change: 'wall_clock' };
+    await create({ name: 'in-spring', ...timing, starts_at, expires_at });
     await visit('/ui/jobs?q=in-spring', async (page) => {
       await page.locator('.cell-next time').waitFor();
       await page.getByRole('link', { name: 'in-spring' }).click();

@@ -12,7 +12,8 @@ import { copyResultsInSteps } from '../runs/planned/plan-holds.ts';
 import { excuseWork } from '../runs/verdict/decisions.ts';
 import { convertParentEnds } from './previous-parent-ends.ts';
 import { upgradePause, upgradeStoredJobs } from './upgrade-jobs.ts';
-import { moveToOwnZones, upgradeTimeRules, zonesAtUpgrade } from './upgrade-times.ts';
+import { moveToOwnZones, upgradeTimeRules } from './upgrade-times.ts';
+import { zonesAtUpgrade } from './zones-at-upgrade.ts';
 
 export const RELEASE_08_LEVEL = 10;
 export const RELEASE_011_LEVEL = 13;

@@ -1,30 +1,19 @@
 import { instantOfMs, type JobName, type LogIndex, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
-import { amount, count, listOf, record, type Static, text } from '../../encoding/shapes.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import { launchesFixedTimes } from '../jobs/job-schedule.ts';
-import type { JobDefinition, JobRecord } from '../jobs/records.ts';
+import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { applyPlanRun } from '../runs/planned/apply-planned-run.ts';
 import { isAtNamedMidnights } from '../schedules/local-time.ts';
 import { withFormerZone } from '../settings/former-zones.ts';
+import { movesToOwnZone, type ZonesAtUpgrade } from './zones-at-upgrade.ts';
 
 /* Before 0.14, clusters had Dkron's rules for times unless somebody chose others, and `@daily` ignored the zone of its job. */
 
 const HOUR_MS = 3_600_000;
 /** The offsets are those of the moment of the upgrade, and daylight saving time may have changed them since the last run. */
 const SLACK_MS = 2 * HOUR_MS;
-
-/** What only the leader knows. `laterMs`: by how much midnight in a zone comes after that in the default zone. */
-export const zonesAtUpgrade = record({
-  nowMs: count<WallMs>(),
-  zones: listOf(record({ name: text(), laterMs: amount() })),
-});
-export type ZonesAtUpgrade = Static<typeof zonesAtUpgrade>;
-
-/** Whether the due times of the job move from the default zone to its own. */
-export const movesToOwnZone = ({ schedule, timezone }: Pick<JobDefinition, 'schedule' | 'timezone'>): boolean =>
-  timezone !== '' && /(?:^|;)\s*@(?:yearly|annually|monthly|weekly|daily|midnight|hourly)\b/.test(schedule);
 
 /** Removes Dkron's rules unless somebody has chosen them. The leader then proposes those of its configuration. */
 export function upgradeTimeRules(ledger: Ledger, index: LogIndex, out: Change[]): void {

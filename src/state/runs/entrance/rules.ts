@@ -4,7 +4,7 @@ import { deliveryOf } from '../../inbound/deliveries.ts';
 import { canHoldCycle, isDeliveredCycle } from '../../inbound/held-deliveries.ts';
 import { mayHaveMissedPing } from '../../inbound/outages.ts';
 import { findParameterWithoutValue } from '../../jobs/params.ts';
-import { isPausedByFailures, type JobDefinition, type JobRecord } from '../../jobs/records.ts';
+import { isPausedByFailures, type JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { activePauses } from '../../pauses/pause-rules.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
@@ -23,6 +23,7 @@ import { findOutdatedReason } from '../unrepeated/latest-only.ts';
 import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { overloadOf, queueFull } from '../waiting/capacity.ts';
 import { countActiveRuns, findHeldRuns, wouldOverlap } from '../waiting/hold-work.ts';
+import { automatic, keyedRules, needingActiveJob } from './keyed-rules.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Hold, NewRun, OriginType, StartRequest } from './requests.ts';
 
@@ -41,25 +42,19 @@ type Check = (ledger: Ledger, job: JobRecord, request: StartRequest) => Obstacle
 export interface Rule {
   /** The condition, for the reference. */
   readonly about: string;
-  /** The keys of a job that have no other effect than this rule. */
-  readonly keys?: readonly (keyof JobDefinition)[];
   readonly origins: readonly OriginType[];
   /** Undefined if the rule is no obstacle at the entrance. */
   readonly check?: Check;
 }
 
-/** The origins that nobody has requested by hand, so that the settings of the job decide. */
-const automatic = ['schedule', 'parents', 'end_of_pause', 'delivery'] as const;
 const requested = ['manual', 'bulk_change', 'plan', 'rerun'] as const;
-const needingActiveJob = originsWith(({ needsActiveJob }) => needsActiveJob);
 
 /** Which rule applies to which origin. The first obstacle in this order decides. */
 export const startRules = {
   calendars: {
     // The scheduler leaves these times out, so they never arrive here.
     about: 'A calendar excludes the day',
-    keys: ['calendars'],
-    origins: ['schedule'],
+    ...keyedRules.calendars,
   },
   skip: { about: 'Somebody has skipped the next run', origins: ['schedule', 'past_due_times'], check: checkSkip },
   expectation: {
@@ -87,14 +82,12 @@ export const startRules = {
   enabled: { about: 'The job is disabled', origins: needingActiveJob, check: checkEnabled },
   failures: {
     about: 'Failures have paused the job',
-    keys: ['pauseAfterFailures'],
-    origins: needingActiveJob,
+    ...keyedRules.failures,
     check: checkFailures,
   },
   period: {
     about: 'It is before `starts_at` or after `expires_at`',
-    keys: ['startsAt', 'expiresAt'],
-    origins: originsWith(({ period }) => period !== 'ignored'),
+    ...keyedRules.period,
     check: checkPeriod,
   },
   hours: { about: 'It is outside the `hours`, without `queue` or `anyway`', origins: ['manual'], check: checkHours },
@@ -125,8 +118,7 @@ export const roomRules = {
   replace: { about: 'The job is running, with `concurrency: replace`', origins: automatic },
   queue: {
     about: 'The queue is full, with `concurrency: queue`',
-    keys: ['queueLimit'],
-    origins: automatic,
+    ...keyedRules.queue,
     check: checkQueue,
   },
   capacity: {

@@ -1,8 +1,8 @@
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import { keyOf } from '../../jobs/job-fields.ts';
 import type { JobDefinition } from '../../jobs/records.ts';
+import { type KeyedRule, keyedRules } from './keyed-rules.ts';
 import type { OriginType } from './requests.ts';
-import { appliesTo, type Rule, roomRules, startRules } from './rules.ts';
 
 type Checked = Pick<JobDefinition, 'schedule' | 'parentJob' | 'trigger'> & Partial<JobDefinition>;
 
@@ -19,7 +19,7 @@ const runsOf: Partial<Record<OriginType, string>> = {
   delivery: 'runs that a webhook starts',
 };
 
-const rules: readonly Rule[] = [...Object.values(startRules), ...Object.values(roomRules)];
+const rules: readonly KeyedRule[] = Object.values(keyedRules);
 
 /** A key of a job that has no effect on some of its runs. `isHarmless`: it has one on others, or the job only runs by hand. */
 export interface UnusedKey {
@@ -31,11 +31,11 @@ export interface UnusedKey {
 export function findUnusedKeys(job: Checked): readonly UnusedKey[] {
   const origins = originsOf(job);
   return rules.flatMap((rule) => {
-    const ignoring = origins.filter((origin) => !appliesTo(rule, origin));
+    const ignoring = origins.filter((origin) => !rule.origins.includes(origin));
     const isUsed = ignoring.length < origins.length;
     if (isUsed && ignoring.length === 0) return [];
     const runs = ignoring.map((origin) => runsOf[origin]).join(' or ') || 'manual runs';
-    const keys = (rule.keys ?? []).filter((property) => job[property] != null).map(keyOf);
+    const keys = rule.keys.filter((property) => job[property] != null).map(keyOf);
     const isHarmless = isUsed || origins.length === 0;
     return keys.map((key) => ({ key, text: `${key} has no effect on ${runs}`, isHarmless }));
   });
