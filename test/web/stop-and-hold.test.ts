@@ -96,7 +96,7 @@ describe('stopping and holding work', needsBrowser, () => {
     const holds = async () => (await pauses()).map((pause) => pause.hold_planned === true);
     await visit('/ui/schedule', async (page) => {
       await press(page, 'Pause schedules…');
-      await page.getByText('They all start when resumed').waitFor();
+      await page.getByText('They start when the pause ends').waitFor();
       await takePicture(page, 'pause-planned');
       await press(page, 'Pause schedules');
       await expect.poll(holds).toEqual([true]);
