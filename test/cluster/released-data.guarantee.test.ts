@@ -187,8 +187,7 @@ it.each([
   ['c2391537', '2026-12-20'],
   ['09219287', '2026-12-23'],
   ['567da8ef', '2026-12-23'],
-  ['306a7a79e', '2026-12-31'],
-  ['83e6e0b91', '2027-01-05'],
+  ['83e6e0b91', '2027-01-02'],
 ])(
   'a backfill and a planned run continue after an upgrade from release %s',
   {
@@ -232,6 +231,7 @@ it.each([
   ['c1f810b07', '2026-12-26'],
   ['a773620d0', '2026-12-28'],
   ['df5fa31c1', '2026-12-29'],
+  ['306a7a79e', '2026-12-31'],
 ])(
   'a backfill that is only in the log of a killed server of %s may have run, so it is recorded as missed',
   {
