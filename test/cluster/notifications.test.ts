@@ -41,6 +41,7 @@ describe('notifications and telemetry of a node', () => {
     const slack = `slack:${receivers.url}/services/secret`;
     await dkron.create({
       name: 'breaks',
+      owner: 'ops',
       schedule: '@manually',
       notify: { on: ['failure', 'recovery'], to: ['mail:ops@example.com', slack] },
       executor_config: { command: 'echo "disk <full>"; exit 3', shell: 'true' },

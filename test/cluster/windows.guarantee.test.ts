@@ -110,6 +110,7 @@ describe('Windows', { ...needsWindows, timeout: 360_000 }, () => {
       'retry-join': [server.gossipAddress],
       'bind-addr': `127.0.0.1:${bindPort}`,
       'rpc-port': rpcPort,
+      'job-dir': '.',
       tags: { os: 'windows' },
       executors: { greet: { module: 'plugin.mjs' } },
     };

@@ -15,7 +15,7 @@ describe('a job means the same in the form as in a file', needsBrowser, () => {
   }
 
   it("a policy for catch-up keeps the cluster's window, and a stored job keeps its minute", async () => {
-    await create({ name: 'plain' }, { name: 'stored', catchup: { policy: 'all', cap: 5 } });
+    await create({ name: 'plain' }, { name: 'stored', catchup: { policy: 'all', cap: 5, window: '60s' } });
     for (const [job, window] of [
       ['plain', 'default'],
       ['stored', '60s'],
