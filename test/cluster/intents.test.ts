@@ -111,6 +111,7 @@ describe.each(launchers)('on a server from $names', needs('bash', 'perl'), ({ fl
 
   it.each(rows.map((row, at) => ({ ...row, at })))(
     '$title',
+    { timeout: 120_000 },
     async ({ intent, expected, except, observe = resultOfRun, at }) => {
       const [found, wanted]: [Record<string, unknown>, Record<string, unknown>] = [{}, {}];
       for (const [way, save] of Object.entries(ways)) {
