@@ -22,7 +22,9 @@ import { describeIgnoredKeys } from '../../state/jobs/definition/unknown-keys.ts
 import { executorNames } from '../../state/jobs/executors.ts';
 import { isSameSetting } from '../../state/jobs/job-changes.ts';
 import type { SubmittedJob } from '../../state/jobs/records.ts';
+import type { Placement } from '../../state/jobs/spelling/implied-tags.ts';
 import { inShortSpelling } from '../../state/jobs/spelling/short-keys.ts';
+import type { NodeContext } from '../../state/nodes/lost-nodes.ts';
 import { outboundTag, tagsWithName } from '../../state/nodes/targets.ts';
 import { isMailbox } from '../../state/notifications/recipients.ts';
 import { describeRetiredUrl } from '../../state/notifications/retired-urls.ts';
@@ -109,8 +111,9 @@ interface AppliedFiles {
 }
 
 const maxWarnings = 20;
-/** Serf's status for a member that is alive. */
+/** Serf's statuses of a member. */
 const alive = 1;
+const left = 3;
 
 /**
  * Returns a warning for each setting in these jobs that has no effect, or probably not the intended one. `files`: what
@@ -187,10 +190,17 @@ export async function readRefusalContext(
   return {
     rules: rulesOf(timezone, calendars),
     nowMs: wallMs(host.clock.nowMs()),
-    nodes: await readNodes(client, () => true),
+    nodes: await knownNodes(client),
     hasSize: jobs.some(({ pool }) => pool !== null) ? orPlanned(planned, 'pools', await sizedPools(client)) : undefined,
     calendarDays: calendars === null ? undefined : (name) => calendars.get(name),
   };
+}
+
+/** Returns the nodes on which jobs are expected to run, also those that are down. */
+export async function readExpectedNodes(client: ApiClient): Promise<Omit<NodeContext, 'job'>> {
+  const nodes = await readNodes(client, ({ Status }) => Status !== left);
+  const { untagged } = await settingsOf(client, []);
+  return { nodes: nodes ?? [], untagged: untagged?.() ?? 'all' };
 }
 
 export const contextWithoutServer = (host: CliHost): RefusalContext => ({
@@ -526,6 +536,9 @@ const liveNodes = (client: ApiClient) => readNodes(client, (member) => numberOf(
 export const expectedNodes = (client: ApiClient) =>
   readNodes(client, ({ statusText, Tags }) => statusText !== 'left' || (isJsonObject(Tags) && outboundTag in Tags));
 
+/** Also includes the agents that were shut down, which the list of members doesn't tell from drained ones. */
+export const knownNodes = (client: ApiClient) => readNodes(client, () => true);
+
 /** Returns the tags of the wanted nodes. Null if the server doesn't report them. */
 async function readNodes(
   client: ApiClient,
@@ -553,6 +566,12 @@ async function regionOf(client: ApiClient): Promise<string> {
   const answer = await client.send({ method: 'GET', path: 'v1/', about: 'the node' });
   const { tags } = answer.status === 200 ? objectIn(answer) : {};
   return isJsonObject(tags) ? textOf(tags, 'region') : '';
+}
+
+/** Reads where jobs without tags run, once the `planned` settings are stored. */
+export async function readPlacement(client: ApiClient, planned: readonly Setting[] = []): Promise<Placement> {
+  const { untagged } = await settingsOf(client, planned);
+  return { untagged: untagged?.() ?? 'all', region: await regionOf(client) };
 }
 
 const maxNames = 20;
