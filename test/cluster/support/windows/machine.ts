@@ -69,6 +69,9 @@ export class WindowsMachine {
     const build = await rolldown({ input: path.join(import.meta.dirname, 'memory-stores.ts'), platform: 'node' });
     await build.write({ file: path.join(this.home, 'dist/src/store/lmdb-store.js') });
     rmSync(path.join(this.home, 'dist/bundle'), { recursive: true });
+    // The command line uses these libraries, which an installation only has in its bundle.
+    for (const name of ['node_modules/cronstrue', 'node_modules/diff'])
+      cpSync(path.join(repository, name), path.join(this.home, name), { recursive: true });
     this.write('dist/bundle/actors/main.js', `await import(${JSON.stringify('../../actors/main.js')});\n`);
     this.write('config/carillon.yml', 'threads: compact\n');
   }
