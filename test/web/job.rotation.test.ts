@@ -497,7 +497,7 @@ describe('a job in the web UI', needsBrowser, () => {
           'Retries|2',
           'Retry interval|10m',
           'If the previous run is active|Skip the new run',
-          'Alert when|A run fails after all retries|The job succeeds again',
+          'Alert when|Work is not done, and when the job works again|The job succeeds again',
           'Recipients|Email to ops@example.com|Channel chat (only late)',
           'Processors, log|Yes',
         ]),

@@ -259,7 +259,7 @@ describe('the Settings page', needsBrowser, () => {
       await page.reload();
       await page.getByRole('button', { name: 'Logged in as vera, viewer' }).waitFor();
       for (const [section, text] of [
-        ['Cluster', 'Run on one node'],
+        ['Cluster', 'Run on every node'],
         ['Calendars', 'closing'],
         ['Alerts', 'https://chat.example'],
         ['Alerts', 'ops@example.com'],
