@@ -40,9 +40,9 @@ export async function withNodeChanges(
         ? []
         : [`${verb} ${quantity(names.length, 'node')}: ${describeNames(names, MAX_RANGES)}`];
     };
-    const { effects = [], needsConfirmation = false } = all.get(name) ?? {};
+    const known = all.get(name) ?? { effects: [], needsConfirmation: false };
     const ofNodes = [...describe('gains', after, before), ...describe('loses', before, after)];
-    all.set(name, { effects: [...effects, ...ofNodes], needsConfirmation });
+    all.set(name, { ...known, effects: [...known.effects, ...ofNodes] });
   }
   return all;
 }

@@ -575,7 +575,7 @@ login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
     await apply(text);
     const runLimited = await runnerWith('operator', 'billing-');
     api.harness.asksForTokens = true;
-    const file = `${text}jobs: [{name: billing-a, ${manual}}]`;
+    const file = `${text}jobs: [{name: billing-a, schedule: "@manually", url: "http://a/"}]`;
     folder.write('a.yaml', file);
     expect(await runLimited('apply a.yaml --yes --strict --prune')).toMatchObject({
       exitCode: 0,

@@ -75,7 +75,7 @@ describe('apply', () => {
       'tags: { role: api, rack: except r22 }',
       'the exclusion rack=r22 matches no running node; the nearest value is r21',
     ],
-    ['node: except s1', 'the job runs on each of gate, web-[1–2], and on no outbound agent'],
+    ['node: except s1', 'the job runs on one of gate, web-[1–2], and on no outbound agent'],
     ['node: except s1\ntags: { dc: "dc1:1" }', 'the job runs on one of web-[1–2], and on no outbound agent'],
   ])('has a note for %j, which passes --strict', async (lines, note) => {
     const { exitCode, error } = await (await serve()).apply(lines, '--strict');

@@ -118,7 +118,7 @@ describe('default recipients in files', () => {
     const to = 'slack:https://chat.example/SECRET';
     const applied = await apply(`cluster: { default_recipients: ["${to}"] }`);
     expect(applied.out).not.toContain('SECRET');
-    api.create({ name: 'a' });
+    api.create({ name: 'a', tags: { region: 'global' } });
     expect((await run('jobs', 'export', '.')).exitCode).toBe(0);
     const read = (name: string): string => readFileSync(join(folder.path, name), 'utf8');
     expect(read('a.yaml')).not.toContain('chat.example');

@@ -92,8 +92,9 @@ it('carillon jobs skip leaves out only the next run', async () => {
 });
 
 it('carillon jobs export writes files that change only with their jobs, and overwrites no other file', async () => {
-  api.create({ name: 'a', executor_config: { command: 'echo 1' } });
-  api.create({ name: 'b', executor_config: { command: 'echo 2' } });
+  const tags = { region: 'global' };
+  api.create({ name: 'a', tags, executor_config: { command: 'echo 1' } });
+  api.create({ name: 'b', tags, executor_config: { command: 'echo 2' } });
   expect((await type('jobs export jobs')).out).toBe('Exported 2 jobs to jobs, 2 of them changed\n');
   await type('jobs run a');
   api.harness.runToEnd();
