@@ -31,6 +31,7 @@ export const uncountedRoutes: Readonly<Record<string, readonly string[]>> = {
   ],
   'they need gossip, other servers or outbound agents, which this cluster lacks': [
     'GET /v1/members/refusing',
+    'PUT /v1/members/:node/allow',
     'POST /v1/members/:node/drain',
     'DELETE /v1/members/:node/drain',
     'POST /v1/leave',
@@ -167,6 +168,7 @@ export const uncountedCommands: Readonly<Record<string, readonly Command['type']
     'lapseAgent',
     'changeAgentSessions',
     'recordNodes',
+    'setAllowList',
     'setSecret',
     'deleteSecret',
     'recordSavedKeys',

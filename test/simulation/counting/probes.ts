@@ -52,6 +52,7 @@ export const reads: readonly Probe[] = [
   'GET /v1/jobs?_end=6&not_repeated=true',
   'GET /v1/jobs/work?runs=10&health',
   'GET /v1/jobs/work/warnings',
+  'GET /v1/jobs/work/version',
   'GET /v1/jobs/work/changes',
   'GET /v1/jobs/work/actions',
   'GET /v1/jobs/work/why',
