@@ -59,7 +59,7 @@ export function createFilesProcessor(log: Logger): Processor {
     try {
       await files.run(folder, async () => {
         await mkdir(folder, { recursive: true });
-        await writeFile(path, withGap(execution), { mode: 0o644 });
+        await writeFile(path, withGap(execution), { mode: 0o640 });
       });
     } catch (error) {
       log.error("the output can't be written to its file, so it is stored instead", {

@@ -118,7 +118,7 @@ export class JobSecrets {
             ? (ownValue(crontabRow, key) ?? null)
             : this.#finder(kind, name, key, value);
         if (finder === null) return value;
-        const kept = revealed(value, ownValue(known, key), finder);
+        const kept = revealed(value, hasOtherHost(config, known) ? undefined : ownValue(known, key), finder);
         if (kept === null) missing.push(`${path}.${key}`);
         return kept ?? value;
       });
@@ -159,8 +159,29 @@ export class JobSecrets {
   }
 }
 
+const addressKeys = ['url', 'proxy', 'brokerAddress'];
+
+/** Returns the hosts in a list of URLs or addresses, without their users and ports. */
+const hostsIn = (addresses: string): readonly string[] =>
+  hidden(addresses, 'addresses')
+    .replace(/[?#].*/s, '')
+    .split(',')
+    .map((address) => /^(?:[^/]*\/\/)?(?:[^/]*@)?(\[.*?\]|[^/:]*)/.exec(address.trim())?.[1]?.toLowerCase() ?? '');
+
+/** Whoever can't read a password must not send it to a host of their choice. */
+function hasOtherHost(config: StringMap | null, known: StringMap | null | undefined): boolean {
+  return addressKeys.some((key) => {
+    const sent = ownValue(config, key) ?? '';
+    const stored = ownValue(known, key) ?? '';
+    if (sent === '' || sent === HIDDEN || sent === stored) return false;
+    const before = hostsIn(stored);
+    // An address that can only be hidden as a whole shows no host.
+    return hostsIn(sent).some((host) => host === HIDDEN || !before.includes(host));
+  });
+}
+
 export const describeLostSecret = (key: string): string =>
-  `${key} contains the placeholder "${HIDDEN}" for a hidden secret, but no stored job has that secret, or several stored ones look the same. Enter the value itself, or export the job with GET /v1/jobs?secrets=shown`;
+  `${key} contains the placeholder "${HIDDEN}" for a hidden secret, but no stored job has that secret for this host, or several stored ones look the same. Enter the value itself, or export the job with GET /v1/jobs?secrets=shown`;
 
 const ownValue = <Value>(table: Readonly<Record<string, Value>> | null | undefined, name: string): Value | undefined =>
   table && Object.hasOwn(table, name) ? table[name] : undefined;

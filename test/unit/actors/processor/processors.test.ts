@@ -98,7 +98,7 @@ describe('the files processor', () => {
     const path = `${logs}/1795244843641123576-n0.log`;
     expect(await run(processor(), { log_dir: logs, forward: 'false' })).toBe(path);
     expect(readFileSync(path, 'utf8')).toBe('hi\n');
-    expect(statSync(path).mode & 0o777).toBe(0o644 & ~process.umask());
+    expect(statSync(path).mode & 0o777).toBe(0o640 & ~process.umask());
   });
 
   it('the files processor returns the output itself if `forward` is true', async () => {

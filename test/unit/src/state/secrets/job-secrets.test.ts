@@ -78,9 +78,9 @@ describe('job secrets', () => {
 
   it('can be replaced individually while masked ones keep their values', () => {
     const stored = job('http', { url: 'https://a:b@one/', headers: '["Authorization: x","Cookie: y"]' });
-    const sent = job('http', { url: 'https://***@two/', headers: '["Cookie: ***", "Authorization: new"]' });
+    const sent = job('http', { url: 'https://***@one/two', headers: '["Cookie: ***", "Authorization: new"]' });
     expect(secrets.keep(sent, stored)).toMatchObject({
-      job: { executorConfig: { url: 'https://a:b@two/', headers: '["Cookie: y", "Authorization: new"]' } },
+      job: { executorConfig: { url: 'https://a:b@one/two', headers: '["Cookie: y", "Authorization: new"]' } },
     });
   });
 
@@ -160,7 +160,7 @@ describe('lists with several equal masks', () => {
     ['nats', 'url', 'nats://u:1@a,nats://u:2@b', 'nats://***@b', 'nats://u:2@b'],
     ['nats', 'url', 'nats://u:1@a,nats://u:2@b', 'nats://***@b,nats://***@a', 'nats://u:2@b,nats://u:1@a'],
     ['nats', 'url', 'nats://u:1@a,nats://u:2@b', 'nats://***@c', null],
-    ['nats', 'url', 'nats://u:1@a,nats://u:1@b', 'nats://***@c', 'nats://u:1@c'],
+    ['nats', 'url', 'nats://u:1@a,nats://u:1@b', 'nats://***@c', null],
     ['http', 'headers', '["Cookie: a","Cookie: b"]', '["Cookie: ***"]', null],
     ['http', 'url', 'http://a/?token=1&token=2', 'http://a/?token=***', null],
     ['shell', 'command', 'mysql -u a -pOne; mysql -u b -pTwo', 'mysql -u b -p***', 'mysql -u b -pTwo'],
@@ -175,4 +175,24 @@ it('a copy of a crontab job does not get its passwords, which would be visible t
   const original = { ...job('shell', { command: 'mysql -pOne' }), metadata: { crontab: 'db1' } };
   const copy = job('shell', { command: 'mysql -p***' });
   expect(secrets.keepInCopy(copy, original)).toEqual({ ok: true, job: copy });
+});
+
+describe('a hidden password is only kept for the same host', () => {
+  const jobFor = (config: Record<string, string>) => job('http', config);
+  const stored = jobFor({ url: 'https://app.example/a', headers: '["Authorization: Bearer s3cret"]' });
+  const edited = (change: Record<string, string>) =>
+    secrets.keep(jobFor({ ...secrets.hide(stored).executorConfig, ...change }), stored);
+
+  it.each(['https://APP.example:8443/b?x=1,2', 'https://app.example'])('keeps it for %s', (url) => {
+    expect(edited({ url })).toEqual({ ok: true, job: jobFor({ ...stored.executorConfig, url }) });
+  });
+
+  it.each([
+    { url: 'https://other.example/a' },
+    { url: 'https://app.example@other.example/a' },
+    { url: 'https://other.example/?https://app.example' },
+    { proxy: 'http://other.example:3128' },
+  ])('asks for it again with %j', (change) => {
+    expect(edited(change)).toEqual({ ok: false, key: 'executor_config.headers' });
+  });
 });
