@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../../encoding/json-object.ts';
 import { visible } from '../../../encoding/visible-text.ts';
-import { markOf } from '../../../state/jobs/applied-jobs.ts';
+import { markOf } from '../../../state/jobs/applied-records.ts';
 import { jobLimits } from '../../../state/jobs/limits.ts';
 import { type ApiClient, sentenceOf } from '../../client/api-client.ts';
 import type { CliHost } from '../../program/types.ts';
