@@ -514,14 +514,18 @@ describe('the job form', needsBrowser, () => {
       await select(page, 'YAML');
       const json = yamlIn(page);
       const job = parse(await textIn(json));
-      expect(job).toMatchObject({ retries: 3, owner: 'Data' });
+      expect(job).toMatchObject({ retries: 3, owner: 'Data', tags: { region: 'global' } });
       expect(await page.locator('.changed-line').count()).toBe(1);
       await json.fill('{ "name": "edited",');
       await page.getByRole('alert').waitFor();
       await json.fill(JSON.stringify({ ...job, retries: 4, owner: undefined }));
       await select(page, 'Form');
       await expect.poll(() => page.getByLabel('Retries', { exact: true }).inputValue()).toBe('4');
-      expect(await page.locator('.diff p').allTextContents()).toEqual(['retries4', 'ownerData, removed']);
+      expect(await page.locator('.diff p').allTextContents()).toEqual([
+        'retries4',
+        'tags.regionglobal',
+        'ownerData, removed',
+      ]);
       // Another user changes the job before it is saved.
       await create({ name: 'edited', owner: 'Search', displayname: 'Theirs' });
       await save(page);
