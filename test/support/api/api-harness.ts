@@ -46,6 +46,7 @@ import { definitionChecksum, restoredFields } from '../../../src/state/jobs/job-
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
+import { withAllowLists } from '../../../src/state/nodes/allow-lists.ts';
 import type { BusyExecution, RefusingNode } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
@@ -479,8 +480,8 @@ export class ApiHarness {
 
   #cluster(): ClusterView {
     return {
-      members: () => this.members,
-      regionMembers: () => this.members.filter(({ tags }) => (tags.region ?? 'global') === 'global'),
+      members: () => this.#listedMembers(),
+      regionMembers: () => this.#listedMembers().filter(({ tags }) => (tags.region ?? 'global') === 'global'),
       statusSince: () => this.state.nowMs,
       id: () => this.servers.clusterId,
       leader: () => this.leader,
@@ -657,6 +658,10 @@ export class ApiHarness {
     else if (awaitEnd && this.state.running(job).length > 0) this.stopping.add(end);
     else end();
     return () => this.stopping.delete(end);
+  }
+
+  #listedMembers(): readonly ClusterMember[] {
+    return withAllowLists(this.members, this.state.reader.list('allowLists'));
   }
 
   #takeFailure(): Extract<Result<never>, { ok: false }> | null {

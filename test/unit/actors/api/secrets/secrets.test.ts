@@ -24,6 +24,7 @@ const job = (fields: object): number =>
   send('POST', '/v1/jobs', { name: 'dump', schedule: '@daily', executor: 'shell', ...fields })[0];
 const opened = (name: string, keys = secretsKey): unknown =>
   new SecretKeys({ file: '', keys }).open(name, api.state.reader.get('secrets', name)?.sealed ?? new Uint8Array());
+const allowOperators = (): unknown => api.state.apply({ type: 'setAllowList', node: nodeName('n0'), prefixes: [''] });
 const otherKey = Buffer.alloc(16, 8).toString('base64');
 
 describe('secrets', () => {
@@ -154,6 +155,7 @@ describe('secrets', () => {
     ]);
     expect(ask('POST', '/v1/jobs/billing-run/run', {})[0]).toBe(200);
     expect(ask('PUT', '/v1/secrets/billing-db', { value: VALUE })[0]).toBe(200);
+    allowOperators();
     expect(ask('POST', '/v1/jobs', naming('billing-db'))[0]).toBe(201);
     expect(JSON.parse(ask('GET', '/v1/secrets', {})[1])).toMatchObject([{ name: 'billing-db', jobs: 1 }]);
   });
@@ -206,6 +208,7 @@ describe('the secret of a channel', () => {
   };
   beforeEach(() => {
     api.state.adoptRules();
+    allowOperators();
     set('https://chat.example.com/key', 'webhook-ops');
     send('PUT', '/v1/webhooks/ops', { url: '${secret.webhook-ops}' });
     job(plain);

@@ -10,7 +10,7 @@ it.each([
   const api = new ApiHarness();
   for (const name of ['auto-deploy', 'deploy', 'deploy-prod', 'export']) api.state.setJob(name);
   const cli = await commandLineOf(api);
-  const { out, error } = await cli('tokens', 'create', 'ci', '--jobs', prefix);
+  const { out, error } = await cli('tokens', 'create', 'ci', '--jobs', prefix, '--expires', 'never');
   expect(out).toMatch(/^carillon_\w+\n$/);
   expect(error).toContain(`Now: ${names}\n`);
 });
