@@ -42,7 +42,10 @@ const status = {
         encrypted: String(node.encrypted),
         coordinate_resets: '0',
       }),
-      tags: caller === null ? {} : shownTags(members.find(({ name }) => name === node.name)?.tags ?? { region: node.region }),
+      tags:
+        caller === null
+          ? {}
+          : shownTags(members.find(({ name }) => name === node.name)?.tags ?? { region: node.region }),
     };
   },
 } as const;
