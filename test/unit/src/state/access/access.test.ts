@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits as authenticationLimits } from '../../../../../actors/api/access/authentication.ts';
-import { wallMs, wallNsOf } from '../../../../../src/common/units.ts';
+import { nodeName, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { limits as accessLimits } from '../../../../../src/state/access/audit-log.ts';
 import type { Requester } from '../../../../../src/state/access/records.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
@@ -66,6 +66,7 @@ describe('API tokens', () => {
 
   it('a token that is restricted to a job name prefix gets 403 for all other jobs', () => {
     for (const name of ['a-1', 'b-1']) api.state.setJob(name);
+    api.state.apply({ type: 'setAllowList', node: nodeName('n0'), prefixes: [''] });
     const job = (name: string, parent = ''): string =>
       JSON.stringify({ name, ...(parent === '' ? { schedule: '@manually' } : { parent_job: parent }) });
     const operator = withToken(tokenOf('ann', { role: 'operator', jobs: 'a-' }));
