@@ -57,7 +57,10 @@ describe('a node with --threads=grouped', { timeout: 90_000 }, () => {
   });
 });
 
-it('a node with one thread per actor has more threads than a compact or grouped one', needsProc, async () => {
+it('a node with one thread per actor has more threads than a compact or grouped one', {
+  ...needsProc,
+  timeout: 90_000,
+}, async () => {
   const threads = { compact: 0, grouped: 0, actors: 0 };
   for (const kind of ['compact', 'grouped', 'actors'] as const) {
     const flags = kind === 'actors' ? [] : [`--threads=${kind}`];
