@@ -73,7 +73,7 @@ it("a team's server applies its jobs at each start, and gives them the applicati
     const get = (url: string) => fetch(url, { headers: { authorization: `Bearer ${token}` } });
     expect(await (await get(`${api}/v1/whoami`)).json()).toMatchObject({ name: 'me', role: 'admin' });
     expect(await (await get(`${api}/v1/settings`)).json()).toMatchObject({
-      untagged_jobs: 'one',
+      untagged_jobs: 'all',
       clock_change: 'once',
       catchup_window: 'half_interval',
     });

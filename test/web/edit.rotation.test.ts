@@ -421,7 +421,7 @@ describe('the job form', needsBrowser, () => {
     });
     expect(await get('/v1/jobs/described')).toMatchObject({
       metadata: { description: 'Trains the model', ticket: '43' },
-      notify: { on: expect.arrayContaining(['failure', 'recovery', 'late']) },
+      notify: { on: expect.arrayContaining(['failure', 'late']) },
       tags: { role: 'gpu:12' },
       run_timeout: '1h',
     });

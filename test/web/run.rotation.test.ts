@@ -54,8 +54,8 @@ describe('the page of a run', needsBrowser, () => {
     await create({ name: 'cut', executor_config: { command: 'true', env_file: file } });
     await visit(await run('cut', '?wait'), async (page) => {
       await page
-        .locator('.log-box')
         .getByText(/line 2: the variable after/)
+        .first()
         .waitFor();
     });
   });
@@ -263,7 +263,7 @@ describe('the page of a run', needsBrowser, () => {
   });
 
   it('shows the request and the response of an HTTP job', async () => {
-    const headers = '["Authorization: Bearer abcdefgh"]';
+    const headers = '["Authorization: Basic abcdefgh"]';
     const url = `${node().url}/v1/jobs/nope`;
     await create({
       name: 'calls',

@@ -170,7 +170,7 @@ describe('scripts in the job form', needsBrowser, () => {
 
   it('a stored #! line is ignored while the job names a shell, and the page of the job says so', async () => {
     const settings = { command: '#!/bin/bash -e\nfalse\necho done', shell: 'true', env: 'A=1,2', timeout: '90s' };
-    await create({ name: 'stored', executor_config: settings });
+    await create({ name: 'stored', tags: { region: 'global' }, executor_config: settings });
     const before = await get('/v1/jobs/stored');
     await visit('/ui/jobs/stored', async (page) => {
       await page.getByText('The line #!/bin/bash -e is ignored').waitFor();
