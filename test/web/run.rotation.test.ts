@@ -53,6 +53,7 @@ describe('the page of a run', needsBrowser, () => {
     writeFileSync(file, 'A=1\nPW=foo$bar\n');
     await create({ name: 'cut', executor_config: { command: 'true', env_file: file } });
     await visit(await run('cut', '?wait'), async (page) => {
+      await page.getByRole('heading', { level: 1, name: /Failed/ }).waitFor();
       await page
         .getByText(/line 2: the variable after/)
         .first()
