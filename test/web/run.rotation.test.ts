@@ -53,9 +53,10 @@ describe('the page of a run', needsBrowser, () => {
     writeFileSync(file, 'A=1\nPW=foo$bar\n');
     await create({ name: 'cut', executor_config: { command: 'true', env_file: file } });
     await visit(await run('cut', '?wait'), async (page) => {
+      await page.getByRole('heading', { level: 1, name: /Failed/ }).waitFor();
       await page
-        .locator('.log-box')
         .getByText(/line 2: the variable after/)
+        .first()
         .waitFor();
     });
   });
@@ -263,7 +264,7 @@ describe('the page of a run', needsBrowser, () => {
   });
 
   it('shows the request and the response of an HTTP job', async () => {
-    const headers = '["Authorization: Bearer abcdefgh"]';
+    const headers = '["Authorization: Basic abcdefgh"]';
     const url = `${node().url}/v1/jobs/nope`;
     await create({
       name: 'calls',
