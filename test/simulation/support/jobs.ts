@@ -46,7 +46,7 @@ export const lasting: readonly SubmittedJob[] = [
   job('recovering', { schedule: '@every 8s', retries: 1 }, { run_ms: '50', fail: 'exit status 1', recovers: 'true' }),
   job('relieved', { schedule: '', parentJob: 'recovering' }, { run_ms: '50' }),
   job('again', { schedule: '@every 17s', onLost: 'rerun' }, { run_ms: '3000' }),
-  job('lazy', { schedule: '@every 3s', catchup: { policy: 'skip', window: '60s', cap: 10 } }, { run_ms: '0' }),
+  job('lazy', { schedule: '@every 3s', catchup: { policy: 'skip', window: 'default', cap: 10 } }, { run_ms: '0' }),
   job('loud', { schedule: '@every 5s', processors: { simulated: {} } }, { run_ms: '100', output: 'hi' }),
   job('once', { schedule: '@every 3s', catchup: { policy: 'once', window: '60s', cap: 10 } }, { run_ms: '0' }),
   job(
