@@ -214,6 +214,12 @@ export class Books {
       .deeds(job, ['pause'], 0, untilMs)
       .some(({ onResume }) => onResume === 'run-once');
     if (eachCounts(purpose) && runsAfterPause && found.some(({ name }) => name === 'paused')) outcomes.add('absent');
+    // If each due time counts, one that another run has kept from starting is not done.
+    const isOverlap = found.some(({ name }) => ['overlap', 'full queue', 'replaced'].includes(name));
+    if (origin === 'due' && job.latest_only === false && isOverlap) {
+      outcomes.add('absent');
+      if (found.length === 1) outcomes.delete('none');
+    }
     if (request.isTurnedAway === true && outcomes.has('absent')) outcomes.delete('none');
     const isDisturbed = this.timeline.isDisturbed(request.fromMs, untilMs);
     if (!isCertain || (outcomes.has('failure') && job.concurrency === 'replace')) outcomes.add('none');

@@ -61,11 +61,15 @@ export function isFailing(books: Books, job: Job, atMs: number): Answer {
       runs.some(
         (run) => run.work === success.work && (mayHaveFailed(run) || may(run, 'absent')) && mayComplete(success, run),
       ));
+  // A planned run is other work, so its success says nothing about the job's other runs.
+  const isPlanned = ({ order }: Run): boolean =>
+    books.timeline.deeds(job, ['plan']).some((deed) => planOf(deed).order === order);
   const hasEnded = (success: Run, failure: Run): boolean =>
     must(success, 'success', 'idle') &&
     success.untilMs <= atMs &&
     (success === failure ||
       (!success.isPart &&
+        (!isPlanned(success) || isPlanned(failure)) &&
         success.fromMs > failure.untilMs &&
         success.forMs >= failure.forMs &&
         !isUnidentified(success)));

@@ -27,8 +27,8 @@ export class User {
   readonly #deleted = new Set<string>();
   /** Counts the changes of jobs, because a restore would undo those since its backup. */
   #changes = 0;
-  /** The notes of jobs that were deleted afterwards. */
-  readonly formerNotes: Note[] = [];
+  /** They return with their job. */
+  readonly #notesOfDeleted = new Map<string, readonly Note[]>();
   readonly incidents: Contradiction[] = [];
 
   constructor(scenario: Scenario, client: Client, processes: readonly Process[], asSent: (job: Job) => Job) {
@@ -61,6 +61,11 @@ export class User {
     this.#client.require('POST', '/v1/jobs', this.#definitionOf(job));
     if ((job.heartbeat ?? job.trigger) !== undefined)
       this.#client.require('POST', `/v1/jobs/${job.name}/url`, { uuid: uuidOf(job.name) });
+  }
+
+  /** The notes of jobs that were deleted afterwards. */
+  get formerNotes(): readonly Note[] {
+    return [...this.#notesOfDeleted.values()].flat();
   }
 
   /** Reports if the URL of a job that exists is unknown. */
@@ -211,7 +216,7 @@ export class User {
     const path = `/v1/jobs/${client.nameOf(job)}`;
     const notes = client.notesOf(job);
     if (notes === undefined || client.send('DELETE', path) === undefined) return undefined;
-    this.formerNotes.push(...notes);
+    this.#notesOfDeleted.set(job, notes);
     this.#deleted.add(job);
     this.#changes += 1;
     const undo = (): boolean => {
@@ -219,6 +224,7 @@ export class User {
       if (deletion === undefined || client.send('POST', `${path}/changes/${deletion.id}/undo`) === undefined)
         return false;
       this.#changes += 1;
+      this.#notesOfDeleted.delete(job);
       return this.#deleted.delete(job);
     };
     return { end: undo };
