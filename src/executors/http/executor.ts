@@ -424,7 +424,10 @@ class HttpRun {
       const found = `the server redirected the request to ${hidden(location, 'addresses')} with status ${status}`;
       // A retry would get the same redirect, and the server may have done the work before it.
       if (redirectModeOf(this.#config) !== 'off')
-        throw new ExchangeError(`${found}, which changes the request: use the new URL, or set redirects: follow`, true);
+        throw new ExchangeError(
+          `${found}, which changes the request. If that is a login page, check the credentials. Otherwise use the new URL, or set redirects: follow`,
+          true,
+        );
       if (!isExpected(this.#config.expectCode ?? '', status)) return `${found}, but redirects are off`;
     }
     if (!isExpected(expectCode, status)) return 'received response code does not match the expected code';

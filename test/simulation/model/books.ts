@@ -105,7 +105,9 @@ export class Books {
   }
 
   #assignRuns(job: Job, requests: readonly Request[]): ReadonlyMap<Request, StartedRun> {
-    const free = new Set(this.started.filter((run) => run.job === job && !run.isPostponed));
+    // A rerun on a host that has just returned looks like its postponed part.
+    const own = this.started.filter((run) => run.job === job);
+    const free = new Set(own.toSorted((a, b) => Number(a.isPostponed) - Number(b.isPostponed)));
     const runs = new Map<Request, StartedRun>();
     const assign = (request: Request | undefined, run: StartedRun | undefined): void => {
       if (request === undefined || run === undefined) return;
@@ -114,6 +116,7 @@ export class Books {
     };
     for (const request of requests) assign(request, [...free].find(request.fits));
     for (const run of free) {
+      if (run.isPostponed) continue;
       // Without the results of its parents, a run can only be recognized by its time.
       const isOpen = (one: Request): boolean =>
         one.origin === 'cycle' && !runs.has(one) && one.fromMs <= run.first.startMs;

@@ -668,7 +668,7 @@ describe('redirects of an HTTP job', () => {
   ])('by default, status %d to %s fails for %j, without a retry', async (status, location, config) => {
     expect(await redirectedOnce(status, location, config)).toMatchObject({
       success: false,
-      error: `the server redirected the request to ${location} with status ${status}, which changes the request: use the new URL, or set redirects: follow`,
+      error: `the server redirected the request to ${location} with status ${status}, which changes the request. If that is a login page, check the credentials. Otherwise use the new URL, or set redirects: follow`,
       isFinal: true,
       requests: 1,
     });
