@@ -105,7 +105,12 @@ it('each accepted payment is processed once, despite a pause, a full queue and a
       job.waiting_deliveries === undefined && open.length === 0 && reruns.every(({ state }) => state !== 'running')
     );
   };
-  await waitUntil(isIdle, { what: 'all deliveries have had their turn', deadlineMs: PHASE_MS, intervalMs: 500 });
+  await waitUntil(isIdle, {
+    what: 'all deliveries have had their turn',
+    deadlineMs: PHASE_MS,
+    intervalMs: 500,
+    seen: () => `${processed.size} payments were processed`,
+  });
   const listed = await ask(follower, 'GET', `/v1/not-repeated-runs?limit=${PAYMENTS}`);
   expect(listed.total).toBeGreaterThan(0);
   const wish = { not_repeated: true };
