@@ -166,7 +166,7 @@ export class Books {
       const delays = timeline.deeds(
         job,
         origin === 'plan'
-          ? ['delete']
+          ? ['delete', 'pause']
           : origin === 'manual'
             ? []
             : canBeHeld(request)

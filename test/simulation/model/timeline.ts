@@ -107,6 +107,8 @@ export class Timeline {
     let [schedule, sinceMs] = [job.schedule, CREATED_S * 1_000];
     for (const deed of this.deeds(job, ['edit', 'delete'])) {
       if (deed.type === 'edit' && (deed.schedule ?? schedule) === schedule) continue;
+      // If each due time counts, the undo lists those that have passed in between.
+      if (deed.type === 'delete' && job.latest_only === false && schedule?.startsWith('@') === false) continue;
       dueTimes.push(...dueTimesOf(schedule, sinceMs, deed.atMs));
       schedule = deed.type === 'edit' ? deed.schedule : schedule;
       sinceMs = deed.untilMs;
