@@ -118,7 +118,7 @@ describe('single sign-on', () => {
       const who = json(await ask('GET /v1/whoami?consistent', { token }, node));
       expect(who).toMatchObject({ name: 'ann@example.com', role: 'viewer', jobs: '' });
     }
-    const body = { schedule: '@manually', executor: 'shell', executor_config: { command: 'true' } };
+    const body = { schedule: '@manually', executor: 'http', executor_config: { method: 'GET', url: nodeAt(0).url } };
     expect((await ask('PUT /v1/jobs/other', { body: { ...body, name: 'other' } })).status).toBe(201);
     const [own, other] = [
       await ask('PUT /v1/jobs/billing-a', { token, body: { ...body, name: 'billing-a' } }),
