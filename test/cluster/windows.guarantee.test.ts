@@ -204,7 +204,7 @@ describe('Windows', { ...needsWindows, timeout: 360_000 }, () => {
   });
 
   it('a job passes values in UTF-16 to its child', async () => {
-    const job = { tags: { os: 'windows:1' }, executor_config: { command: 'echo %VALUE_CITY%' } };
+    const job = { tags: { os: 'windows:1' }, executor_config: { command: 'echo !VALUE_CITY!', shell: 'cmd /v:on' } };
     const command = `node bytes.cjs ${Buffer.from('\ufeffcity=Bonn\r\n', 'utf16le').toString('hex')} > "%CARILLON_VALUES%"`;
     await api.create({ ...job, name: 'parent', executor_config: { command } });
     await api.create({ ...job, name: 'child', parent_job: 'parent' });
@@ -213,7 +213,7 @@ describe('Windows', { ...needsWindows, timeout: 360_000 }, () => {
   });
 
   it('cmd passes values without quotes, even if the path of the agent contains a space', async () => {
-    const job = { tags: { os: 'windows:1' }, executor_config: { command: 'echo [%VALUE_A%]' } };
+    const job = { tags: { os: 'windows:1' }, executor_config: { command: 'echo [!VALUE_A!]', shell: 'cmd /v:on' } };
     await api.create({ ...job, name: 'unquoted', executor_config: { command: 'echo a=1 >> %CARILLON_VALUES%' } });
     await api.create({ ...job, name: 'unquoted-child', parent_job: 'unquoted' });
     await api.run('unquoted');
