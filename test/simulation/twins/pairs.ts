@@ -26,9 +26,8 @@ const eachJob =
 /** A twin whose jobs have these keys, unless the history sets them. */
 const withKeys = (name: string, keys: Job): Twin => ({ name, rewrite: eachJob((job) => ({ ...keys, ...job })) });
 
-/** The defaults from the list of keys in docs/api/jobs.md. */
+/** The defaults from the list of keys in docs/api/jobs.md. `disabled: false` is no default for `apply`: it enables a job. */
 const writeDefaults = (job: Job): Job => ({
-  disabled: false,
   retries: 0,
   concurrency: 'allow',
   on_lost: 'record',
