@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { jobName, wallMs } from '../../../../../src/common/units.ts';
+import { jobName, nodeName, wallMs } from '../../../../../src/common/units.ts';
 import { limits } from '../../../../../src/state/jobs/job-changes.ts';
 import { readOutcomes } from '../../../../../src/state/runs/history/stored-outcomes.ts';
 import { ApiHarness, header, textOf } from '../../../../support/api/api-harness.ts';
@@ -129,6 +129,7 @@ describe('the history of a job', () => {
 
   describe('requests by a person who may not use all secrets of the job', () => {
     const sendAs = (api: ApiHarness) => {
+      api.state.apply({ type: 'setAllowList', node: nodeName('n0'), prefixes: ['billing-'] });
       const headers = personWithRoles(api, ['operator', 'billing-']);
       return (method: string, path: string, job?: object) =>
         api.send(method, `/v1/jobs${path}`, { headers, body: job === undefined ? '' : JSON.stringify(job) });

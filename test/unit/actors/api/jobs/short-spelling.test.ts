@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { onOneNode } from '../../../../../src/state/jobs/spelling/implied-tags.ts';
 import { readJob } from '../../../../../src/state/jobs/spelling/read-job.ts';
 import { ApiHarness, textOf } from '../../../../support/api/api-harness.ts';
 import { openApi } from '../../../../support/api/openapi.ts';
@@ -21,7 +22,7 @@ const jobsOfGuide = readdirSync(guide)
 
 it('each job of the guide means the same in the API as in a file', () => {
   const answers = jobsOfGuide.map(save);
-  expect(answers).toEqual(jobsOfGuide.map((job) => save(readJob(job).job)));
+  expect(answers).toEqual(jobsOfGuide.map((job) => save(onOneNode(readJob(job).job, 'global'))));
   expect(answers.filter(({ status }) => status === 200).length).toBeGreaterThan(20);
 });
 

@@ -128,6 +128,7 @@ describe('a run with parameters or other options', () => {
       const body = { ...job, name: `billing-${owner}`, env_secrets: { PGPASSWORD: `${owner}-db` } };
       expect(api.send('POST', '/v1/jobs', { body: JSON.stringify(body) }).status).toBe(201);
     }
+    api.state.apply({ type: 'setAllowList', node: nodeName('n0'), prefixes: ['billing-'] });
     const headers = personWithRoles(api, ['operator', 'billing-'], ['runner', 'shop-']);
     expect(run(api, 'billing-billing', { command: 'env' }, headers).status).toBe(200);
     const refused = run(api, 'billing-shop', { command: 'env' }, headers);

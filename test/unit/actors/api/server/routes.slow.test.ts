@@ -241,13 +241,13 @@ describe('secrets of jobs', () => {
     const shown = JSON.parse(outcome('GET', '/v1/jobs/a')[1]);
     expect(textOf(create({ ...shown, retries: 3 }))).toContain('"password":"***"');
     expect(stored()).toMatchObject({ url: 'nats://ann:pw@host', password: 's3cret' });
-    expect(textOf(create(nats('new', { url: 'nats://***@other' })))).toContain('new');
-    expect(stored()).toMatchObject({ url: 'nats://ann:pw@other', password: 'new' });
+    expect(textOf(create(nats('new', { url: 'nats://***@host:4223' })))).toContain('new');
+    expect(stored()).toMatchObject({ url: 'nats://ann:pw@host:4223', password: 'new' });
     const body = `--b\r\nContent-Disposition: form-data; name="file"; filename="f"\r\n\r\n${outcome('GET', '/v1/jobs')[1]}\r\n--b--\r\n`;
     const restore = () =>
       api.send('POST', '/v1/restore', { body, headers: { contentType: 'multipart/form-data; boundary=b' } });
     expect(restore().status).toBe(200);
-    expect(stored()).toMatchObject({ url: 'nats://ann:pw@other', password: 'new' });
+    expect(stored()).toMatchObject({ url: 'nats://ann:pw@host:4223', password: 'new' });
     outcome('DELETE', '/v1/jobs/a');
     const refused = restore();
     expect(refused.status).toBe(400);
