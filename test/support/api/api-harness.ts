@@ -636,7 +636,11 @@ export class ApiHarness {
     const isOnline = (node: NodeName): boolean =>
       this.members.some(({ name, status }) => name === node && status === 'alive');
     const wanted = input?.node === undefined ? (nodes?.filter(isOnline) ?? ['n0']) : [input.node];
-    const targets = [testMember, ...this.members].some((member) => isServed(tags, member.tags)) ? wanted : [];
+    const targets = withAllowLists([testMember, ...this.members], this.state.reader.list('allowLists')).some((member) =>
+      isServed(tags, member.tags),
+    )
+      ? wanted
+      : [];
     const result = failure === null ? this.state.run(name, targets, input, key, series, this.#by) : null;
     if (failure !== null) done(failure);
     else if (result?.type !== 'launched') done(refusal(result));
