@@ -59,6 +59,7 @@ describe('the web UI of a server that requires tokens', needsBrowser, () => {
       await login.getByLabel('Token').fill(token);
       await login.getByRole('button', { name: 'Log in' }).click();
     };
+    await asAdmin('PUT', `/v1/members/${node.name}/allow`, { prefixes: ['guarded'] });
     await page.goto('/ui/jobs/guarded/edit');
     await logIn('carillon_wrong');
     await login.getByRole('alert').getByText('invalid, expired or revoked').waitFor();

@@ -53,6 +53,7 @@ describe('tasks of users', needsBrowser, () => {
   };
 
   beforeAll(async () => {
+    await ask('PUT', `/v1/members/${node().name}/allow`, { prefixes: [''] });
     for (const [name, role] of [
       ['ann', 'admin'],
       ['oli', 'operator'],

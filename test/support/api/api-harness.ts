@@ -46,7 +46,7 @@ import { definitionChecksum, restoredFields } from '../../../src/state/jobs/job-
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { CommandResult, ImportRefusal } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
-import { withAllowLists } from '../../../src/state/nodes/allow-lists.ts';
+import { accepts, demandTag, withAllowLists } from '../../../src/state/nodes/allow-lists.ts';
 import type { BusyExecution, RefusingNode } from '../../../src/state/runs/attempts/node-messages.ts';
 import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { StoredCalendars } from '../../../src/state/schedules/schedule-sources.ts';
@@ -699,6 +699,7 @@ function refusal(result: CommandResult | null): Extract<Result<never>, { ok: fal
 /** Whether a member matches all tags, with a count of at least 1. */
 function isServed(tags: StringMap | null, own: StringMap): boolean {
   return Object.entries(tags ?? {}).every(([key, spec]) => {
+    if (key === demandTag) return accepts(own, spec);
     const [value, count = '1'] = spec.split(':');
     return own[key] === value && Number(count) > 0;
   });
