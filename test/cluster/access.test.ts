@@ -125,6 +125,13 @@ describe('every route of the OpenAPI document, on the leader and on followers', 
     const headers = bearer(tokens.get('admin'));
     const body = '{"name":"theirs-1","schedule":"@manually","executor":"shell","executor_config":{"command":"true"}}';
     const operator = bearer(tokens.get('operator'));
+    for (const { name } of nodes)
+      await nodes[0]?.request({
+        method: 'PUT',
+        path: `/v1/members/${name}/allow`,
+        headers,
+        body: '{"prefixes":["theirs-"]}',
+      });
     const from = hasLoopbackRange ? '127.0.0.9' : '127.0.0.1';
     for (const [at, node] of nodes.entries()) {
       // A consistent read ensures that this server has all changes that the other one has acknowledged.
