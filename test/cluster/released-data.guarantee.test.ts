@@ -231,7 +231,7 @@ it.each([
   ['c1f810b07', '2026-12-26'],
   ['a773620d0', '2026-12-28'],
   ['df5fa31c1', '2026-12-29'],
-  ['306a7a79e', '2026-12-31'],
+  ['306a7a79e', '2026-12-30'],
 ])(
   'a backfill that is only in the log of a killed server of %s may have run, so it is recorded as missed',
   {
