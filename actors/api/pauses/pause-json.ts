@@ -52,6 +52,11 @@ export const pauseSchema = objectOf({
     description:
       'Only when a pause is created: the number of planned runs of its jobs that have yet to start or to be retried, and that no other pause holds. Omitted if it is 0.',
   }),
+  waiting_runs: optional({
+    ...count,
+    description:
+      'Only for a new pause: the number of requested runs of its jobs that are already waiting, for example for their hours. They wait until the pause has ended. Omitted if it is 0.',
+  }),
   still_paused_by: optional({
     ...listOf(text),
     description: 'Only when a pause is ended: the ids of other pauses that select some of its jobs.',

@@ -4,12 +4,14 @@ import type { JobName, Stamp } from '../../../src/common/units.ts';
 import { selectsJob } from '../../../src/state/jobs/job-selector.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { scanInSlices } from '../../../src/state/machine/table-slices.ts';
+import { ignoresPauses } from '../../../src/state/pauses/pause-rules.ts';
 import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { holdsPlansOf } from '../../../src/state/runs/planned/plan-holds.ts';
 import { jobsWithPlans } from '../../../src/state/runs/planned/plan-lists.ts';
 import { isPlanned } from '../../../src/state/runs/planned/planned-record.ts';
 import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
+import { hasAnyAttempt } from '../../../src/state/runs/timing/held-work.ts';
 import { countPlans } from '../runs/remaining-work.ts';
 
 /** Reading this many records takes a few milliseconds. */
@@ -76,6 +78,20 @@ export function* countPlannedRuns(
     count += waiting + later;
   }
   return count;
+}
+
+/** Counts the runs that people have requested, and that a new pause holds because they are still waiting. */
+export function* countHeldRuns(state: StateReads, { selector }: Pick<SchedulePause, 'selector'>): TimeSliced<number> {
+  const held = new Set<Stamp>();
+  for (const slice of scanInSlices(state, 'work', '', RECORDS_PER_SLICE)) {
+    for (const { job: name, runStamp, cause } of slice) {
+      const run = cause === 'schedule' ? undefined : state.get('runs', keyOfRun(name, runStamp));
+      const job = run?.turn !== undefined && ignoresPauses(run) && !hasAnyAttempt(run) ? state.job(name) : undefined;
+      if (job !== undefined && selectsJob(selector, job)) held.add(runStamp);
+    }
+    if (slice.length === RECORDS_PER_SLICE) yield;
+  }
+  return held.size;
 }
 
 /** Returns the IDs of the other pauses that select some jobs of this one. */

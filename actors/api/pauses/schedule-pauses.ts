@@ -10,6 +10,7 @@ import type { SchedulePause } from '../../../src/state/pauses/records.ts';
 import { usualHold } from '../../../src/state/pauses/records.ts';
 import { findRunAfterPause, workAfterPause } from '../../../src/state/pauses/run-after-pause.ts';
 import { nextDueMs } from '../../../src/state/pauses/skipped-run.ts';
+import { findHeldDueTime } from '../../../src/state/runs/timing/held-work.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { mayAccessJob } from '../access/authentication.ts';
 import { canSelect, limitSelector, maySelect, withVisibleNames } from '../jobs/job-selection.ts';
@@ -23,7 +24,7 @@ import { refuse, reject } from '../server/refusals.ts';
 import { propose, route } from '../server/route.ts';
 import { findJobOrInstance, type Services } from '../server/services.ts';
 import { holdPlanned, pauseJson, pauseReason, pauseSchema, resumeRule } from './pause-json.ts';
-import { countHeldDeliveries, countPlannedRuns, findOverlappingPauses } from './paused-jobs.ts';
+import { countHeldDeliveries, countHeldRuns, countPlannedRuns, findOverlappingPauses } from './paused-jobs.ts';
 import { findLastSpreadStart, type OwedJob } from './spread-after-pause.ts';
 
 const pauseInvalid = describeError('pause_invalid', 400, 'The pause is invalid: see the message.');
@@ -196,7 +197,9 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
       const shown = { ...pauseJson(pause, rules), ...countUnstoppable(state, pause) };
       const others = state.list('schedulePauses').filter((other) => other.id !== id);
       runInSlices(countPlannedRuns(state, pause, others), after, (planned) =>
-        answer({ ...shown, planned_runs: planned || undefined }),
+        runInSlices(countHeldRuns(state, pause), after, (held) =>
+          answer({ ...shown, planned_runs: planned || undefined, waiting_runs: held || undefined }),
+        ),
       );
     });
   },
@@ -250,15 +253,33 @@ const skipNextRun = route('POST /v1/jobs/:job/skip', {
   id: 'skipNextRun',
   summary: 'Skip the next scheduled run of a job, even if its schedule changes before then.',
   access: 'operator of the job',
-  answers: { 200: ['The run that is skipped, according to the current schedule.', objectOf({ name: text, at: time })] },
+  answers: {
+    200: [
+      'The run that is skipped, according to the current schedule.',
+      objectOf({
+        name: text,
+        at: time,
+        was_waiting: optional({
+          ...flag,
+          description: "Set if the run was already waiting for the job's hours. Skipping it can't be undone.",
+        }),
+      }),
+    ],
+  },
   errors: ['job_not_found', noNextRun, 'servers_too_old', ...writeCodes],
   handle({ path }, services: Pick<Services, 'state' | 'writes' | 'rules' | 'nowMs'>) {
     const job = findJobOrInstance(services, path.job);
     const { name } = job;
-    const dueMs = nextDueMs(services.rules, firstDueInstance(services, job), services.nowMs());
+    const first = firstDueInstance(services, job);
+    const held = isUpgradingFrom013(services.state) ? undefined : findHeldDueTime(services.state.openWork(first.name));
+    const dueMs = held?.scheduledAtMs ?? nextDueMs(services.rules, first, services.nowMs());
     if (dueMs === null) return refuse(noNextRun);
     const at = timeOf(dueMs);
-    return propose(services.writes, { type: 'skipNextRun', name, isSkipped: true }, () => ({ name, at }));
+    return propose(services.writes, { type: 'skipNextRun', name, isSkipped: true }, () => ({
+      name,
+      at,
+      was_waiting: held && true,
+    }));
   },
 });
 

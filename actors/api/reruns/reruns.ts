@@ -255,6 +255,7 @@ const startRerun = route('POST /v1/reruns', {
           who,
           request,
           atOnce,
+          ...(body.at_once !== undefined && { cyclesAtOnce: body.at_once }),
           steps,
           ...further,
           ...permission,

@@ -60,7 +60,8 @@ function* activityOf(
 }
 
 /** Returns what the waiting execution needs before it can start. Null if it only waits until a node has been chosen. */
-function awaitedBy({ waits, reason }: UnplacedWork): 'slot' | 'retry' | 'previous' | null {
+function awaitedBy({ waits, reason, awaits }: UnplacedWork): 'slot' | 'retry' | 'previous' | null {
+  if (awaits === 'turn') return 'previous';
   if (waits === null) return reason === 'retry' ? 'retry' : null;
   return waits.for === 'queue' || waits.for === 'replace' || waits.isTurn ? 'previous' : 'slot';
 }

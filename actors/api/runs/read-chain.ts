@@ -1,6 +1,16 @@
 import { oncePerKey } from '../../../src/common/caches.ts';
 import type { TimeSliced } from '../../../src/common/time-slices.ts';
-import { type JobName, jobName, type Stamp, type WallMs, wallMs, wallMsOf, wallNs } from '../../../src/common/units.ts';
+import {
+  type JobName,
+  jobName,
+  type Stamp,
+  stamp,
+  type WallMs,
+  wallMs,
+  wallMsOf,
+  wallNs,
+  wallNsOf,
+} from '../../../src/common/units.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { awaitedParents, parentsOf, startsChild } from '../../../src/state/runs/chains/after.ts';
@@ -76,6 +86,9 @@ interface Follower {
   readonly after: RunRef;
 }
 
+/** `later`: only the runs that a run has caused, without the runs before them and their repetitions. */
+type Reach = 'all' | 'later';
+
 /** Finds all runs that have triggered a run, that it has triggered, and that are otherwise connected to it. */
 class ChainSearch {
   readonly #state: Reads;
@@ -83,6 +96,7 @@ class ChainSearch {
   /** Runs to read, and jobs whose runs may follow them. */
   readonly #open: (RunRef | Follower)[];
   readonly #seen: Set<Stamp>;
+  readonly #reach: Reach;
   /** Returns the jobs that run after a job. */
   readonly followersOf = oncePerKey((job: JobName) => (this.#state.job(job)?.dependentJobs ?? []).map(jobName));
   readonly cyclesOf = oncePerKey((job: JobName) => readCycles(this.#state, job));
@@ -90,7 +104,8 @@ class ChainSearch {
   /** The jobs that one of the runs would have triggered, but that were skipped. */
   readonly skipped = new Map<JobName, { readonly by: Stamp; readonly state: ChainState; readonly reason: string }>();
 
-  constructor(state: Reads, first: RunRef, isVisible: (job: JobName) => boolean) {
+  constructor(state: Reads, first: RunRef, isVisible: (job: JobName) => boolean, reach: Reach) {
+    this.#reach = reach;
     this.#state = state;
     this.#isVisible = isVisible;
     this.#open = [first];
@@ -118,7 +133,13 @@ class ChainSearch {
   #read({ job, runStamp }: RunRef): void {
     const run = this.#state.run({ job, runStamp });
     if (run === undefined) return;
-    const { startedBy, scheduledAtMs: dueMs, result } = run;
+    this.found.set(runStamp, { ...run, repeats: this.#reach === 'all' ? this.#addRelated(run) : null });
+    for (const child of this.followersOf(job)) this.#open.push({ child, after: { job, runStamp } });
+  }
+
+  /** Adds the parents of a run, and the other runs for its time. Returns the run that it repeats. */
+  #addRelated(run: StoredRun): Stamp | null {
+    const { job, runStamp, startedBy, scheduledAtMs: dueMs, result } = run;
     for (const parent of startedBy?.parents ?? []) {
       // The job may have been renamed since then.
       const name = this.#state.jobOfRun(parent.runStamp);
@@ -131,8 +152,7 @@ class ChainSearch {
       ? this.#runsFor(job, dueMs).find((run) => run.runStamp > runStamp && isRepetition(run))
       : undefined;
     for (const other of [repeated, repetition]) if (other !== undefined) this.#add(other);
-    this.found.set(runStamp, { ...run, repeats: repeated?.runStamp ?? null });
-    for (const child of this.followersOf(job)) this.#open.push({ child, after: { job, runStamp } });
+    return repeated?.runStamp ?? null;
   }
 
   /** Returns all runs of a job for the same due time, oldest first. This includes runs that haven't started yet. */
@@ -161,11 +181,17 @@ class ChainSearch {
       return found === undefined && left > 0;
     };
     this.#state.scan('runs', startedRuns(child), visit, keyOfRun(child, runStamp));
+    // A busy child may have run many times while its parent was running.
+    const endedAtMs = this.found.get(runStamp)?.endedAtMs ?? 0;
+    if (found !== undefined || left > 0 || endedAtMs === 0) return found;
+    left = limits.searchedFollowers;
+    this.#state.scan('runs', startedRuns(child), visit, keyOfRun(child, stamp(wallNsOf(wallMs(endedAtMs)))));
     return found;
   }
 
   /** If a job with several parents hasn't run, only its cycle connects the runs of its parents. */
   #addOtherParents(name: JobName, { runStamp }: RunRef, note: RunNote | undefined): void {
+    if (this.#reach === 'later') return;
     const parents = this.#state.job(name)?.after?.jobs ?? [];
     const results = this.cycleWith(name, runStamp)?.results.map((one) => ({
       ...one,
@@ -185,8 +211,13 @@ const isTriggeredBy =
     startedBy?.parents?.some((parent) => parent.runStamp === runStamp) === true;
 
 /** Reads the chain to which a run belongs. Empty if the run is no longer stored. */
-export function* readChain(state: Reads, first: RunRef, isVisible: (job: JobName) => boolean): TimeSliced<Chain> {
-  const search = new ChainSearch(state, first, isVisible);
+export function* readChain(
+  state: Reads,
+  first: RunRef,
+  isVisible: (job: JobName) => boolean,
+  reach: Reach = 'all',
+): TimeSliced<Chain> {
+  const search = new ChainSearch(state, first, isVisible, reach);
   const isComplete = yield* search.run();
   const usualMs = usualDurations(state);
   const found = [...search.found.values()].sort((a, b) => (a.runStamp < b.runStamp ? -1 : 1));

@@ -33,6 +33,7 @@ import type { Query } from '../server/query.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { type Responder, route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { awaitCausedSteps, type Caused, causedSchema, chainParameter } from './caused-steps.ts';
 import { recentExecutions, waitingJson } from './execution-json.ts';
 import { recentExecutionSchema, waitingExecutionSchema } from './execution-schemas.ts';
 import { triggerOf } from './run-members.ts';
@@ -71,6 +72,7 @@ const runProperties = {
   },
   actions: { ...listOf(oneOf(runActions)), description: 'What users can do with the run.' },
   repeated_by: optional(repeatedBy),
+  chain: optional(causedSchema),
   exit_code: optional({ ...count, description: 'Exit code of the last attempt, if its program has exited by itself.' }),
   values: optional({ ...stringMap, description: 'The values that the last attempt has returned.' }),
   failed_nodes: optional({
@@ -85,7 +87,7 @@ const output = {
 };
 const runSchema = objectOf({
   ...runProperties,
-  output: optional({ ...output, description: `Only with \`wait\`. ${output.description}` }),
+  output: optional({ ...output, description: `Only with \`wait\` or \`chain\`. ${output.description}` }),
 });
 
 export const runWithOutput = objectOf({ ...runProperties, output });
@@ -125,17 +127,29 @@ export const respondAfterWait =
       }),
     );
 
+/** Like `respondAfterWait`, but waits for the steps that the run causes too. */
+export const respondAfterChain =
+  (call: Call, services: ChainReads, run: RunRef, waitMs: number) =>
+  ({ reply, refuse }: Responder<ValueOf<typeof runWithOutput>>): void => {
+    const done = (chain: Caused): void =>
+      reply(() => ({ ...runWithOutputJson(services, run.job, run.runStamp), chain }));
+    call.onAborted(awaitCausedSteps(services, { run, caller: call.caller, waitMs, done, refuse }));
+  };
+
+type ChainReads = RunReads & Pick<Services, 'writes' | 'after'>;
+
 const getRun = route('GET /v1/runs/:run', {
   id: 'getRun',
   tag: 'executions',
   summary: 'Get a run: when it was due, what started it, its attempts, its result, and the run that has repeated it.',
   access: 'viewer of their jobs',
-  query: { wait: waitParameter },
+  query: { wait: waitParameter, chain: chainParameter },
   answers: { 200: ['The run.', runSchema] },
   errors: [runNotFound, 'query_invalid'],
-  handle({ path, caller, call }, services: RunReads & Pick<Services, 'writes'>) {
+  handle({ path, query, caller, call }, services: ChainReads) {
     const { job, runStamp } = findRun(services, path.run, caller);
     const waitMs = readWaitMs(call.query);
+    if (query.chain === true) return respondAfterChain(call, services, { job, runStamp }, waitMs ?? 0);
     if (waitMs !== null) return respondAfterWait(call, services, job, runStamp, waitMs);
     return runJson(services, job, situationOf(services, job, runStamp) ?? refuse(runNotFound));
   },

@@ -40,11 +40,13 @@ import { type Input, type QueryValues, type Reply, type Responder, route } from 
 import { findJobToStart, type Services, shownJob } from '../server/services.ts';
 import { keysIn, LATER_RUN_ADVICE, mayLimitRun } from '../server/unknown-input.ts';
 import type { ManualRunRequest } from '../server/writes.ts';
+import { chainParameter } from './caused-steps.ts';
 import { warnOfCordons, warnOfOtherParams, warnOfPausedNodes } from './node-warnings.ts';
 import { readPermission, refuseOutsideHours } from './permission.ts';
 import {
   type RunReads,
   readWaitMs,
+  respondAfterChain,
   respondAfterWait,
   runNotFound,
   runWithOutput,
@@ -293,14 +295,18 @@ const runToEnd = route('POST /v1/jobs/:job/runs', {
   body: runInput,
   access: 'runner of the job',
   summary: 'Run a job, wait until the run has ended, including retries, and return its result and output.',
-  query: { wait: waitParameter },
+  query: { wait: waitParameter, chain: chainParameter },
   answers: { 200: ['The run.', runWithOutput] },
   errors: [...startCodes, 'outside_hours', runNotFound, ...writeCodes],
-  handle({ path, call, caller }, services: Running & RunReads) {
+  handle({ path, query, call, caller }, services: Running & RunReads) {
     const job = findJobToStart(services, caller, path.job);
     if (job.perNode === true) refuse('run_invalid', reasonText(because('job_is_per_node', job.name)));
     const { wish } = readWish(call, services, job);
     const waitMs = readWaitMs(call.query);
+    if (query.chain === true)
+      return startRun<ValueOf<typeof runWithOutput>>(call, services, job, wish, false, (runStamp) =>
+        respondAfterChain(call, services, { job: job.name, runStamp }, waitMs ?? Number.POSITIVE_INFINITY),
+      );
     return startRun<ValueOf<typeof runWithOutput>>(call, services, job, wish, waitMs === null, (runStamp) =>
       waitMs === null
         ? runWithOutputJson(services, job.name, runStamp)

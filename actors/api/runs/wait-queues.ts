@@ -67,7 +67,8 @@ const awaited: Readonly<Record<WaitCode, (name: string) => string>> = {
   launch: () => 'the leader to start them',
   hours: () => 'the hours of their jobs',
   spread: () => 'their turn among the nodes (H)',
-  turn: () => 'earlier runs that were caught up with them',
+  turn: () => 'the end of earlier cycles',
+  pause: () => 'the end of a pause',
 };
 
 /** The values of placeholders in the URL of an ended run aren't known here, so such a job may have called any host. */

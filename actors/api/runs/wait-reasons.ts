@@ -24,6 +24,7 @@ export const waitCodes = [
   'hours',
   'spread',
   'turn',
+  'pause',
 ] as const;
 
 const waitReasons: Readonly<Record<ReturnType<typeof waitCodeOf>, string>> = {
@@ -40,7 +41,8 @@ const waitReasons: Readonly<Record<ReturnType<typeof waitCodeOf>, string>> = {
   offline_node: awaitedNodeReason,
   hours: 'waiting for the hours of the job (hours)',
   spread: 'the nodes were held back together, and now start one after another (H)',
-  turn: 'an earlier run, which was caught up with this one, is still running on its node',
+  turn: 'an earlier cycle of the job, or of the steps after it, has not ended',
+  pause: 'a pause has begun since the run was requested',
 };
 
 /** While a run has no node yet, the code is its reason to start. */

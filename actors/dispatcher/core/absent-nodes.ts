@@ -13,7 +13,7 @@ import { isDueAfterEnd } from '../../../src/schedule/kinds.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { isShortLivedNode, outboundTag } from '../../../src/state/nodes/targets.ts';
-import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
+import { isDueStart, isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
 import { keyOfRun, type RunRef, type UnplacedWork } from '../../../src/state/runs/records.ts';
 import { releasedMsOf } from '../../../src/state/runs/timing/held-work.ts';
 import { hasDefaultWindow } from '../../../src/state/schedules/catchup.ts';
@@ -42,10 +42,6 @@ export function awaitedNodes(
   };
   return absent.filter((node) => isAwaited(node) || nodes.isHandingOver(node)).map(({ name }) => name);
 }
-
-/** Whether the job's `catchup` setting limits how late the work may start. */
-export const isDueStart = ({ cause, reason, isCatchUp }: UnplacedWork): boolean =>
-  reason === 'start' && (cause === 'schedule' || isCatchUp === true);
 
 /**
  * Returns until when work waits for an absent node. For a scheduled run, the job's `catchup` setting limits the

@@ -290,7 +290,6 @@ export class DispatcherCore {
     const ended = new Map<NodeName, ExecutionId[]>();
     if (changes.some(({ type }) => type === 'jobSet' || type === 'executionStopping')) this.hurryResults(now);
     for (const change of changes) {
-      this.#placement.followTurns(now, change);
       if (change.type === 'executionOpened') this.#opened(now, change.start, out);
       else if (change.type === 'workOpened') this.#placement.workOpened(now, change);
       else if (change.type === 'workSetAside') this.#placement.workPlaced(now, change.stamp);
@@ -617,7 +616,7 @@ export class DispatcherCore {
 
   proposalEnded(now: Now, proposal: number, outcome: ProposalOutcome, out: Effect[]): void {
     const pending = this.#proposals.answered(proposal);
-    this.#placement.proposalEnded(now, proposal);
+    this.#placement.proposalEnded(proposal);
     this.#placement.plans.proposalEnded(now.monoMs, proposal, outcome.type === 'applied');
     if (pending === undefined) return;
     const { command, origin } = pending;

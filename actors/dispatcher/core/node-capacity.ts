@@ -99,7 +99,6 @@ export class NodeCapacity {
     const reservations: Reservation[] = [];
     const taken = targets.map((target): Target => {
       const { node } = target;
-      if (target.isBehind) return target;
       if (
         host !== undefined &&
         (this.freeCalls(node, host, queues === probeQueues) <= 0 || queues.hasHostQueue(node, host))

@@ -32,12 +32,17 @@ import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import type { Target, UnplacedWork, WaitCause } from '../../../src/state/runs/records.ts';
 import { keyOfRun, workKey } from '../../../src/state/runs/records.ts';
-import { ignoresHours, isQueued as isQueuedRun, requestedMsOf } from '../../../src/state/runs/timing/held-work.ts';
+import {
+  awaitsState,
+  ignoresHours,
+  isQueued as isQueuedRun,
+  requestedMsOf,
+} from '../../../src/state/runs/timing/held-work.ts';
 import type { ZoneRules } from '../../../src/state/runs/timing/may-start.ts';
 import { hasDefaultWindow } from '../../../src/state/schedules/catchup.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch } from '../../../src/state/schedules/schedule-changes.ts';
-import { awaitedNodes, isDueStart, mayHaveRun, nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
+import { awaitedNodes, mayHaveRun, nodeUntilMs, outdatedOf, RunsWithoutNodes } from './absent-nodes.ts';
 import {
   assignBytes,
   LaunchBatches,
@@ -49,7 +54,6 @@ import {
 import { BurstPace } from './burst-pace.ts';
 import { type HostHolds, missedInHold } from './host-holds.ts';
 import { InstancePace } from './instance-pace.ts';
-import { type FreedTurn, LateTurns } from './late-turns.ts';
 import { dispatcherLimits } from './limits.ts';
 import { NodeCapacity, probeQueues, type Queues } from './node-capacity.ts';
 import { NodeQueues } from './node-queues.ts';
@@ -127,7 +131,6 @@ export class Placement {
   readonly #editedJobs = new Set<JobName>();
   readonly #heldUp: RunsWithoutNodes;
   readonly #times: StartTimes;
-  readonly #turns = new LateTurns();
   /** When the queued runs that wait in `#queued` expire, by their jobs. */
   readonly #queuedUntilMs = new Map<JobName, MonoMs>();
   readonly plans: PlanLaunches;
@@ -166,17 +169,14 @@ export class Placement {
     });
   }
 
-  begin(now: Now, { work, open }: Pick<InitialState, 'work' | 'open'>, unknownUntilMs: WallMs): void {
+  begin(now: Now, { work }: Pick<InitialState, 'work'>, unknownUntilMs: WallMs): void {
     this.#forget();
-    for (const { job, cause, attempt, scheduledAtMs, runStamp, assignedAtNs, node, epoch } of open)
-      if (cause === 'schedule' && attempt === 1 && wallMsOf(assignedAtNs) - scheduledAtMs > scheduleLimits.apartAfterMs)
-        this.#turns.join(job, scheduledAtMs, runStamp, [{ node, epoch }]);
     this.#unknownUntilMs = unknownUntilMs;
     this.#registration.begin(now.monoMs);
     this.#beganAtMs = now.monoMs;
     // Waiting work may have become runnable while there was no leader. The queues of pools and nodes can be long, so
     // only as much of them is tried as there is room for.
-    for (const item of work.map((given) => this.#withCalledHost(given))) {
+    for (const item of work.filter((one) => !awaitsState(one.work)).map((given) => this.#withCalledHost(given))) {
       const cause = item.work.waits?.for;
       if (cause === undefined) this.#work.add(now, item);
       else if (isNodeWait(cause) || (cause === 'pool' && item.pool !== undefined)) this.#enqueue(item);
@@ -236,12 +236,11 @@ export class Placement {
 
   workOpened(now: Now, given: WaitingWorkInput): void {
     const item = this.#withCalledHost(given);
-    const { job, stamp, waits, node, scheduledAtMs, awaits } = item.work;
+    const { job, stamp, waits, awaits } = item.work;
     const before = this.#work.placed(stamp);
-    // The earlier run may have ended while the command was on its way.
-    if (waits?.isTurn === true && node !== null && !this.#turns.isBehind(job, scheduledAtMs, node))
-      this.#work.wake(now, item);
-    else if (waits !== null) {
+    if (awaitsState(item.work)) {
+      if (before !== undefined) this.#wakeNextAfter(now, before);
+    } else if (waits !== null) {
       this.#enqueue(item);
       this.#watchExpiry(now, item);
       // Work that waits for a node or a pool no longer blocks its job's queue, so the next run of the job is tried.
@@ -263,24 +262,8 @@ export class Placement {
   }
 
   #isQueued(work: UnplacedWork): boolean {
-    if (work.cause !== 'manual' || work.reason !== 'start' || work.isPart === true) return false;
+    if (work.cause !== 'manual' || work.reason !== 'start') return false;
     return isQueuedRun(this.#stored.get('runs', keyOfRun(work.job, work.runStamp)) ?? {});
-  }
-
-  /** Called for each change, so that late runs get their turns. */
-  followTurns(now: Now, change: Change): void {
-    const begun = change.type === 'executionOpened' ? change.start : change.type === 'workOpened' ? change.work : null;
-    if (begun?.cause === 'schedule') this.#turns.runBegan(begun.job, begun.scheduledAtMs, begun.runStamp);
-    else if (change.type === 'executionEnded')
-      this.#giveTurns(now, this.#turns.ended(change.job, change.runStamp, change.node));
-    else if (change.type === 'launchEnded') this.#giveTurns(now, this.#turns.ended(change.job, change.runStamp));
-  }
-
-  #giveTurns(now: Now, freed: readonly FreedTurn[]): void {
-    for (const [job, node] of freed) {
-      const next = this.#queued.takeTurn(job, node);
-      if (next !== undefined) this.#work.wake(now, next);
-    }
   }
 
   #withCalledHost(input: WaitingWorkInput): WaitingWorkInput {
@@ -355,7 +338,6 @@ export class Placement {
   #jobDeleted(name: JobName): void {
     this.#work.dropJob(name);
     this.#editedJobs.delete(name);
-    this.#turns.jobDeleted(name);
     this.#rules.jobDeleted(name);
     this.#queued.takeAllOfJob(name);
   }
@@ -364,7 +346,6 @@ export class Placement {
     this.#work.jobRenamed(from, to);
     for (const item of this.#queued.takeAllOfJob(from)) this.#enqueue({ ...item, work: { ...item.work, job: to } });
     this.#heldUp.jobRenamed(from, to);
-    this.#turns.jobRenamed(from, to);
     this.#rules.jobDeleted(from);
   }
 
@@ -394,8 +375,7 @@ export class Placement {
   }
 
   /** Called when the outcome of a proposal is known. Releases the slots that were reserved for it. */
-  proposalEnded(now: Now, proposal: number): void {
-    this.#giveTurns(now, this.#turns.proposalEnded(proposal));
+  proposalEnded(proposal: number): void {
     this.#launches.answered(proposal);
     this.#runs.answered(proposal);
     this.#assigning.delete(proposal);
@@ -453,7 +433,6 @@ export class Placement {
     this.#instancePace.clear();
     this.#heldUp.clear();
     this.#editedJobs.clear();
-    this.#turns.clear();
     this.#queuedUntilMs.clear();
     this.#launches.clear();
     this.#queued.clear();
@@ -558,7 +537,6 @@ export class Placement {
       const proposal = this.#proposals.propose({ type: 'launch', nowNs: now.wallNs, items }, out, { canWait: true });
       this.#launches.proposed(proposal);
       this.#capacity.proposed(proposal, items);
-      this.#turns.proposed(proposal, items);
     }
   }
 
@@ -585,8 +563,7 @@ export class Placement {
       : this.#withAbsent(due.name, tags, this.#pick(host === pattern ? due : { ...due, host }, true));
     const isWaiting = targets.length === 0 && absentNodes.length === 0 && !expectsPing;
     const awaitsNode = isWaiting && now.monoMs < this.#returnUntilMs(due.name, tags);
-    const inTurn = isReleasedLate === true ? this.#turns.join(due.name, due.scheduledAtMs, null, targets) : targets;
-    const placed = this.#capacity.take(inTurn, host, this.#queued);
+    const placed = this.#capacity.take(targets, host, this.#queued);
     return {
       targets: placed,
       ...launch,
@@ -708,7 +685,7 @@ export class Placement {
     queues: Queues,
     limitOf: (input: WaitingWorkInput) => number,
   ): AssignItem | null {
-    const { job, stamp, node, scheduledAtMs, awaits, dueAtMs, heldUntilMs, waits } = waiting.work;
+    const { job, stamp, awaits, dueAtMs, heldUntilMs } = waiting.work;
     const { closing, ...stop } = this.#times.ofWork(waiting, this.#editedJobs.has(job), wallMsOf(now.wallNs));
     const isRecorded = stop.hold?.awaits === awaits && stop.hold?.untilMs === dueAtMs;
     if (isRecorded && (heldUntilMs !== undefined || !isFirstAttempt(waiting.work.reason))) {
@@ -716,23 +693,8 @@ export class Placement {
       return null;
     }
     if ((stop.hold ?? stop.isOver) !== undefined) return { job, stamp, targets: [], ...stop };
-    if (waits?.isTurn === true && node !== null && this.#turns.isBehind(job, scheduledAtMs, node)) {
-      this.#work.placed(stamp);
-      this.#enqueue(waiting);
-      return null;
-    }
     const item = this.#chooseNodes(now, waiting, queues, limitOf);
     return item === null || closing === undefined ? item : { ...item, closing };
-  }
-
-  /** Lets a due time that has waited for its node or its hours take turns with the others that are released with it. */
-  #inTurn(now: Now, { work, hasGivenUpCapacity }: WaitingWorkItem, targets: readonly Target[]): readonly Target[] {
-    const { job, scheduledAtMs, runStamp, waits } = work;
-    const lateMs = -msUntil(scheduledAtMs, now.wallNs);
-    const isLate = lateMs > (this.#turns.has(job) ? scheduleLimits.punctualMs : scheduleLimits.apartAfterMs);
-    const isReleased = isDueStart(work) && waits === null && !hasGivenUpCapacity && (isLate || work.awaits === 'hours');
-    const takesTurns = waits?.isTurn === true || isReleased;
-    return takesTurns ? this.#turns.join(job, scheduledAtMs, runStamp, targets) : targets;
   }
 
   /** Null if the work waits here for a node that is away. */
@@ -752,7 +714,7 @@ export class Placement {
     const chosen = this.#targetsOf(waiting, tags, isUnmatched ? null : work.node);
     const isForAll = !isForOneNode(work) && chosen.length > 0;
     const { absentNodes, ...nodes } = isForAll ? this.#withAbsent(job, tags, chosen) : { ...noNodes, targets: chosen };
-    const targets = this.#capacity.take(this.#inTurn(now, waiting, nodes.targets), waiting.host, queues);
+    const targets = this.#capacity.take(nodes.targets, waiting.host, queues);
     if (absentNodes.length > 0) return { job, stamp, targets, absentNodes, ...this.#deadNodes(tags, absentNodes) };
     if (targets.length > 0) return { job, stamp, targets, ...(isForAll && this.#deadNodes(tags, [])) };
     const untilMs = waiting.nodeUntilMs ?? nodeUntilMs(now, waiting);
@@ -762,7 +724,9 @@ export class Placement {
       return this.#withoutNode(waiting);
     const patienceMs = Math.max(untilMs, this.#excusedUntilMs(waiting, true));
     const usualMs = Math.min(patienceMs, returnUntilMs, limitOf(waiting));
-    const isQueued = this.#isQueued(work) && this.#stored.job(job)?.disabled === false;
+    // The part of a queued run waits too, unless that would delay the steps after the run, or the news of a failure.
+    const isPatient = work.isPart !== true || limitOf(waiting) === Number.POSITIVE_INFINITY;
+    const isQueued = isPatient && this.#isQueued(work) && this.#stored.job(job)?.disabled === false;
     const plannedMs = isQueued || this.#waitsWithoutLimit(waiting) ? now.monoMs + scheduleLimits.catchupWindowMs : 0;
     const againMs = Math.max(usualMs, plannedMs, this.#excusedUntilMs(waiting, false));
     if (now.monoMs >= againMs) {

@@ -73,13 +73,6 @@ export class QueuedWork implements Queues {
     return first;
   }
 
-  /** Removes and returns the oldest late run of the job that waits for its turn on this node. */
-  takeTurn(job: JobName, node: NodeName): WaitingWorkInput | undefined {
-    const first = this.#jobs.get(job)?.find(({ work }) => work.waits?.isTurn === true && work.node === node);
-    if (first !== undefined) this.#removeOfJob(first.work.stamp);
-    return first;
-  }
-
   takeOfPool(pool: string): WaitingWorkInput | undefined {
     const line = this.#pools.get(pool);
     const first = line?.take();

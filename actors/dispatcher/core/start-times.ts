@@ -4,6 +4,7 @@ import { isInstanceName, jobOfInstance } from '../../../src/state/jobs/instances
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { AssignItem } from '../../../src/state/runs/command-fields.ts';
 import { isFirstAttempt } from '../../../src/state/runs/launch/launch-rules.ts';
+import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { type Closing, keyOfRun, type Run, type UnplacedWork } from '../../../src/state/runs/records.ts';
 import { hasAnyAttempt, isQueued, requestedMsOf } from '../../../src/state/runs/timing/held-work.ts';
@@ -12,6 +13,7 @@ import {
   firstAllowedMs,
   mayAssign,
   openingsOf,
+  withoutHolidays,
   type ZoneRules,
 } from '../../../src/state/runs/timing/may-start.ts';
 import { hasHashedTimes, type Spread, spreadStartMs } from '../../../src/state/runs/timing/spread.ts';
@@ -64,8 +66,8 @@ export class StartTimes {
     const job = this.#stored.job(work.job);
     const run = this.#stored.get('runs', keyOfRun(work.job, work.runStamp));
     if (job === undefined || run === undefined) return {};
-    if (mayBeQueued && isQueued(run) && !hasAnyAttempt(run)) return { isOver: 'queue' };
-    const openings = openingsOf(this.#rules, job);
+    if (mayBeQueued && isQueued(run) && (!hasAnyAttempt(run) || work.isPart === true)) return { isOver: 'queue' };
+    const openings = this.#openingsFor(job, run, work, nowMs);
     const permission = mayAssign(openings, { run, work, windowMs: (late ?? lateLaunches(null)).windowMs }, nowMs);
     if (permission.type === 'ended') return { isOver: 'hours' };
     if (permission.type === 'waits') return { hold: { awaits: 'hours', untilMs: permission.untilMs } };
@@ -76,6 +78,18 @@ export class StartTimes {
     const startMs = this.#turnInSpread({ job, run, work, openings }, nowMs);
     if (startMs > nowMs) return { hold: { awaits: 'spread', untilMs: wallMs(startMs) } };
     return this.#closing(job, permission.closesMs);
+  }
+
+  /** Work that has to wait for an opening doesn't start in one that begins on a holiday of its job. */
+  #openingsFor(job: JobRecord, run: Run, work: UnplacedWork, nowMs: WallMs): Openings | null {
+    const openings = openingsOf(this.#rules, job);
+    const names = job.calendars?.except ?? [];
+    if (openings === null || names.length === 0 || hasAnyAttempt(run) || planKeyOf(run) !== undefined) return openings;
+    const waits = work.awaits === 'hours' || work.heldUntilMs !== undefined || openings(nowMs).fromMs > nowMs;
+    if (!waits) return openings;
+    const holidays = names.map((name) => this.#stored.get('calendars', name)?.days ?? {});
+    const isHoliday = (date: string): boolean => holidays.some((days) => Object.hasOwn(days, date));
+    return withoutHolidays(openings, zoneOfJob(this.#rules, job), isHoliday);
   }
 
   #turnInSpread(

@@ -105,6 +105,9 @@ async function begin(job: string | undefined, options: PauseOptions, host: CliHo
         ? `${answer.text}\n`
         : `Paused ${describe(pause)} until ${shownTime(textOf(pause, 'until'))}. Jobs that are due in the meantime ${then}.\n` +
             describePlannedRuns(pause) +
+            (pause.waiting_runs === undefined
+              ? ''
+              : `It also holds ${quantity(pause.waiting_runs, 'requested run')} that had not started yet.\n`) +
             handedOver +
             waiting +
             `To end the pause earlier: carillon resume ${visible(textOf(pause, 'id'))}\n`,

@@ -35,7 +35,9 @@ async function skipNext(name: string, { api, json }: ApiOptions, host: CliHost):
     const until = new Date(Date.parse(at) + 1).toISOString();
     const skipped = { name, at, id: name, selector: { names: [name] }, until, on_resume: 'skip' };
     const time = await timeFormatFor(client, name);
-    const told = `${shown} will not run at ${time(at)}. To undo: carillon resume ${shown}`;
+    const told = objectIn(answer).was_waiting
+      ? `Skipped the run of ${shown} that was due at ${time(at)}, and was waiting for its hours`
+      : `${shown} will not run at ${time(at)}. To undo: carillon resume ${shown}`;
     host.output.out(`${json ? JSON.stringify(skipped) : told}\n`);
   });
 }

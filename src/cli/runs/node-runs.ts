@@ -44,6 +44,17 @@ export async function showNodeRuns(
   if (!json && !follow) host.output.out(`${visible(name)} succeeded\n`);
 }
 
+/** Returns the IDs of the runs that a request has just started. Throws an error if a node has got none. */
+export async function runsOfNodes(client: ApiClient, name: string, id: string): Promise<readonly string[]> {
+  const { steps } = await readRerun(client, id);
+  const runs = steps.flatMap(({ launch }) => (launch ? runId(stamp(BigInt(launch))) : []));
+  if (runs.length === steps.length) return runs;
+  throw new CliError(
+    `${visible(name)}: ${describeSteps(steps)}. To see each result: carillon rerun ${visible(id)}`,
+    exitCodes.jobFailed,
+  );
+}
+
 async function readRerun(client: ApiClient, id: string, steps: 'all' | 'none' = 'all'): Promise<Rerun> {
   const path = `v1/reruns/${encodeURIComponent(id)}?steps=${steps}` as const;
   return objectIn(await client.ask({ method: 'GET', path, about: `rerun ${visible(id)}` }));

@@ -24,7 +24,8 @@ import {
   reportWarnings,
   statusAfter,
 } from './execution-requests.ts';
-import { showNodeRuns } from './node-runs.ts';
+import { followChains, nameSteps } from './follow-chain.ts';
+import { runsOfNodes, showNodeRuns } from './node-runs.ts';
 import { addParam, paramTexts } from './params.ts';
 import { planRun } from './planned-runs.ts';
 import { awaitQueuedRun } from './queued-run.ts';
@@ -34,6 +35,7 @@ import { confirmRun, type JobWithHealth, readHealth } from './run-warnings.ts';
 interface RunOptions extends ApiOptions, NodeTagOptions, Permission {
   readonly wait?: true;
   readonly follow?: true;
+  readonly chain?: true;
   readonly detach?: true;
   readonly param?: ReadonlyMap<string, string>;
   readonly again?: string;
@@ -66,7 +68,8 @@ export function addRunCommand(parent: Command, host: CliHost): void {
     .option('--queue', queueHelp)
     .option('--anyway', anywayHelp)
     .option('--yes', "Don't ask, for example if the job is running, or has a night that is not done")
-    .option('--wait', 'Wait until the job ends, including retries. The exit code is 5 if it fails');
+    .option('--wait', 'Wait until the job ends, including retries. The exit code is 5 if it fails')
+    .option('--chain', 'Also wait for the steps that run after it. The exit code is 5 if one of them does not succeed');
   if (follows) run.option('-d, --detach', 'Only start the job').option('-f, --follow', 'Show the output (default)');
   else run.option('-f, --follow', 'Show the output until the job ends. The exit code is 5 if it fails');
   addApiOptions(run).action((name: string, options: RunOptions) => {
@@ -111,10 +114,12 @@ async function runJob(name: string, options: RunOptions, host: CliHost): Promise
 }
 
 export function checkRunOptions(options: RunOptions): void {
-  const { json, wait, follow, detach, at } = options;
+  const { json, wait, follow, chain, detach, at } = options;
   if (options.nodeTag !== undefined && (options.node ?? at) !== undefined)
     throw new CliError("--node-tag can't be combined with --node or --at");
-  const [waits] = [follow && '--follow', wait && '--wait'].filter((flag) => typeof flag === 'string');
+  const [waits] = [chain && '--chain', follow && '--follow', wait && '--wait'].filter(
+    (flag) => typeof flag === 'string',
+  );
   const [never] = [at !== undefined && '--at', detach && '--detach'].filter((flag) => typeof flag === 'string');
   if (waits !== undefined && never !== undefined) throw new CliError(`${waits} can't be combined with ${never}`);
   checkPermission(options);
@@ -148,10 +153,38 @@ export async function startRun(
   }
   const body = Object.keys(permission).length === 0 ? input : { ...input, ...permission };
   const chosen = { ...options, ...permission };
-  if (job?.per_node === true)
-    await runInstances(client, name, nodes ? { ...body, node: undefined, nodes } : body, chosen, host);
+  const ofInstances = nodes ? { ...body, node: undefined, nodes } : body;
+  if (options.chain) {
+    const bodies = job?.per_node === true ? [ofInstances] : (nodes?.map((node) => ({ ...body, node })) ?? [body]);
+    const started = await Promise.all(bodies.map((one) => startForChain(client, name, one, host)));
+    await followChains(client, started.flat(), options, host);
+    return;
+  }
+  if (job?.per_node === true) await runInstances(client, name, ofInstances, chosen, host);
   else if (nodes !== undefined) await runOnEach(client, name, nodes, body, chosen, host);
-  else await runOnce(client, name, body, chosen, host);
+  else {
+    const launch = await runOnce(client, name, body, chosen, host);
+    if (job?.dependent_jobs?.length && launch !== '' && !options.json)
+      await nameSteps(client, runId(stamp(BigInt(launch))), host);
+  }
+}
+
+/** Returns the IDs of the runs: one, or with `per_node` one for each instance. */
+async function startForChain(
+  client: ApiClient,
+  name: string,
+  input: JsonObject | null,
+  host: CliHost,
+): Promise<readonly string[]> {
+  const body = input === null ? {} : { body: JSON.stringify(input) };
+  const answer = await client.ask({
+    method: 'POST',
+    path: jobPath(name, '/run'),
+    about: `job ${visible(name)}`,
+    ...body,
+  });
+  printWarnings(answer, host);
+  return answer.rerun === '' ? [runId(stamp(BigInt(answer.launch)))] : await runsOfNodes(client, name, answer.rerun);
 }
 
 /** Returns the nodes that are online, and have both these tags and those of the job. */
@@ -219,13 +252,14 @@ async function runOnEach(
     throw new CliError(`${visible(name)} has not succeeded on all of these nodes`, exitCodes.jobFailed);
 }
 
+/** Returns the stamp of the run. Empty if the nodes have separate runs. */
 async function runOnce(
   client: ApiClient,
   name: string,
   input: JsonObject | null,
   options: RunOptions,
   host: CliHost,
-): Promise<void> {
+): Promise<string> {
   const { json, wait, follow, failedNodes, queue } = options;
   const shown = visible(name);
   const route = failedNodes ? '/run-failed' : '/run';
@@ -245,16 +279,16 @@ async function runOnce(
   if (json) host.output.out(`${text}\n`);
   if (answer.rerun !== '') {
     await showNodeRuns(client, name, answer.rerun, options, host);
-    return;
+    return answer.launch;
   }
   if (follow && answer.launch !== '') {
     await showRun(client, name, answer, host);
-    return;
+    return answer.launch;
   }
   if (!wait) {
     if (!json)
       host.output.out(`${queue ? describeQueued(shown) : await describeStart(client, name, answer.launch, host)}\n`);
-    return;
+    return answer.launch;
   }
   const outcome = await readRunResult(client, name, answer, host);
   if (outcome === null) {
@@ -265,6 +299,7 @@ async function runOnce(
     throw new CliError(`${shown} ${endWords[outcome]}; ${advice}`, exitCodes.jobFailed);
   }
   if (!json) host.output.out(`${shown} succeeded\n`);
+  return answer.launch;
 }
 
 type Started = ApiAnswer<Answer<'POST /v1/jobs/{job}/run'>>;

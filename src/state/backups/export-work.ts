@@ -6,7 +6,7 @@ import type { JobRecord } from '../jobs/records.ts';
 import type { StoredTables } from '../machine/stored-tables.ts';
 import { because } from '../runs/reasons/reasons.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
-import { awaitedPings, saveRows, saveSteps, saveWork } from '../runs/unrepeated/saved-work.ts';
+import { awaitedPings, saveHeldRuns, saveRows, saveSteps, saveWork } from '../runs/unrepeated/saved-work.ts';
 import type { BackedUpDelivery } from './records.ts';
 
 /** Unfinished work continues in the original cluster, so after a restore, it may have run. */
@@ -16,6 +16,7 @@ export function* workOf(snapshot: StoredTables, job: JobRecord, nowMs: WallMs): 
   const keepsHealth = failure !== null || executionsRunning === 0;
   for (const piece of saveWork(snapshot, job, nowMs, () => ({ state: 'lost', reason: because('open_in_backup') })))
     yield piece.isFirst && keepsHealth ? { ...piece, health: { status, failuresInRow, failure } } : piece;
+  yield* saveHeldRuns(snapshot, job);
   yield* saveRows(snapshot, job.name);
   yield* saveSteps(snapshot, job);
   const pings = awaitedPings(snapshot, job);

@@ -8,6 +8,7 @@ import { passOn } from '../runs/chains/apply-after.ts';
 import { enterRun } from '../runs/entrance/enter-run.ts';
 import { forDueTime } from '../runs/launch/purposes.ts';
 import { because } from '../runs/reasons/reasons.ts';
+import { resumeHeldRuns } from '../runs/unrepeated/resume-held-runs.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { restoreWork } from '../runs/unrepeated/saved-work.ts';
 import { findUnrepeated } from '../runs/unrepeated/unrepeated-reads.ts';
@@ -19,6 +20,7 @@ import type { BackedUpDelivery, RestoreGap } from './records.ts';
 export function importWork(ledger: Ledger, work: BackedUpWork, nowMs: WallMs, out: Change[]): void {
   const replacedMs = work.isFirst ? ledger.job(work.job)?.unrepeated?.latestMs : undefined;
   restoreWork(ledger, work, nowMs, out);
+  if (work.held !== undefined) resumeHeldRuns(ledger, work.job, work.held, nowMs, out);
   // The list of the backup replaces the job's own, whose work must not seem done afterwards.
   if (replacedMs !== undefined && replacedMs > (ledger.job(work.job)?.unrepeated?.latestMs ?? 0))
     recordDecision(ledger, work.job, 'dismissed', { forMs: replacedMs });

@@ -14,7 +14,7 @@ import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { runLimits } from '../runs/limits.ts';
 import { convertBegunPlans, convertOwnPlans } from '../runs/planned/convert-plans.ts';
 import { takeRefusedEvents } from '../runs/planned/plan-ledger.ts';
-import type { Run } from '../runs/records.ts';
+import type { Run, StoredOrigin } from '../runs/records.ts';
 import { deriveFromPastRuns } from '../runs/unrepeated/past-runs.ts';
 import { deriveDecision } from '../runs/verdict/decisions.ts';
 import { indexInstance } from '../runs/verdict/unproved-instances.ts';
@@ -53,6 +53,7 @@ export function completeJobs(store: Store, origin: number, zones?: ZoneSource): 
     completeProblems(ledger, reader, job, nowMs);
     if (!hasPlanStates) records += convertBegunPlans(ledger, name);
     records += completeInstances(ledger, reader, name);
+    records += storeOrigins(ledger, name);
     deriveDecision(ledger, name, nowMs);
     records += job?.notesKept ?? 0;
     ledger.overlay.setSingle('convertedJob', name);
@@ -89,6 +90,22 @@ function completeJob(ledger: Ledger, name: JobName, nowMs: WallMs): number {
   if (job !== undefined) ledger.changeProgress(job, { waitsFor: waitsForOfEnds(job) });
   deriveFromPastRuns(ledger, name, nowMs);
   return 1 + runs.length;
+}
+
+/** Returns the number of open runs that it has read. */
+function storeOrigins(ledger: Ledger, name: JobName): number {
+  const job = ledger.job(name);
+  const open = job === undefined ? [] : ledger.runs.openRunsOf(job);
+  for (const run of open)
+    if (run.cause !== 'schedule' && run.plan === undefined) ledger.runs.put({ ...run, origin: inferOrigin(run) });
+  return open.length;
+}
+
+function inferOrigin({ cause, startedBy }: Run): StoredOrigin {
+  if (cause === 'parent') return 'parents';
+  if (startedBy?.how === 'webhook') return 'delivery';
+  if (startedBy?.how === 'pause') return 'end_of_pause';
+  return ['rerun', 'backfill', 'failed_nodes'].includes(startedBy?.how ?? '') ? 'rerun' : 'manual';
 }
 
 /** Begins the lines of a job with the deleted runs that its history still has. Returns the number of their ranges. */

@@ -64,7 +64,7 @@ function enter(ledger: Ledger, job: JobRecord, run: NewRun, out: Change[]): Fate
   const fate = enterRun(ledger, { origin: { type: 'delivery' }, run }, out);
   // A busy job would never catch up with one run at a time. So if its runs may overlap, each arrival moves the line up.
   const movesUp = fate.type === 'waits' && fate.for === 'earlier_deliveries' && !isExclusive(job);
-  if (movesUp) releaseOldest(ledger, job.name, run.nowNs, out);
+  if (movesUp) releaseOldest(ledger, job.name, run.nowNs, out, 'moves_up');
   return fate;
 }
 

@@ -10,6 +10,7 @@ import { turnAway } from '../runs/entrance/turn-away.ts';
 import { isExclusive } from '../runs/launch/launch-rules.ts';
 import { owed } from '../runs/reasons/reason-rows.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
+import { hasTurns } from '../runs/turns/join-line.ts';
 import { deliveryOf, endHold, noteReleasedRun, oldestDeliveries, totalsOf } from './deliveries.ts';
 import { dropSupersededDeliveries } from './held-deliveries.ts';
 import type { Delivery } from './records.ts';
@@ -33,20 +34,27 @@ function moveChildrenUp(ledger: Ledger, name: JobName, nowNs: WallNs, out: Chang
   const parent = ledger.job(name);
   if (parent?.dependentJobs == null) return;
   for (const child of childrenOf(ledger, parent))
-    if (child.heldDeliveries > 0 && !isExclusive(child)) releaseOldest(ledger, child.name, nowNs, out);
+    if (child.heldDeliveries > 0 && !isExclusive(child)) releaseOldest(ledger, child.name, nowNs, out, 'moves_up');
 }
 
-/** Starts the oldest held delivery of a job, unless the one before it is still running. */
+/** Starts the oldest held delivery of a job, if it is its turn. */
 export function releaseDeliveries(ledger: Ledger, job: JobName, nowNs: WallNs, out: Change[]): void {
   while ((ledger.job(job)?.heldDeliveries ?? 0) > 0) {
+    // Upgrading from 0.13: the runs of that release have no turns.
     if (ledger.runs.open({ job, runStamp: totalsOf(ledger, job).releasedRun }) !== undefined) return;
     const fate = releaseOldest(ledger, job, nowNs, out);
     if (fate.type === 'waits') return;
-    if (fate.type === 'starts') noteReleasedRun(ledger, job, fate.runStamp);
+    if (fate.type === 'starts' && !hasTurns(ledger)) noteReleasedRun(ledger, job, fate.runStamp);
   }
 }
 
-export function releaseOldest(ledger: Ledger, job: JobName, nowNs: WallNs, out: Change[]): Fate {
+export function releaseOldest(
+  ledger: Ledger,
+  job: JobName,
+  nowNs: WallNs,
+  out: Change[],
+  how: 'in_turn' | 'moves_up' = 'in_turn',
+): Fate {
   dropSupersededDeliveries(ledger, job, out);
   const [oldest] = oldestDeliveries(ledger.runs.reads, job, 'held', 1);
   if (oldest?.held === undefined) {
@@ -54,7 +62,7 @@ export function releaseOldest(ledger: Ledger, job: JobName, nowNs: WallNs, out: 
     return { type: 'waits', for: 'disabled' };
   }
   const run = runOfHeld(ledger, job, oldest, oldest.held, nowNs);
-  const fate = enterRun(ledger, { origin: { type: 'held_delivery' }, run }, out);
+  const fate = enterRun(ledger, { origin: { type: 'held_delivery', movesUp: how === 'moves_up' }, run }, out);
   assert(fate.type !== 'queued', 'a held delivery waits for its turn without a run');
   const left = deliveryOf(ledger, job, { params: {}, delivery: oldest.id });
   if (fate.type !== 'waits' && left?.state === 'held') endHold(ledger, job, left);

@@ -1,6 +1,7 @@
 import { settingsFor013 } from '../conversion/previous-settings.ts';
 import { oldestLevel } from '../machine/command-levels.ts';
 import { definitionFields, hoursSeparator } from './job-fields.ts';
+import { findPlaceholders } from './params.ts';
 import type { JobDefinition } from './records.ts';
 
 /** A key or a spelling that the previous release doesn't understand. */
@@ -24,11 +25,31 @@ const newerKeys = newerFields.map(
 const asOneLine = (value: unknown): string =>
   typeof value === 'string' ? value.replaceAll('\n', hoursSeparator) : JSON.stringify(value);
 
+const newerDate = /\$\{run\.(?:last_success|scheduled_at[:+-]|[^}]*%z)[^}]*\}/g;
+/** The previous release only replaces `${run.scheduled_at}` in settings. */
+const newerDateInDefault = new RegExp(`${newerDate.source}|\\$\\{run\\.scheduled_at\\}`, 'g');
+
+const newerDates: NewerFeature = {
+  settingOf({ executorConfig, params }) {
+    const inSettings = findPlaceholders(executorConfig ?? {}).flatMap(({ text }) => text.match(newerDate) ?? []);
+    const inDefaults = (params ?? []).flatMap((one) => one.default?.match(newerDateInDefault) ?? []);
+    return inSettings[0] ?? inDefaults[0] ?? null;
+  },
+  replacement({ executorConfig, params }) {
+    const older = (text: string): string => text.replace(newerDateInDefault, () => `\${run.date}`);
+    return {
+      executorConfig:
+        executorConfig && Object.fromEntries(Object.entries(executorConfig).map(([key, text]) => [key, older(text)])),
+      params: params?.map((one) => ({ ...one, default: one.default && older(one.default) })) ?? null,
+    };
+  },
+};
+
 /**
  * Jobs with these features are refused until all servers have this release, and are disabled in a backup for the previous
  * one. Each stored job is checked, so `settingOf` must be fast.
  */
-const newerFeatures: readonly NewerFeature[] = [...newerKeys];
+const newerFeatures: readonly NewerFeature[] = [...newerKeys, newerDates];
 
 export const hasNewerFeatures = (job: JobDefinition): boolean =>
   job.savedByOperator !== null || newerFeatures.some((feature) => feature.settingOf(job) !== null);

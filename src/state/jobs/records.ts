@@ -328,9 +328,17 @@ export const progressFields = {
   latestRun: later(long<Stamp>(), noStamp),
   /**
    * The success for the latest time, and when it ended. `realForMs`: the latest time for which the job had something to
-   * do, and did it.
+   * do, and did it. `wholeMs`: the time for `${run.last_success}`, unless it is `forMs`.
    */
-  lastDone: later(record({ forMs: amount<WallMs>(), atMs: amount<WallMs>(), realForMs: amount<WallMs>() }), null),
+  lastDone: later(
+    record({
+      forMs: amount<WallMs>(),
+      atMs: amount<WallMs>(),
+      realForMs: amount<WallMs>(),
+      wholeMs: later(amount<WallMs>()),
+    }),
+    null,
+  ),
   /**
    * Null while the job works. `forMs`: the latest time for which it has failed since. `runStamp`: the last
    * run that has failed, or 0. `node`: set if only runs that a

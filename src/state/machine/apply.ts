@@ -11,6 +11,7 @@ import { continueReruns } from '../reruns/apply-rerun.ts';
 import { continueChangedJoins } from '../runs/chains/changed-joins.ts';
 import { continuePlans, reviewPlans } from '../runs/planned/continue-plans.ts';
 import { dropFormerRetries } from '../runs/retries/former-retries.ts';
+import { passTurns } from '../runs/turns/pass-turns.ts';
 import { continueReturnedJobs } from '../runs/unrepeated/undone-deletions.ts';
 import type { Change } from './changes.ts';
 import { isUpgradingFrom013 } from './command-levels.ts';
@@ -67,6 +68,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
   continueReruns(ledger, out);
   continuePlans(ledger, out, first);
   continueDeliveries(ledger, out, first, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs));
+  passTurns(ledger, out);
   if (ledger.hasUnknownRules) abandonRuns(ledger, out, first);
   if (command.by !== undefined && result.type !== 'refused') {
     for (const before of former)

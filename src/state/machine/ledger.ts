@@ -30,18 +30,20 @@ import { PoolLedger } from '../pools/pools.ts';
 import { ProblemLedger } from '../problems/problem-ledger.ts';
 import { RerunLedger } from '../reruns/reruns.ts';
 import { PartsByNode } from '../runs/absences/parts-by-node.ts';
+import { hasSameParents } from '../runs/chains/after.ts';
 import { updateTimeline } from '../runs/history/timeline.ts';
 import { isFirstAttempt } from '../runs/launch/launch-rules.ts';
 import { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { type Rollback, type UnplacedWork, type WaitCause, type WorkWait, workKey } from '../runs/records.ts';
 import { RunLedger } from '../runs/storage/run-ledger.ts';
+import { NextTurns } from '../runs/turns/chain-reach.ts';
 import type { BackedUpWork } from '../runs/unrepeated/saved-records.ts';
 import { indexInstance } from '../runs/verdict/unproved-instances.ts';
 import { utcZone, type Zone } from '../schedules/local-time.ts';
 import { SecretLedger } from '../secrets/stored-secrets.ts';
 import type { DefaultTimezone, UntaggedRule } from '../settings/records.ts';
 import { findVariables, withGivenVariables, withVariables } from '../variables/variables.ts';
-import { hasUnknownRules } from './command-levels.ts';
+import { hasUnknownRules, isUpgradingFrom013 } from './command-levels.ts';
 import type { CommandResult } from './command-results.ts';
 import { stateMachineLimits } from './limits.ts';
 import {
@@ -183,6 +185,7 @@ export class Ledger {
   readonly #jobs = new Map<string, JobRecord>();
   /** The joins that have got other parents during the current command. */
   readonly changedJoins = new Set<JobName>();
+  readonly turns = new NextTurns(this);
   readonly #work: OverlayTable<UnplacedWork>;
   readonly #remembered: OverlayTable<RememberedResult>;
   /** See `countPendingRetries`. It isn't stored. */
@@ -281,6 +284,7 @@ export class Ledger {
     this.#indexJob(job.name, before, stored);
     this.#followers += followersIn(stored) - followersIn(before);
     if (before === undefined || !hasSameSettings(before, stored)) {
+      if (before !== undefined && !hasSameParents(stored, before)) this.#leaveChain(before);
       const isEncoded = encodedDefinition !== undefined && stored === job;
       // The bytes are only added to a copy, so that they don't remain in a job that a later command changes.
       this.#settings.put(
@@ -383,6 +387,7 @@ export class Ledger {
     const applied = this.overlay.table('appliedJobs');
     if (applied.get(name) !== undefined) applied.delete(name);
     const before = this.job(name);
+    if (before !== undefined) this.#leaveChain(before);
     this.pools.jobChanged(before, undefined);
     this.#indexJob(name, before, undefined);
     this.#followers -= followersIn(before);
@@ -499,6 +504,11 @@ export class Ledger {
     this.#pendingRetries.clear();
     this.runs.forgetCached();
     this.overlay.forgetKept();
+  }
+
+  /** The end of the job's runs would no longer reach the former relatives that wait for them. */
+  #leaveChain(before: JobRecord): void {
+    if (before.parentJob !== '' && !isUpgradingFrom013(this)) this.turns.changed(before);
   }
 
   /** An instance uses what its job uses, so lists of users only name the job. */

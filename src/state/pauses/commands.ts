@@ -12,6 +12,7 @@ import type { Ledger } from '../machine/ledger.ts';
 import { withNewRow } from '../runs/results/job-health.ts';
 import { applyPauseSchedules, applyResumeSchedules, skipRunAfterPause } from './apply-pause.ts';
 import { schedulePause } from './records.ts';
+import { skipNextRun } from './skip-next.ts';
 
 export function jobsOfPause(ledger: Ledger, id: string): AuditedJobs {
   const pause = ledger.pauses.get(id);
@@ -62,9 +63,9 @@ export const pauseCommands = {
     apply(ledger, { name, isSkipped }, out) {
       const stored = ledger.job(name);
       if (stored === undefined) return refused('job_not_found', `there is no job ${name}`);
-      for (const job of jobsOf(ledger, name))
-        if (job.parentJob === '' || job === stored)
-          putAndNotify(ledger, { ...job, skipsNext: isSkipped }, 'updated', out);
+      for (const job of jobsOf(ledger, name).filter((one) => one.parentJob === '' || one === stored))
+        if (isSkipped) skipNextRun(ledger, job, out);
+        else putAndNotify(ledger, { ...job, skipsNext: false }, 'updated', out);
       return DONE;
     },
   }),

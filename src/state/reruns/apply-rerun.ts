@@ -11,6 +11,8 @@ import { checkRun, refusalOf } from '../runs/launch/check-run.ts';
 import { hasTooManyRuns } from '../runs/launch/launch-rules.ts';
 import { forDueTime, repeating } from '../runs/launch/purposes.ts';
 import { because } from '../runs/reasons/reasons.ts';
+import type { RunPurpose } from '../runs/records.ts';
+import { hasTurns } from '../runs/turns/join-line.ts';
 import { shortLists, unrepeatedRuns } from '../runs/unrepeated/unrepeated-reads.ts';
 import { dropIfWaiting, dropWaiting } from '../runs/waiting/drop-work.ts';
 import type { DraftRerun, StartBackfill, StartRerun, StopRerun } from './command-fields.ts';
@@ -37,8 +39,9 @@ export function applyStartRerun(ledger: Ledger, command: StartRerun): CommandRes
   const refusal =
     kind === 'rerun' ? refuseOverlap(ledger, jobs, draft === undefined ? steps : null) : refuseSamePlan(ledger, plan);
   if (refusal !== null) return refusal;
-  const { permission } = command;
-  const given = { kind, plan, who, request, atOnce, ...runnableOf(ledger), ...(permission && { permission }) } as const;
+  const { permission, cyclesAtOnce } = command;
+  const options = { ...(permission && { permission }), ...(cyclesAtOnce && hasTurns(ledger) && { cyclesAtOnce }) };
+  const given = { kind, plan, who, request, atOnce, ...runnableOf(ledger), ...options } as const;
   if (draft !== undefined) ledger.reruns.large.addSteps(draft, steps);
   const rerun =
     draft === undefined
@@ -239,6 +242,8 @@ function stop(ledger: Ledger, rerun: Rerun, nowNs: WallNs, out: Change[]): void 
 export function continueReruns(ledger: Ledger, out: Change[]): void {
   ledger.reruns.large.deleteLeftovers();
   for (const [id, nowNs] of ledger.reruns.takeContinuable()) {
+    const before = ledger.reruns.get(id);
+    for (const job of before === undefined ? [] : ledger.reruns.fillPlaces(before)) ledger.turns.add(job);
     const rerun = ledger.reruns.get(id);
     if (rerun !== undefined && rerun.endedAtMs === null) continueRerun(ledger, rerun, nowNs, out);
   }
@@ -246,7 +251,7 @@ export function continueReruns(ledger: Ledger, out: Change[]): void {
 
 /**
  * Starts waiting steps in order, until the concurrency limit is reached. Steps that depend on unfinished steps are left
- * for later, and so are steps whose job is running, if its runs must not overlap.
+ * for later, and so are those whose turn hasn't come.
  */
 function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change[]): void {
   const { reruns } = ledger;
@@ -262,11 +267,16 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
   const isExhausted = (): boolean => running + cancelled - before.running - before.cancelled >= allowed;
   const mayBegin = (): boolean => isActive && running - retrying < atOnce && !isHopeless() && !isExhausted();
   let passed = 0;
+  const stepsBefore = new Map<JobName, RunPurpose>();
   for (const [at, step] of mayBegin() ? reruns.waitingSteps(before) : []) {
     const isAwaiting = step.planned.after.some((other) => !hasEnded(ledger, before, other));
-    const fate = isAwaiting ? null : enterRun(ledger, requestOfStep(ledger, before, at, step.planned, nowNs), out);
-    if (fate === null || fate.type === 'waits') passed += 1;
-    else if (fate.type === 'starts' || fate.type === 'queued') {
+    const fate = isAwaiting
+      ? null
+      : enterRun(ledger, requestOfStep(ledger, before, at, step.planned, nowNs, stepsBefore), out);
+    if (fate === null || fate.type === 'waits') {
+      passed += 1;
+      notePassedStep(stepsBefore, step.planned);
+    } else if (fate.type === 'starts' || fate.type === 'queued') {
       reruns.putStep(before, at, { ...step, state: 'running', runStamp: fate.runStamp });
       running += 1;
     } else {
@@ -293,6 +303,10 @@ function continueRerun(ledger: Ledger, before: Rerun, nowNs: WallNs, out: Change
       'manual',
     );
   storeProgress(ledger, { ...before, next, running, cancelled, stoppedAtMs }, mayBegin(), nowNs, out);
+}
+
+function notePassedStep(steps: Map<JobName, RunPurpose>, { job, purpose }: PlannedStep): void {
+  if (purpose !== undefined && !steps.has(job)) steps.set(job, purpose);
 }
 
 /** `hasRoom`: whether the steps have left a place free. Further runs then begin, and keep their places from then on. */

@@ -34,6 +34,8 @@ export const startRerunFields = record({
   kind: later(oneOf('failed_nodes')),
   further: later(furtherLists),
   permission: later(oneOf('anyway')),
+  /** See `Rerun`. A server of the previous release ignores it, as all do until the cluster has adopted the rules for turns. */
+  cyclesAtOnce: later(count()),
 });
 export type StartRerun = Static<typeof startRerunFields>;
 

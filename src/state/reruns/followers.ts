@@ -117,14 +117,16 @@ export function findPausedSteps(
   nowMs: number,
 ): readonly JobName[] {
   const pauses = pausesInForce(state, nowMs);
-  const first = pauses.length === 0 ? undefined : state.job(name);
+  const isPaused = (job: JobRecord): boolean => pauses.some(({ selector }) => selectsJob(selector, job));
+  return (pauses.length === 0 ? [] : findLaterSteps(state, name)).filter(isPaused).map((job) => job.name);
+}
+
+/** Returns the jobs that may start after a success of this one, directly or through others. */
+export function findLaterSteps(state: Pick<StateReads, 'job'>, name: JobName): readonly JobRecord[] {
+  const first = state.job(name);
   // The map grows while it is iterated.
   const steps = new Map(first === undefined ? [] : [[name, first]]);
   for (const step of steps.values())
     for (const child of childrenOf(state, step).filter(followsSuccess)) steps.set(child.name, child);
-  const isPaused = (job: JobRecord): boolean => pauses.some(({ selector }) => selectsJob(selector, job));
-  return [...steps.values()]
-    .slice(1)
-    .filter(isPaused)
-    .map((job) => job.name);
+  return [...steps.values()].slice(1);
 }

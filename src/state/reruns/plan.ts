@@ -14,7 +14,7 @@ import type { StateReads } from '../machine/state-reader.ts';
 import { isRunnable } from '../pauses/pause-rules.ts';
 import { pausesInForce } from '../pauses/pauses-in-force.ts';
 import { shortHash } from '../problems/causes.ts';
-import { awaitsAll, parentsOf } from '../runs/chains/after.ts';
+import { awaitsAll, lineOf, parentsOf } from '../runs/chains/after.ts';
 import { followsParentNodes } from '../runs/chains/parent-nodes.ts';
 import { findOwedParts, findPartlyDoneSteps } from '../runs/chains/partly-done-steps.ts';
 import { reasonText } from '../runs/explanations/reason-texts.ts';
@@ -34,7 +34,7 @@ import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { findUndonePlan } from '../runs/unrepeated/undone-plans.ts';
 import { findUnrepeated, isOutstanding, unrepeatedKey } from '../runs/unrepeated/unrepeated-reads.ts';
 import { scheduleLimits } from '../schedules/limits.ts';
-import { findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
+import { findLaterSteps, findLostCycles, findLostResults, findMissingParents, followersIn } from './followers.ts';
 import { onlyClaimsItsSteps } from './held-reruns.ts';
 import { rerunLimits } from './limits.ts';
 import { orderSteps } from './order.ts';
@@ -370,7 +370,8 @@ class PlanDraft {
       const message = 'runs a second time, after the parts that it lacked have succeeded';
       this.#childNotes.set(`${job.name} partly done`, [{ job: job.name, message }]);
     }
-    const steps = listed.wasDone === true ? findPartlyDoneSteps(state, job, listed.purpose) : [];
+    const steps =
+      listed.wasDone === true || listed.lacks !== undefined ? findPartlyDoneSteps(state, job, listed.purpose) : [];
     for (const other of [...findOwedParts(state, job, listed), ...steps]) this.addListed(other.job, other);
   }
 
@@ -387,8 +388,7 @@ class PlanDraft {
   #judge(job: JobRecord, run: PastRun): Verdict {
     const { scheduledAtMs, settled, input, isInputLost } = run;
     if (settled !== null) return { type: 'settled', why: settled };
-    const { namesJob = () => true } = this.#planner;
-    if (run.listed?.lacks !== undefined && ![job.name, ...parentsOf(job)].some(namesJob))
+    if (run.listed?.lacks !== undefined && !this.#namesChainOf(job))
       return {
         type: 'settled',
         why: `is partly done, and would run a second time. To repeat it: carillon rerun ${job.name}`,
@@ -407,6 +407,16 @@ class PlanDraft {
     if (input !== undefined && !this.#planner.mayUseInput(job, input)) return { type: 'input_forbidden' };
     const checked = checkRequestedRun({ job: () => job }, job.name, input);
     return checked.ok ? { type: 'step' } : { type: 'refused', reason: checked.reason };
+  }
+
+  /** Partly done steps are repeated together, because each later one builds on the one before it. */
+  #namesChainOf({ name }: JobRecord): boolean {
+    const { state } = this.sources;
+    const { namesJob } = this.#planner;
+    return (
+      namesJob === undefined ||
+      [...lineOf(state, name), ...findLaterSteps(state, name)].some((job) => namesJob(job.name))
+    );
   }
 
   #isStillOwed({ job, work }: Blocker): boolean {

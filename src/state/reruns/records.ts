@@ -119,7 +119,7 @@ export const rerunRecord = record({
   kind: later(oneOf(...rerunKinds), 'rerun'),
   /** The parameters and other input that all steps have in common. */
   input: later(runInput),
-  /** Number of running steps that have given up their place, because their planned runs need retries. */
+  /** Number of running steps that have given up their place, because they are held, or their planned runs need retries. */
   retrying: later(count()),
   runnable: runnableJobs,
   /** `first`, `next`: the positions of the first further run and of the next one. `total` includes all of them. */
@@ -128,6 +128,10 @@ export const rerunRecord = record({
   permission: later(startPermission),
   /** Set while a run on all instances still gets further steps. */
   isListing: later(flag),
+  /** How many cycles of one chain may be under way. Undefined for one. */
+  cyclesAtOnce: later(count()),
+  /** The steps that have given up their place while they were held, and now wait for one. */
+  awaitingPlace: later(listOf(count())),
 });
 export type Rerun = Static<typeof rerunRecord>;
 

@@ -250,16 +250,56 @@ export class RerunLedger {
     if (isIdle) this.jobChanged(run.job, nowNs);
   }
 
-  /** Lets the next step begin while the run of this one sleeps before a retry. */
-  releasePlace(run: StepRun, nowNs: WallNs): void {
+  /**
+   * Lets the next step begin while the run of this one waits. `shared`: only if the rerun has other jobs, because the next steps
+   * of the same job would have to wait too.
+   */
+  releasePlace(run: StepRun, nowNs: WallNs, when: 'always' | 'shared' = 'always'): void {
     const found = this.#runningStep(run);
     if (found === null || found.step.isRetrying === true) return;
     const { rerun, at, step } = found;
+    if (when === 'shared' && (rerun.kind !== 'rerun' || rerun.jobsPrefix === run.job)) return;
     const retrying = (rerun.retrying ?? 0) + 1;
     if (retrying > limits.retryingSteps) return;
     this.putStep(rerun, at, { ...step, isRetrying: true });
     this.put({ ...rerun, retrying });
     this.#toContinue.set(rerun.id, nowNs);
+  }
+
+  /** Gives a held run its place back. Returns false if there is none: its step then gets the next free one. */
+  takePlace(run: StepRun): boolean {
+    const found = this.#runningStep(run);
+    if (found === null || found.step.isRetrying !== true) return true;
+    const { rerun, at, step } = found;
+    const { retrying = 1, awaitingPlace = [] } = rerun;
+    if (rerun.running - retrying >= rerun.atOnce) {
+      if (!awaitingPlace.includes(at))
+        this.put({ ...rerun, awaitingPlace: [...awaitingPlace, at].sort((a, b) => a - b) });
+      return false;
+    }
+    this.putStep(rerun, at, { ...step, isRetrying: false });
+    this.put({ ...rerun, retrying: retrying - 1 });
+    return true;
+  }
+
+  /** Gives the free places of a rerun to the steps that wait for one, and returns their jobs. */
+  fillPlaces(before: Rerun): readonly JobName[] {
+    const { awaitingPlace, ...rerun } = before;
+    if (awaitingPlace === undefined) return [];
+    this.put(rerun);
+    const served: JobName[] = [];
+    for (const [index, at] of awaitingPlace.entries()) {
+      const step = this.step(rerun, at);
+      if (step?.state !== 'running' || step.runStamp === null) continue;
+      const { job } = step.planned;
+      if (this.takePlace({ job, runStamp: step.runStamp, rerun: { rerun: rerun.id, step: at } })) {
+        served.push(job);
+        continue;
+      }
+      this.put({ ...(this.get(rerun.id) ?? rerun), awaitingPlace: awaitingPlace.slice(index) });
+      break;
+    }
+    return served;
   }
 
   /** Called when a run is deleted with its job. */

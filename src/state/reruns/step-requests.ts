@@ -1,8 +1,8 @@
-import type { WallNs } from '../../common/units.ts';
+import type { JobName, WallNs } from '../../common/units.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { type StartRequest, startedByParents } from '../runs/entrance/requests.ts';
 import { forDueTime, forRequest, repeating } from '../runs/launch/purposes.ts';
-import type { RerunRef } from '../runs/records.ts';
+import type { RerunRef, RunPurpose, Turn } from '../runs/records.ts';
 import { isQueued } from '../runs/timing/held-work.ts';
 import type { PlannedStep, Rerun } from './records.ts';
 import { inputOfStep } from './reruns.ts';
@@ -14,6 +14,7 @@ export function requestOfStep(
   at: number,
   step: PlannedStep,
   nowNs: WallNs,
+  stepsBefore?: ReadonlyMap<JobName, RunPurpose>,
 ): StartRequest {
   const { id, kind, who, runnable, permission } = rerun;
   const ref = { rerun: id, step: at };
@@ -34,7 +35,13 @@ export function requestOfStep(
   };
   const run = { job, cause: 'manual', scheduledAtMs, nowNs, input, rerun: ref, startedBy, purpose, runnable } as const;
   const awaits = isQueued(rerun) ? 'node' : undefined;
-  return { origin: { type: 'rerun', kind }, run: { ...run, permission, awaits } };
+  return { origin: { type: 'rerun', kind, stepsBefore }, run: { ...run, permission, awaits, turn: turnOf(rerun) } };
+}
+
+/** The steps of the other kinds are for separate nodes. */
+function turnOf({ kind, atOnce, cyclesAtOnce = 1, startedAtMs }: Rerun): Turn | undefined {
+  if (kind !== 'rerun' && kind !== 'backfill') return undefined;
+  return { cycles: kind === 'backfill' ? atOnce : cyclesAtOnce, requestedMs: startedAtMs };
 }
 
 /** The run after a pause takes the place of a scheduled run, or of one that other jobs have triggered. */

@@ -66,6 +66,10 @@ export type WorkRef = Static<typeof workRef>;
 /** The parts of its parents' work without which a step has begun, by the permanent ID of the parent. */
 export const lackingParts = listOf(record({ jobId: text(), work: workRef, nodes: listOf(text<NodeName>()) }));
 
+/** The parameters that the first run of a cycle was given. `isData`: see `RunInput`. */
+const givenParams = record({ params: sortedStringMap, isData: later(constant(true)) });
+export type GivenParams = Static<typeof givenParams>;
+
 const purposeRecord = record({
   ...workFields,
   /** The time until the job that began the chain is due again. 0 if it has no regular schedule, and for requests. */
@@ -87,6 +91,7 @@ const purposeRecord = record({
   isBackfill: later(constant(true)),
   /** Only in chains: the time since the previous due time. If it is unknown, it counts as equal to `gapMs`. */
   gapBeforeMs: later(count()),
+  given: later(givenParams),
 });
 type PurposeRecord = Static<typeof purposeRecord>;
 
@@ -167,7 +172,7 @@ export const target = record({
   waits: later(constant(true), undefined, false),
   /** Set if it waits because the node has no free connection to this host. */
   host: later(text()),
-  /** Set if it waits because an earlier run of its job, which catch-up has released with it, hasn't ended on this node. */
+  /** Upgrading from 0.13: its leader sets this if an earlier late run of the job hasn't ended on this node. */
   isBehind: later(constant(true)),
 });
 export type Target = Static<typeof target>;
@@ -220,7 +225,18 @@ export const closing = record({ atMs: amount<WallMs>(), localTime: text() });
 export type Closing = Static<typeof closing>;
 
 /** See `timing/held-work.ts`. */
-export const holdCause = oneOf('hours', 'spread', 'node');
+export const holdCause = oneOf('hours', 'spread', 'node', 'turn', 'pause');
+
+/**
+ * Set on a run that Carillon has brought together with others, see `turns/line.ts`. `cycles`: how many of them may be under way
+ * in its chain. `requestedMs`: when its work was accepted. Only a later pause holds a run that a person has requested.
+ */
+const turn = record({ cycles: count(), requestedMs: amount<WallMs>() });
+export type Turn = Static<typeof turn>;
+
+/** The origins whose rules can apply to the attempts of an open run, apart from a schedule and a plan. */
+const storedOrigin = oneOf('parents', 'end_of_pause', 'delivery', 'manual', 'rerun');
+export type StoredOrigin = Static<typeof storedOrigin>;
 
 export const causes = ['schedule', 'manual', 'parent'] as const;
 export type Cause = (typeof causes)[number];
@@ -459,6 +475,11 @@ export const rareRunFields = {
   closing: later(closing),
   /** See `findImpliedNode`. */
   impliedNode: later(text<NodeName>()),
+  /** Undefined for scheduled and planned runs. */
+  origin: later(storedOrigin),
+  turn: later(turn),
+  /** The value of `${run.last_success}`, from the first attempt on. 0 if there is none. */
+  lastSuccessMs: later(amount<WallMs>()),
 };
 
 /** The record of a run, from the moment it is planned or launched until retention deletes it. */
@@ -510,7 +531,7 @@ const workWait = record({
   sinceMs: amount<WallMs>(),
   /** Only for `connection`: the host, with its port if the URL has one. */
   name: later(text()),
-  /** Only for `job`: set if the target `isBehind`, whatever the job's limits are. */
+  /** Upgrading from 0.13: only for `job`, and set if the target `isBehind`. */
   isTurn: later(constant(true)),
 });
 export type WorkWait = Static<typeof workWait>;
@@ -542,7 +563,7 @@ export const unplacedWork = record({
   isCatchUp: later(flag),
   /** Set while a pause holds back this attempt of a planned run. */
   isHeld: later(constant(true)),
-  /** Set while the work is held. Unless it waits for its node, `dueAtMs` says until when. */
+  /** Set while the work is held. For `hours` and `spread`, `dueAtMs` says until when. */
   awaits: later(holdCause),
   /** See `Run`. */
   heldUntilMs: later(amount<WallMs>()),

@@ -7,7 +7,7 @@ import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import { definitionFields, type FieldType, keyOf, leastOf, type Part } from '../../../src/state/jobs/job-fields.ts';
 import { shortKeys } from '../../../src/state/jobs/spelling/short-keys.ts';
 import type { OriginType } from '../../../src/state/runs/entrance/requests.ts';
-import { appliesTo, roomRules, startRules } from '../../../src/state/runs/entrance/rules.ts';
+import { appliesTo, type Rule, roomRules, startRules } from '../../../src/state/runs/entrance/rules.ts';
 import { errorStatuses } from '../api/openapi.ts';
 import { noTerminal } from '../cli/cli.ts';
 import { fakeConfigHost } from '../fakes/config-host.ts';
@@ -129,11 +129,12 @@ const originColumns: readonly (readonly [title: string, origins: readonly Origin
 ];
 
 function ruleTable(): string {
-  const rows = [...Object.values(startRules), ...Object.values(roomRules)].map((rule) => [
+  const rows = [...Object.values(startRules), ...Object.values(roomRules)].map((rule: Rule) => [
     rule.about,
     ...originColumns.map(([, origins]) => (origins.some((origin) => appliesTo(rule, origin)) ? '✓' : '')),
+    rule.atRelease === undefined ? '' : '✓',
   ]);
-  return table(['Condition', ...originColumns.map(([title]) => title)], ...rows);
+  return table(['Condition', ...originColumns.map(([title]) => title), 'After a hold'], ...rows);
 }
 
 /** Functions that generate parts of the documentation, by the source file or folder that these parts describe. */

@@ -109,7 +109,9 @@ export function describeWait(
     case 'spread':
       return { kind: 'limit', text: `the nodes were held back together, and this one has its turn at ${until}` };
     case 'turn':
-      return { kind: 'overlap', text: 'waiting for an earlier run, which was caught up with this one' };
+      return { kind: 'overlap', text: 'waiting for the end of an earlier cycle of the job, or of the steps after it' };
+    case 'pause':
+      return { kind: 'pause', text: 'waiting for the end of a pause, which has begun since the request' };
     case null: {
       const { kind, present } = waitTexts[work.waits?.for ?? 'nodes'];
       return { kind, text: present(situation) };

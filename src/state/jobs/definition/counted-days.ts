@@ -1,5 +1,7 @@
 import { hasDueTimes } from '../../../schedule/kinds.ts';
 import { countYearly, isAtMostDaily } from '../../../schedule/yearly-count.ts';
+import { placeholderModeKey } from '../executor-keys.ts';
+import { findPlaceholders, hasPlaceholders } from '../params.ts';
 import type { JobDefinition } from '../records.ts';
 
 /* A later run doesn't make up for one that works on its own date or period, so each run of such a job counts. */
@@ -14,6 +16,21 @@ export function datesUsedBy({ executorConfig, params }: Dated): ReadonlySet<stri
   const texts = [...Object.values(executorConfig ?? {}), ...(params ?? []).map((one) => one.default ?? '')];
   const dated = texts.filter((text) => text.includes('${run.'));
   return new Set(dated.flatMap((text) => [...text.matchAll(datePlaceholder)].map(([, date = '']) => date)));
+}
+
+const lastSuccess = '${run.last_success';
+
+/** Such a job works on the period since its last success. So a later run makes up for earlier ones, and two must not overlap. */
+export function usesLastSuccess({
+  executor,
+  executorConfig,
+  params,
+}: Dated & Pick<JobDefinition, 'executor'>): boolean {
+  if (params?.some((one) => one.default?.includes(lastSuccess))) return true;
+  if (executorConfig === null || executorConfig[placeholderModeKey] === 'basic') return false;
+  return findPlaceholders(executorConfig).some(
+    ({ key, text }) => text.startsWith(lastSuccess) && hasPlaceholders(executor, key),
+  );
 }
 
 /** Whether the job gets `latest_only: false`, because it doesn't set this key. A step learns that from its cycle. */

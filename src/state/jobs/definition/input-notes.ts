@@ -1,38 +1,9 @@
-import { type JobName, jobName, type WallMs, wallMs } from '../../../common/units.ts';
-import { parentsOf } from '../../runs/chains/after.ts';
+import { type WallMs, wallMs } from '../../../common/units.ts';
 import { previousDueMs } from '../../runs/placeholders/fill-run-dates.ts';
 import type { SubmittedJob } from '../records.ts';
 import type { JobRules } from './job-rules.ts';
 
 /* Notes on a step that succeeds with other inputs than its author expects. */
-
-const commandOf = ({ executorConfig }: SubmittedJob): string => executorConfig?.command ?? '';
-
-const writesValue = (job: SubmittedJob, name: string): boolean =>
-  commandOf(job).includes('CARILLON_VALUES') && new RegExp(`\\b${name}=`).test(commandOf(job));
-
-/** Values only reach the next step. Names those that the commands show to be from an earlier one. */
-export function findSkippedValues(
-  job: SubmittedJob,
-  find: (name: JobName) => SubmittedJob | undefined,
-): readonly string[] {
-  const uses = Object.values(job.executorConfig ?? {})
-    .join('\n')
-    .matchAll(/\$\{?VALUE_(\w+)|\$\{value\.(\w+)/g);
-  const names = new Set([...uses].map(([, variable, placeholder = '']) => variable?.toLowerCase() ?? placeholder));
-  if (names.size === 0) return [];
-  const jobsBefore = (one: SubmittedJob) => parentsOf(one).flatMap((name) => find(jobName(name)) ?? []);
-  const parents = jobsBefore(job);
-  // The map grows while it is iterated.
-  const earlier = new Map(parents.map((one) => [one.name, one]));
-  for (const one of earlier.values()) for (const next of jobsBefore(one)) earlier.set(next.name, next);
-  return [...names].flatMap((name) => {
-    const writer = [...earlier.values()].find((one) => writesValue(one, name));
-    if (writer === undefined || parents.includes(writer)) return [];
-    const line = `echo "${name}=$VALUE_${name.toUpperCase()}" >> "$CARILLON_VALUES"`;
-    return `it reads the value ${name} of ${writer.name}, but values only reach the next step. Each step in between must pass it on: ${line}`;
-  });
-}
 
 const HOUR_MS = 3_600_000;
 const WEEK_MS = 7 * 24 * HOUR_MS;

@@ -16,7 +16,7 @@ import { withRecipientKind } from '../../notifications/recipients.ts';
 import { awaitedParents } from '../../runs/chains/after.ts';
 import { type FieldType, keyOf, type NamedField, namedFields, type Part } from '../job-fields.ts';
 import { isPausedByFailures, type JobDefinition, type JobRecord, type SubmittedJob } from '../records.ts';
-import { impliesEachRun } from './counted-days.ts';
+import { impliesEachRun, usesLastSuccess } from './counted-days.ts';
 import { shownKeys } from './defined-part.ts';
 import { describeWrongValue, type WrongValue } from './wrong-values.ts';
 
@@ -210,12 +210,15 @@ export function submittedJob(draft: JobDraft): SubmittedJob {
     const isUnset = (unset !== undefined && value === '') || (Array.isArray(value) && value.length === 0);
     job[property] = isUnset ? null : submittedValue(type, value);
   }
-  const submitted = job as unknown as SubmittedJob;
+  const submitted = withPeriodDefaults(job as unknown as SubmittedJob);
   const { after } = submitted;
   // Dkron's clients only know a single parent, so they get the first one.
   if (after !== null) return { ...submitted, parentJob: after.jobs[0] ?? '' };
   return impliesEachRun(submitted) ? { ...submitted, latestOnly: false } : submitted;
 }
+
+const withPeriodDefaults = (job: SubmittedJob): SubmittedJob =>
+  usesLastSuccess(job) ? { ...job, latestOnly: job.latestOnly ?? true, concurrency: job.concurrency || 'queue' } : job;
 
 function submittedValue(type: FieldType, value: unknown): unknown {
   switch (type.kind) {
@@ -327,10 +330,13 @@ type DecodedJob =
   | (Extract<Decoded<JobDraft>, { ok: true }> & { readonly unknownKeys: readonly string[] })
   | Extract<Decoded<JobDraft>, { ok: false }>;
 
+/** The default of `concurrency` depends on other keys. An empty text can't stand for it, because Dkron keeps that. */
+const NOT_SENT: string = '\0';
+
 /** Parses the first JSON value of a request body as a job. Anything after it is ignored, as in Dkron. */
 export function decodeJob(body: Uint8Array): DecodedJob {
   const decoder = new JobDecoder(body);
-  const draft = emptyDraft('allow');
+  const draft = { ...emptyDraft('allow'), concurrency: NOT_SENT };
   try {
     decoder.job(draft);
   } catch (error) {
@@ -339,6 +345,7 @@ export function decodeJob(body: Uint8Array): DecodedJob {
     const explanation = text.trim() === '' ? 'expected a job, but the text is empty' : describeJsonError(text);
     return { ok: false, error: error.message, explanation: explanation ?? undefined };
   }
+  if (draft.concurrency === NOT_SENT) draft.concurrency = usesLastSuccess(draft) ? 'queue' : 'allow';
   const decoded = decoder.decoded(draft);
   if (!decoded.ok) return decoded;
   const { notify } = draft;

@@ -18,6 +18,7 @@ import { endOfHours, type FieldType, jobFields, keyOf, leastOf, namedFields, typ
 import { jobLimits } from '../limits.ts';
 import { declarationError, getParamVariableName, unattendedError } from '../params.ts';
 import { readContainerConfig } from './container-config.ts';
+import { usesLastSuccess } from './counted-days.ts';
 import type { JobDraft } from './job-json.ts';
 import { isJobName, nameError } from './job-names.ts';
 import { readKubernetesConfig } from './kubernetes-config.ts';
@@ -136,6 +137,7 @@ export function findJobError(job: JobDraft, rules: JobRules, wording: Wording = 
     at('parent_job', job.parentJob === job.name ? 'the job can not have itself as parent' : null) ??
     at('schedule', scheduleError(job, rules, wording)) ??
     at('concurrency', concurrencyError(job.concurrency, isPlain)) ??
+    at('concurrency', job.concurrency === 'allow' && usesLastSuccess(job) ? overlappingPeriods : null) ??
     at('timezone', timezoneError(job.timezone, rules, isPlain)) ??
     (job.executor === 'shell' ? shellError(job, rules, isPlain) : null) ??
     (job.executor === 'container' ? containerError(job.executorConfig ?? {}) : null) ??
@@ -144,6 +146,8 @@ export function findJobError(job: JobDraft, rules: JobRules, wording: Wording = 
     ownFieldError(job, { duration: (text) => rules.duration(text), isPlain })
   );
 }
+
+const overlappingPeriods = `with \${run.last_success}, runs that overlap would work on the same period: set concurrency: queue`;
 
 /** Like `findJobError`, but returns only the message. */
 export const validateJob = (job: JobDraft, rules: JobRules, wording?: Wording): string | null =>

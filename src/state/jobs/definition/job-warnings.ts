@@ -24,6 +24,7 @@ import { keyOf } from '../job-fields.ts';
 import { jobLimits } from '../limits.ts';
 import { paramsOf } from '../params.ts';
 import type { JobDefinition } from '../records.ts';
+import { usesLastSuccess } from './counted-days.ts';
 import { hoursNotes } from './hours-notes.ts';
 import { findRefusals, hasNoDueTime, type RefusalContext } from './job-refusals.ts';
 import { monthNote } from './month-notes.ts';
@@ -132,7 +133,7 @@ function* timeRemarks(job: JobDefinition, context: WarningContext): Generator<Re
     );
   yield* remarks('outsideHours', 'hours', hoursNotes(job, rules, nowMs));
   yield* remarks('shortRetention', 'retention', retentionNote(job, context));
-  if (job.latestOnly === true && paramsOf(job).length > 0)
+  if (job.latestOnly === true && paramsOf(job).length > 0 && !usesLastSuccess(job))
     yield* remarks(
       'latestOnlyParams',
       'latest_only',

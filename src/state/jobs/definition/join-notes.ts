@@ -7,7 +7,7 @@ import { leaderAmong, offsetsFromLeader, rhythmsIn } from '../../runs/chains/lea
 import { localTimeOfRun, previousDueMs } from '../../runs/placeholders/fill-run-dates.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import type { SubmittedJob } from '../records.ts';
-import { findFlippingDistance, findSkippedValues } from './input-notes.ts';
+import { findFlippingDistance } from './input-notes.ts';
 import type { JobRules } from './job-rules.ts';
 import { type Remark, remarks } from './remarks.ts';
 
@@ -32,7 +32,6 @@ export const chainNotes = (job: SubmittedJob, isNew: boolean, context: ChainCont
   ...(awaitsAll(job) && isNew ? pairNotes(job, context) : []),
   ...(awaitsAll(job) ? joinWarnings(job, isNew, context) : []),
   ...(awaitsAll(job) ? flipNotes(job, context) : []),
-  ...remarks('skippedValue', 'executor_config', findSkippedValues(job, context.job)),
   ...overtakingNotes(job, context),
   ...(isNew && context.isFleet ? sharedRunNotes(job, context) : []),
 ];

@@ -103,7 +103,6 @@ export const remarkTable = {
   nextPair: note('Only the author knows which runs of two schedules belong together'),
   parentsNeverMeet: warning('A parent may run long enough to meet the other one. If not, the job is listed as blocked'),
   joinLeavesOut: warning('A join has one leading parent, and its author may want exactly that'),
-  skippedValue: note('The check only guesses from the text of the commands'),
   overtakenDelivery: note('A later step may have to handle each delivery'),
 } as const satisfies Record<string, RemarkRow>;
 

@@ -2,6 +2,7 @@ import { assert } from '../../../common/assert.ts';
 import { laterStamp, type WallNs, wallMsOf, wallNs } from '../../../common/units.ts';
 import { withFields } from '../../../common/with-fields.ts';
 import { noNode } from '../../inbound/records.ts';
+import { usesLastSuccess } from '../../jobs/definition/counted-days.ts';
 import { changedJob } from '../../jobs/job-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
@@ -12,10 +13,11 @@ import { withSeries } from '../../reruns/run-series.ts';
 import { lateLaunchesOfRun } from '../../schedules/catchup.ts';
 import type { DefaultTimezone } from '../../settings/records.ts';
 import { dropSurplus, hasSurplusExecutions, isTurnToDrop, isTurnToSearch } from '../history/retention.ts';
-import { boundToNode, keepsSlot, placementOf, poolOf, retryPauses } from '../launch/launch-rules.ts';
+import { boundToNode, isExclusive, keepsSlot, placementOf, poolOf, retryPauses } from '../launch/launch-rules.ts';
 import { isPart } from '../launch/purposes.ts';
 import { planAttemptStarted } from '../planned/plan-events.ts';
 import type { ExecutionRecord, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
+import { findLastSuccessMs } from '../results/last-success.ts';
 import { isTrialRun } from '../runs.ts';
 import { waitOf } from '../waiting/capacity.ts';
 import { plainStates } from './attempt-state.ts';
@@ -84,7 +86,7 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   if (heldUntilMs !== undefined) record.heldUntilMs = heldUntilMs;
   if (repeats !== undefined) record.repeats = repeats;
   if (isKept) record.keepsSlot = true;
-  ledger.runs.addExecution(withSeries(job, run), record);
+  ledger.runs.addExecution(withLastSuccess(ledger, job, withSeries(job, run)), record);
   planAttemptStarted(ledger.runs, run);
   const { retention } = job;
   const executionsKept = job.executionsKept + 1;
@@ -105,10 +107,18 @@ export function openExecution(ledger: Ledger, opening: Opening, target: Target, 
   out.push(hasNotificationFor(job.notify, 'start') ? { ...change, isReported: true } : change);
 }
 
+/** The runs of such a job never overlap, which spares all other jobs the search for the placeholder. */
+function withLastSuccess(ledger: Ledger, job: JobRecord, run: Run): Run {
+  const isNeeded = run.lastSuccessMs === undefined && isExclusive(job) && usesLastSuccess(job);
+  return isNeeded ? { ...run, lastSuccessMs: findLastSuccessMs(ledger, job, run) } : run;
+}
+
 /** Stores an attempt that has no node yet, and notifies the dispatcher. */
 export function openUnplacedWork(ledger: Ledger, work: UnplacedWork, job: JobRecord, out: Change[]): void {
   ledger.putWork(work);
-  out.push({ type: 'workOpened', ...dispatchedWork(work, job, ledger.runs.open(work), ledger.timezone) });
+  const run = ledger.runs.open(work);
+  if (run?.turn !== undefined) ledger.turns.changed(job);
+  out.push({ type: 'workOpened', ...dispatchedWork(work, job, run, ledger.timezone) });
 }
 
 /** Returns what the dispatcher needs to know about an attempt that has no node yet. */

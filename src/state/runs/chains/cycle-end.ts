@@ -1,5 +1,6 @@
 import type { WallMs } from '../../../common/units.ts';
 import { shortGoDuration } from '../../../encoding/go-text.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import { isBelated } from '../launch/purposes.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import { blocksChild } from './after.ts';
@@ -83,8 +84,15 @@ function excusesCycle(join: Join, cycle: Cycle, result: ParentResult): boolean {
   return (isSkipped && skipsCycle(join, parent)) || isHoliday(join, cycle, parent, purpose.forMs);
 }
 
+/** Due times pair such a result with the others, however long its `hours` have made it wait. */
+const mayHaveBeenHeld = (join: Join, result: ParentResult): boolean =>
+  join.pairs.isDated(result) &&
+  join.lines[result.parent]?.some(({ hours }) => hours !== null) === true &&
+  !isUpgradingFrom013(join.ledger);
+
 /** `within` doesn't apply to repairs. Its default doesn't apply between the branches of a chain, however long they take. */
 function hasExpired(join: Join, cycle: Cycle, last: ParentResult): boolean {
+  if (join.hasDefaultWithin && mayHaveBeenHeld(join, last)) return false;
   const earliestMs = last.endedAtMs - join.withinMsOf(cycle);
   const isExempt = (one: ParentResult): boolean =>
     isBelated(one.purpose) || (join.hasDefaultWithin && join.pairs.byAncestry(one, last) === 'together');

@@ -1,4 +1,5 @@
 import { assert } from '../../../common/assert.ts';
+import { sortedMap } from '../../../encoding/json-writer.ts';
 import { belated, isBelated, isSameWork, sourceOf } from '../launch/purposes.ts';
 import type { RunPurpose } from '../records.ts';
 import type { Cycle, ParentResult } from './records.ts';
@@ -49,6 +50,14 @@ const predatesCycle = (parents: Ancestry, requested: Timed, other: Timed): boole
   (other.purpose.forks ?? []).some(
     ({ jobId, forMs }) => parents.ancestorIds[requested.parent]?.has(jobId) && requested.purpose.forMs < forMs,
   );
+
+/** As with values, the last parent in `after.jobs` wins. */
+function givenToCycle(results: Cycle['results']): Pick<RunPurpose, 'given'> {
+  const all = results.toSorted((a, b) => a.parent - b.parent).flatMap(({ purpose }) => purpose.given ?? []);
+  if (all.length === 0) return {};
+  const params = sortedMap(Object.fromEntries(all.flatMap((one) => Object.entries(one.params))));
+  return { given: { params, ...(all.some(({ isData }) => isData) && { isData: true }) } };
+}
 
 const gapBeforeOf = ({ gapBeforeMs, gapMs }: RunPurpose): number => gapBeforeMs ?? gapMs;
 
@@ -117,6 +126,7 @@ export function pairsOf(ancestry: Ancestry, offsetsMs: readonly (number | null)[
       gapBeforeMs: gapBeforeOf(rhythm),
       ...(purposes.some((one) => one.eachCounts) && { eachCounts: true as const }),
       ...(forks.length > 0 && { forks }),
+      ...givenToCycle(results),
     };
     return purposes.some(isBelated) ? belated(combined) : combined;
   }

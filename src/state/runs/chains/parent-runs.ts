@@ -1,3 +1,4 @@
+import type { StringMap } from '../../../common/string-map.ts';
 import { executionId, idOfStamp, type JobName, type NodeName } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -17,6 +18,8 @@ export const limits = {
   parentIdBytes: 120_000,
   /** Number of runs on several nodes whose attempts are cached. Each can take a megabyte. */
   cachedRuns: 16,
+  /** Maximum number of earlier steps whose values a step gets. Each start reads their runs. */
+  earlierSteps: 1_000,
 } as const;
 
 interface Reads extends Pick<TableReader, 'get' | 'scan' | 'single'> {
@@ -36,6 +39,19 @@ export function findCopy(
     step?.inputs.find(({ result }) => result.runStamp === parent.runStamp)?.passed ??
     copiesOf(reads, job, purpose).find(({ runStamp }) => runStamp === parent.runStamp)?.run;
   return copy && { ...copy, job: parent.job };
+}
+
+type Attempt = RunRef & { readonly node?: NodeName | undefined };
+
+/** Removes the values that a closer step has set too, and the empty levels at the end. */
+function withoutHiddenValues(levels: readonly StringMap[]): readonly StringMap[] {
+  const known = new Set<string>();
+  const shown = levels.map((values) => {
+    const own = Object.entries(values).filter(([name]) => !known.has(name));
+    for (const [name] of own) known.add(name);
+    return Object.fromEntries(own);
+  });
+  return shown.slice(0, shown.findLastIndex((values) => Object.keys(values).length > 0) + 1);
 }
 
 /** What is known about the run of a parent. Each part is only read when a child needs it. */
@@ -58,17 +74,47 @@ export class ParentRuns {
     this.#reads = reads;
   }
 
+  /** Nodes only know the values of parents. So those of earlier steps go to the first parent, and all others override them. */
+  of(attempt: Attempt): readonly ParentRun[] {
+    const [first, ...others] = this.#ofParents(attempt).map(({ passed: { earlier: _, ...passed } }) => passed);
+    if (first === undefined) return [];
+    const earlier = this.valuesBefore(attempt).slice(1).reverse();
+    return [
+      earlier.length === 0 ? first : { ...first, values: Object.assign({}, ...earlier, first.values) },
+      ...others,
+    ];
+  }
+
+  /** Returns the values of the steps before a run: those of its parents, then those of their parents, and so on. */
+  valuesBefore(attempt: Attempt): readonly StringMap[] {
+    const levels: Record<string, string>[] = [];
+    const add = (distance: number, values: StringMap): void => {
+      levels[distance] = { ...levels[distance], ...values };
+    };
+    // The map grows while it is iterated.
+    const steps = new Map([[attempt.runStamp, { step: attempt, distance: 0 }]]);
+    for (const { step, distance } of steps.values())
+      for (const { parent, passed, node } of this.#ofParents(step)) {
+        for (const [further, values] of [passed.values, ...(passed.earlier ?? [])].entries())
+          add(distance + further, values);
+        const isNew = passed.earlier === undefined && !steps.has(parent.runStamp) && steps.size < limits.earlierSteps;
+        if (isNew) steps.set(parent.runStamp, { step: { ...parent, node }, distance: distance + 1 });
+      }
+    return withoutHiddenValues(levels);
+  }
+
   /** With `placement: parent`, a parent that has run on the node of the attempt only passes on what it has done there. */
-  of({ job, runStamp, node }: RunRef & { readonly node?: NodeName }): readonly ParentRun[] {
+  #ofParents({ job, runStamp, node }: Attempt) {
     const run = this.#reads.get('runs', keyOfRun(job, runStamp));
     const parents = run?.startedBy?.parents ?? [];
     const ownNode = parents.length > 0 && followsParentNodes(this.#reads.job(job)) ? node : undefined;
     const copies = ownNode === undefined ? [] : copiesOf(this.#reads, job, run?.purpose);
     return parents.map((parent) => {
       const part = ownNode === undefined ? undefined : this.partOf(parent, ownNode, copies);
-      const passed = part ?? (run && findCopy(this.#reads, run, parent)) ?? this.resultOf(parent);
+      const result = part ?? (run && findCopy(this.#reads, run, parent)) ?? this.resultOf(parent);
       const missingNodes = run?.lacks?.find(({ jobId }) => jobId === this.#reads.get('jobIds', parent.job))?.nodes;
-      return missingNodes === undefined ? passed : { ...passed, missingNodes };
+      const passed: ParentRun = missingNodes === undefined ? result : { ...result, missingNodes };
+      return { parent, passed, node: part && ownNode };
     });
   }
 

@@ -1,5 +1,6 @@
-import { type JobName, jobName, type WallMs } from '../../../common/units.ts';
+import { type JobName, jobName, type NodeName, type WallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import type { TableReader } from '../../machine/overlay.ts';
 import { isPart, isSameWork, purposeOf } from '../launch/purposes.ts';
@@ -26,17 +27,31 @@ export function findLackingParts(
   work: WorkRef | undefined,
   follows: readonly RunParent[] | undefined,
 ): Run['lacks'] {
-  if (follows === undefined || work === undefined || followsParentNodes(job)) return undefined;
+  if (follows === undefined || work === undefined) return undefined;
   const lacks = follows.flatMap((ref) => {
     const parent = ledger.job(ref.job);
     if (parent?.unrepeated == null) return [];
     const run = ledger.runs.get(ref);
     const { forMs, id } = (run && purposeOf(run)) ?? work;
-    const { nodes, wasDone } = findUnrepeated(ledger.runs.reads, parent, { forMs, id }) ?? {};
-    return wasDone && nodes ? { jobId: ledger.idOf(parent.name), work: { forMs, id }, nodes } : [];
+    const nodes = nodesLackedAfter(ledger, job, findUnrepeated(ledger.runs.reads, parent, { forMs, id }));
+    return nodes === undefined ? [] : { jobId: ledger.idOf(parent.name), work: { forMs, id }, nodes };
   });
   return lacks.length > 0 ? lacks : undefined;
 }
+
+function nodesLackedAfter(
+  ledger: Ledger,
+  step: JobRecord,
+  parent: UnrepeatedRun | undefined,
+): readonly NodeName[] | undefined {
+  // What a partly done parent has passed on is incomplete too.
+  if (parent?.lacks !== undefined) return isUpgradingFrom013(ledger) ? undefined : nodesOf(parent.lacks);
+  return parent?.wasDone === true && !followsParentNodes(step) ? parent.nodes : undefined;
+}
+
+const nodesOf = (lacks: NonNullable<Run['lacks']>): readonly NodeName[] => [
+  ...new Set(lacks.flatMap((lack) => lack.nodes)),
+];
 
 /**
  * Called when a run has succeeded. While it lacks parts of its own, it is listed for those. `listed` is that record if the run
@@ -53,7 +68,7 @@ export function listPartlyDone(
   const run = begun ?? (isPart(purpose) ? undefined : ended);
   if (run?.lacks === undefined) return;
   const { lacks } = run;
-  const nodes = [...new Set(lacks.flatMap((lack) => lack.nodes))];
+  const nodes = nodesOf(lacks);
   const reason = because('parts_missing', nodes.length, nodes[0] ?? '');
   addUnrepeated(ledger, { ...unrepeatedOf(run, purpose, nowMs), state: 'partially_failed', reason, lacks });
 }
@@ -115,6 +130,12 @@ export function partsEnded(ledger: Ledger, parent: JobRecord, work: WorkRef, how
   for (const step of how === 'settled' ? findPartlyDoneSteps(ledger.reads, parent, work) : []) {
     const lacks = step.lacks?.filter((lack) => !isThis(lack)) ?? [];
     if (lacks.length > 0) addUnrepeated(ledger, { ...step, lacks });
-    else takeUnrepeated(ledger, step.job, step.purpose);
+    else endLack(ledger, step);
   }
+}
+
+function endLack(ledger: Ledger, { job: name, purpose }: UnrepeatedRun): void {
+  takeUnrepeated(ledger, name, purpose);
+  const job = ledger.job(name);
+  if (job !== undefined) partsEnded(ledger, job, purpose, 'settled');
 }

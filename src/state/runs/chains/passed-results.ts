@@ -1,3 +1,5 @@
+import type { StringMap } from '../../../common/string-map.ts';
+import { sortedMap } from '../../../encoding/json-writer.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
@@ -31,7 +33,14 @@ const parentRunsIn = (ledger: Ledger): ParentRuns =>
     outputPart: (attempt, from) => ledger.runs.output(attempt).subarray(from),
   });
 
-export const readPassed = (ledger: Ledger, run: RunParent): ParentRun => parentRunsIn(ledger).resultOf(run);
+/** Retention may also delete the runs before the parent, so a copy includes their values. */
+export function readPassed(ledger: Ledger, run: RunParent): ParentRun {
+  const parentRuns = parentRunsIn(ledger);
+  return withEarlierValues(parentRuns.resultOf(run), parentRuns.valuesBefore(run));
+}
+
+const withEarlierValues = (passed: ParentRun, earlier: readonly StringMap[]): ParentRun =>
+  earlier.length === 0 ? passed : { ...passed, earlier: earlier.map(sortedMap) };
 
 /** Adds what a rerun of planned work needs from the runs of the parents, so that retention can delete these. */
 export function withPassedResults(ledger: Ledger, { passed: given, ...listed }: UnrepeatedRun): UnrepeatedRun {
@@ -70,7 +79,8 @@ function copyParts(
   const parentRuns = parentRunsIn(ledger);
   const outputLength = Math.ceil(limits.copiedOutputLength / nodes.length);
   return nodes.map((node) => {
-    const part = parentRuns.partOf(parent, node, kept) ?? { ...whole, executions: whole.executions.slice(-1) };
+    const own = parentRuns.partOf(parent, node, kept) ?? { ...whole, executions: whole.executions.slice(-1) };
+    const part = withEarlierValues(own, parentRuns.valuesBefore({ ...parent, node }));
     return {
       node,
       hasFailed: failedNodes.has(node),

@@ -79,5 +79,7 @@ export const parentRun = record({
   values: stringMap,
   /** The nodes whose parts were not done when the job began. */
   missingNodes: later(listOf(text())),
+  /** Only in stored copies: the values of the steps before the parent, beginning with the closest ones. */
+  earlier: later(listOf(stringMap)),
 });
 export type ParentRun = Static<typeof parentRun>;

@@ -8,22 +8,25 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { because } from '../reasons/reasons.ts';
 import type { RunRef } from '../records.ts';
 import { closeRun } from '../results/close-run.ts';
+import { turnOfRequest } from '../turns/join-line.ts';
+import { withGivenParams } from './given-params.ts';
 import { holdBack } from './hold-back.ts';
 import { dropSurplusOfQueue, makeRoom } from './make-room.ts';
-import { openRun } from './open-run.ts';
-import type { Fate, StartRequest } from './requests.ts';
-import { findLackOfRoom, findObstacle, type Obstacle } from './rules.ts';
+import { openRun, openWithoutNode } from './open-run.ts';
+import type { Fate, NewRun, StartRequest } from './requests.ts';
+import { awaitsManualTurn, findLackOfRoom, findObstacle, type Obstacle } from './rules.ts';
 import { turnAway } from './turn-away.ts';
 
 /**
  * The one entrance for runs: decides the fate of a request, and records it. Due times, parents, users, reruns, webhooks
  * and pings all come through here. `rules.ts` says which rule applies to which of them.
  */
-export function enterRun(ledger: Ledger, request: StartRequest, out: Change[]): Fate {
-  const { job: name, nowNs } = request.run;
+export function enterRun(ledger: Ledger, given: StartRequest, out: Change[]): Fate {
+  const { job: name, nowNs } = given.run;
   const gone: Fate = { type: 'refused', reason: because('job_missing', name) };
   const before = ledger.job(name);
   if (before === undefined) return gone;
+  const request = inItsCycle(ledger, before, given);
   const obstacle = findObstacle(ledger, before, request);
   if (obstacle !== null) return meet(ledger, before, request, obstacle, out);
 
@@ -40,6 +43,18 @@ export function enterRun(ledger: Ledger, request: StartRequest, out: Change[]): 
   const surplus = dropSurplusOfQueue(ledger, request, fate.runStamp, out);
   if (surplus !== null) settleRun(ledger, surplus, nowNs, out);
   return fate;
+}
+
+/** Opens a run again that was admitted before a deletion or a backup. It passes the rules when it is released. */
+export function reopenHeldRun(ledger: Ledger, job: JobRecord, run: NewRun, out: Change[]): void {
+  openWithoutNode(ledger, job, { ...run, awaits: 'hours' }, ledger.allotStamp(run.nowNs), null, out);
+}
+
+/** Adds what follows from the cycle of a run: its turn, and its parameters. */
+function inItsCycle(ledger: Ledger, job: JobRecord, request: StartRequest): StartRequest {
+  const turn = turnOfRequest(ledger, job, request, awaitsManualTurn(ledger, request));
+  const run = withGivenParams(job, request.run);
+  return turn === run.turn && run === request.run ? request : { origin: request.origin, run: { ...run, turn } };
 }
 
 function meet(ledger: Ledger, job: JobRecord, request: StartRequest, obstacle: Obstacle, out: Change[]): Fate {

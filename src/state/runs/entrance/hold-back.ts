@@ -3,6 +3,7 @@ import { awaitEndOfHold, holdCycle, holdDelivery } from '../../inbound/held-deli
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { awaitEndOfPause } from '../../pauses/pause-rules.ts';
 import { recordPaused } from '../../pauses/paused-times.ts';
 import { because } from '../reasons/reasons.ts';
 import type { Fate, StartRequest } from './requests.ts';
@@ -19,6 +20,10 @@ export function holdBack(
   const { origin, run } = request;
   const { purpose, follows, input, scheduledAtMs } = run;
   assert(purpose !== undefined, 'work that waits must have a purpose');
+  if (origin.type === 'rerun') {
+    awaitEndOfPause(ledger, job.name, pauses);
+    return { type: 'waits', for: hold };
+  }
   if (canBeHeld(ledger, request)) {
     if (origin.type === 'parents') holdCycle(ledger, job.name, { purpose, follows: follows ?? [] }, run.nowNs);
     else if (origin.type === 'delivery') holdDelivery(ledger, job.name, { purpose, input });
@@ -31,7 +36,8 @@ export function holdBack(
     origin.type === 'past_due_times'
       ? { ...origin.due, nextMs: origin.nextMs }
       : { fromMs: scheduledAtMs, toMs: scheduledAtMs, count: 1 };
-  const paused = { ...due, purpose, ...(follows && { follows }), ...(input && { input }) };
+  // A step gets its parameters from its purpose again.
+  const paused = { ...due, purpose, ...(follows ? { follows } : input && { input }) };
   const runsAfterwards = recordPaused(ledger, job, paused, pauses, out);
   return runsAfterwards
     ? { type: 'waits', for: 'pause' }

@@ -19,11 +19,14 @@ import { repetitionBegan } from '../planned/plan-repetitions.ts';
 import { isPlanned } from '../planned/planned-record.ts';
 import { newRun, type RunPurpose, type Target, type UnplacedWork, type WaitCause } from '../records.ts';
 import { isTrialRun } from '../runs.ts';
+import { storedOriginOf } from '../timing/origins.ts';
+import { hasTurns } from '../turns/join-line.ts';
 import { awaitsPool } from '../waiting/capacity.ts';
 import { countActiveRuns, findHeldRuns } from '../waiting/hold-work.ts';
+import { completeInput, findGivenParams } from './given-params.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Fate, NewRun, StartRequest } from './requests.ts';
-import { appliesTo, awaitsManualTurn, roomRules, startRules, takesTurns } from './rules.ts';
+import { appliesTo, awaitsManualTurn, isBehindOtherCycles, roomRules, startRules, takesTurns } from './rules.ts';
 
 /** Opens the run of a request that has passed all rules. */
 export function openRun(
@@ -33,7 +36,7 @@ export function openRun(
   out: Change[],
 ): Extract<Fate, { runStamp: Stamp }> {
   const { origin } = request;
-  const run = completed(ledger, job, request);
+  const run = withOrigin(ledger, job, request, completed(ledger, job, request));
   // The stamp of a scheduled run is its due time.
   const runStamp = ledger.allotStamp(origin.type === 'schedule' ? wallNsOf(run.scheduledAtMs) : run.nowNs);
   if (origin.type === 'done') {
@@ -42,6 +45,10 @@ export function openRun(
   }
   if (run.awaits !== undefined) {
     openHeld(ledger, job, { origin, run }, runStamp, out);
+    return { type: 'queued', runStamp };
+  }
+  if (origin.type === 'schedule' && isBehindOtherCycles(ledger, job, request)) {
+    openWithoutNode(ledger, job, { ...run, awaits: 'turn', closing: undefined }, runStamp, null, out);
     return { type: 'queued', runStamp };
   }
   if (awaitsManualTurn(ledger, request)) {
@@ -65,9 +72,20 @@ export function openRun(
   return { type: 'starts', runStamp };
 }
 
+/** Adds what a run that isn't scheduled has to remember of its request. */
+function withOrigin(ledger: Ledger, job: JobRecord, request: StartRequest, run: NewRun): NewRun {
+  if (request.origin.type === 'schedule') return run;
+  const isNew =
+    run.purpose?.given === undefined || (request.origin.type === 'rerun' && request.origin.kind === 'backfill');
+  const given = isNew && hasTurns(ledger) ? findGivenParams(ledger, job, request, run.input) : undefined;
+  return { ...run, given, origin: storedOriginOf(request) };
+}
+
 /** Returns the run with the values of all its parameters. */
 function completed(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): NewRun {
   if (!appliesTo(startRules.request, origin.type)) {
+    const passed = run.purpose?.given === undefined ? undefined : run.input && completeInput(ledger, job, run.input);
+    if (passed?.ok === true) return { ...run, input: passed.input };
     const needsDefaults = run.input === undefined && job.params !== null;
     return needsDefaults ? { ...run, ...defaultInput(ledger.withVariables(job)) } : run;
   }
@@ -170,7 +188,7 @@ function openDone(ledger: Ledger, job: JobRecord, run: NewRun, runStamp: Stamp, 
   openExecution(ledger, opening, { node: noNode, epoch: epoch(0) }, nowNs, []);
 }
 
-function openWithoutNode(
+export function openWithoutNode(
   ledger: Ledger,
   job: JobRecord,
   run: NewRun,
@@ -228,6 +246,8 @@ function storeRun(
     permission,
     closing,
     impliedNode,
+    origin,
+    turn,
   } = given;
   const nowMs = wallMsOf(given.nowNs);
   const plain = newRun(job.name, runStamp, scheduledAtMs, cause, pending);
@@ -248,6 +268,8 @@ function storeRun(
     permission,
     closing,
     impliedNode,
+    origin,
+    turn,
   };
   const set = Object.entries(details).filter(([, value]) => value !== undefined);
   const run = set.length === 0 ? plain : Object.assign(plain, Object.fromEntries(set));
@@ -271,8 +293,10 @@ const needsGap = ({ dependentJobs }: JobRecord, { windowMs }: NewRun): boolean =
   dependentJobs !== null || windowMs !== undefined;
 
 /** Undefined if `purposeOf` can derive it, so that frequent scheduled runs don't store it. */
-function choosePurpose(job: JobRecord, given: NewRun, runStamp: Stamp): RunPurpose | undefined {
-  const { cause, purpose, scheduledAtMs, plan, key } = given;
-  if (isTrialRun(given) || (cause === 'schedule' && !needsGap(job, given))) return undefined;
-  return purpose ?? (plan === undefined ? forRequest(scheduledAtMs, runStamp, key) : forPlan(scheduledAtMs, plan));
+function choosePurpose(job: JobRecord, run: NewRun, runStamp: Stamp): RunPurpose | undefined {
+  const { cause, purpose, scheduledAtMs, plan, key } = run;
+  if (isTrialRun(run) || (cause === 'schedule' && !needsGap(job, run))) return undefined;
+  const chosen =
+    purpose ?? (plan === undefined ? forRequest(scheduledAtMs, runStamp, key) : forPlan(scheduledAtMs, plan));
+  return run.given === undefined ? chosen : { ...chosen, given: run.given };
 }

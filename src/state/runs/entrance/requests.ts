@@ -8,6 +8,7 @@ import type { Reason } from '../reasons/reasons.ts';
 import type {
   Cause,
   Closing,
+  GivenParams,
   LateStartCause,
   RerunRef,
   RunInput,
@@ -16,6 +17,8 @@ import type {
   RunSeries,
   StartedBy,
   StartPermission,
+  StoredOrigin,
+  Turn,
   UnplacedWork,
 } from '../records.ts';
 
@@ -54,6 +57,11 @@ export interface NewRun {
   readonly awaits?: UnplacedWork['awaits'] | undefined;
   /** See `LaunchItem`. */
   readonly isReleasedLate?: true | undefined;
+  /** See `Run`. A rerun or a parent can set it, and the entrance does for held work. */
+  readonly turn?: Turn | undefined;
+  readonly origin?: StoredOrigin | undefined;
+  /** Only for the first run of a cycle. The entrance adds it to the purpose. */
+  readonly given?: GivenParams | undefined;
 }
 
 /** Where a request for a run comes from. `isSkipped`: a user has skipped the next due time of the job. */
@@ -73,12 +81,20 @@ export type RunOrigin =
   /** The one run that makes up for the due times or cycles of a pause. */
   | { readonly type: 'end_of_pause' }
   | { readonly type: 'delivery' }
-  /** A delivery, or a cycle that it has begun, that has waited for the end of a pause. */
-  | { readonly type: 'held_delivery' }
+  /**
+   * A delivery, or a cycle that it has begun, that has waited for the end of a pause. `movesUp`: it starts in the place of one
+   * that has just arrived.
+   */
+  | { readonly type: 'held_delivery'; readonly movesUp?: boolean }
   | { readonly type: 'manual'; readonly command: RunRequest }
   | { readonly type: 'bulk_change' }
   | { readonly type: 'plan'; readonly planned: PlannedRecord; readonly launch?: PlanLaunch | undefined }
-  | { readonly type: 'rerun'; readonly kind: Rerun['kind'] }
+  /** `stepsBefore`: see `Candidate`. */
+  | {
+      readonly type: 'rerun';
+      readonly kind: Rerun['kind'];
+      readonly stepsBefore?: ReadonlyMap<JobName, RunPurpose> | undefined;
+    }
   /** The parts of absent nodes go on waiting after the end of their run. */
   | { readonly type: 'absent_parts' }
   /** A person has done the work. */

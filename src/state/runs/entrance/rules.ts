@@ -3,11 +3,13 @@ import { wallMsOf } from '../../../common/units.ts';
 import { deliveryOf } from '../../inbound/deliveries.ts';
 import { canHoldCycle, isDeliveredCycle } from '../../inbound/held-deliveries.ts';
 import { mayHaveMissedPing } from '../../inbound/outages.ts';
+import { usesLastSuccess } from '../../jobs/definition/counted-days.ts';
 import { findParameterWithoutValue } from '../../jobs/params.ts';
 import { isPausedByFailures, type JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { activePauses } from '../../pauses/pause-rules.ts';
+import { activePauses, ignoresPauses } from '../../pauses/pause-rules.ts';
 import type { SchedulePause } from '../../pauses/records.ts';
+import { scheduleLimits } from '../../schedules/limits.ts';
 import { findIdleRuns } from '../absences/absent-parts.ts';
 import { findParentNodes, followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts';
 import { findOwedParts } from '../chains/partly-done-steps.ts';
@@ -16,13 +18,16 @@ import { hasTooManyRuns, isExclusive, missingNodeReason } from '../launch/launch
 import { isBelated, isPart, isRepair } from '../launch/purposes.ts';
 import { owed } from '../reasons/reason-rows.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
-import type { Run } from '../records.ts';
+import type { Run, Turn, UnplacedWork } from '../records.ts';
+import { lastSuccessMsOf } from '../results/last-success.ts';
 import { originsWith, timeRules } from '../timing/origins.ts';
-import { findPeriodReason } from '../timing/period.ts';
+import { findPeriodReason, hasExpired } from '../timing/period.ts';
+import { candidateOf, Line } from '../turns/line.ts';
 import { findOutdatedReason } from '../unrepeated/latest-only.ts';
 import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { overloadOf, queueFull } from '../waiting/capacity.ts';
 import { countActiveRuns, findHeldRuns, wouldOverlap } from '../waiting/hold-work.ts';
+import { completeInput, currentInput } from './given-params.ts';
 import { automatic, keyedRules, needingActiveJob } from './keyed-rules.ts';
 import { nodesToRepeat } from './missing-parts.ts';
 import type { Hold, NewRun, OriginType, StartRequest } from './requests.ts';
@@ -39,12 +44,26 @@ export type Obstacle =
 /** A check only reads the state. */
 type Check = (ledger: Ledger, job: JobRecord, request: StartRequest) => Obstacle | null;
 
+/** Work that has been held, at the moment when it could get its nodes. */
+export interface Released {
+  readonly run: Run;
+  readonly work: UnplacedWork;
+  readonly turn: Turn;
+}
+
+type CheckAgain = (ledger: Ledger, job: JobRecord, released: Released) => Exclude<Obstacle, { type: 'ping' }> | null;
+
 export interface Rule {
   /** The condition, for the reference. */
   readonly about: string;
   readonly origins: readonly OriginType[];
   /** Undefined if the rule is no obstacle at the entrance. */
   readonly check?: Check;
+  /**
+   * Set if the rule applies again when held work is released, whatever its origin is. `leader`: the dispatcher checks it,
+   * because it needs a time zone. `each_attempt`: it applies to all work that gets its node later, see `check-waiting.ts`.
+   */
+  readonly atRelease?: CheckAgain | 'leader' | 'each_attempt';
 }
 
 const requested = ['manual', 'bulk_change', 'plan', 'rerun'] as const;
@@ -55,6 +74,7 @@ export const startRules = {
     // The scheduler leaves these times out, so they never arrive here.
     about: 'A calendar excludes the day',
     ...keyedRules.calendars,
+    atRelease: 'leader',
   },
   skip: { about: 'Somebody has skipped the next run', origins: ['schedule', 'past_due_times'], check: checkSkip },
   expectation: {
@@ -66,6 +86,13 @@ export const startRules = {
     about: 'The job is paused',
     origins: originsWith(({ pause }) => pause === 'applies'),
     check: checkPause,
+    atRelease: 'each_attempt',
+  },
+  laterPause: {
+    about: 'A pause has begun since the request',
+    origins: ['rerun'],
+    check: (ledger, job, { run }) => (run.turn === undefined ? null : checkLaterPause(ledger, job, run.turn)),
+    atRelease: (ledger, job, { run, turn }) => (ignoresPauses(run) ? checkLaterPause(ledger, job, turn) : null),
   },
   outage: { about: 'No server was available', origins: ['past_due_times', 'silence'], check: checkOutage },
   request: { about: 'The job is disabled, or the parameters are invalid', origins: requested, check: checkRequest },
@@ -78,8 +105,15 @@ export const startRules = {
     about: 'The work was done or dismissed in the meantime',
     origins: ['rerun', 'held_delivery', 'absent_parts'],
     check: checkNeeded,
+    atRelease: 'each_attempt',
   },
-  enabled: { about: 'The job is disabled', origins: needingActiveJob, check: checkEnabled },
+  covered: {
+    about: 'The job uses its last success, which is for a later time',
+    origins: ['schedule'],
+    check: checkCovered,
+    atRelease: 'each_attempt',
+  },
+  enabled: { about: 'The job is disabled', origins: needingActiveJob, check: checkEnabled, atRelease: 'each_attempt' },
   failures: {
     about: 'Failures have paused the job',
     ...keyedRules.failures,
@@ -89,8 +123,14 @@ export const startRules = {
     about: 'It is before `starts_at` or after `expires_at`',
     ...keyedRules.period,
     check: checkPeriod,
+    atRelease: checkExpiry,
   },
-  hours: { about: 'It is outside the `hours`, without `queue` or `anyway`', origins: ['manual'], check: checkHours },
+  hours: {
+    about: 'It is outside the `hours`, without `queue` or `anyway`',
+    origins: ['manual'],
+    check: checkHours,
+    atRelease: 'leader',
+  },
   order: { about: 'Earlier deliveries are still waiting', origins: ['delivery', 'parents'], check: checkOrder },
   forbid: { about: 'The job is running, with `concurrency: forbid`', origins: automatic, check: checkForbid },
   manualTurn: {
@@ -102,8 +142,21 @@ export const startRules = {
     about: 'The job is running, and its runs must not overlap',
     origins: ['rerun', 'held_delivery', 'absent_parts'],
     check: checkTurn,
+    atRelease: 'each_attempt',
   },
-  parameters: { about: 'A parameter has no value', origins: automatic, check: checkParameters },
+  cycle: {
+    about: 'An earlier cycle of the same rerun, catch-up or held work has not ended',
+    origins: ['rerun', 'held_delivery'],
+    check: checkCycle,
+    atRelease: (ledger, job, { run, work, turn }) =>
+      new Line(ledger).isTurnOf(candidateOf(job, run, turn, work)) ? null : { type: 'turn' },
+  },
+  parameters: {
+    about: 'A parameter has no value, or one that the job does not allow',
+    origins: automatic,
+    check: checkParameters,
+    atRelease: checkParametersAgain,
+  },
   node: { about: 'No node can run the job', origins: ['schedule', 'manual'], check: checkNode },
   openRuns: {
     about: 'The job has too many unfinished runs',
@@ -145,8 +198,23 @@ function firstObstacleOf(rules: Readonly<Record<string, Rule>>): Check {
 export const findObstacle = firstObstacleOf(startRules);
 export const findLackOfRoom = firstObstacleOf(roomRules);
 
-const stoppedBy = (reason: Reason | null): Obstacle | null => (reason === null ? null : { type: 'reason', reason });
-const heldBy = (hold: Hold, pauses: readonly SchedulePause[] = []): Obstacle => ({ type: 'hold', hold, pauses });
+const checksAtRelease = Object.values<Rule>(startRules).flatMap(({ atRelease }) =>
+  typeof atRelease === 'function' ? [atRelease] : [],
+);
+
+export function findObstacleAtRelease(ledger: Ledger, job: JobRecord, released: Released): ReturnType<CheckAgain> {
+  for (const check of checksAtRelease) {
+    const obstacle = check(ledger, job, released);
+    if (obstacle !== null) return obstacle;
+  }
+  return null;
+}
+
+type Stop = Extract<Obstacle, { type: 'reason' }>;
+type Held = Extract<Obstacle, { type: 'hold' }>;
+
+const stoppedBy = (reason: Reason | null): Stop | null => (reason === null ? null : { type: 'reason', reason });
+const heldBy = (hold: Hold, pauses: readonly SchedulePause[] = []): Held => ({ type: 'hold', hold, pauses });
 
 /** Whether the request can wait without a run. */
 export const canBeHeld = (ledger: Ledger, { origin, run }: StartRequest): boolean =>
@@ -158,8 +226,13 @@ export const canBeHeld = (ledger: Ledger, { origin, run }: StartRequest): boolea
  * A rerun can complete several cycles at once, and catch-up or an opening can release several runs. These wait for each
  * other, instead of being skipped or replaced.
  */
-export const takesTurns = (job: JobRecord, { cause, purpose, isReleasedLate, awaits }: NewRun): boolean =>
-  ((cause === 'parent' && isBelated(purpose)) || isReleasedLate === true || awaits !== undefined) && isExclusive(job);
+export function takesTurns(job: JobRecord, run: NewRun): boolean {
+  if (!isExclusive(job)) return false;
+  if ((run.isReleasedLate ?? run.awaits) !== undefined || (run.cause === 'parent' && isBelated(run.purpose)))
+    return true;
+  // The run after a pause stands for a due time, to which `concurrency` applies.
+  return run.turn !== undefined && run.startedBy?.how !== 'pause';
+}
 
 /** Whether a manual run has to wait for other runs of its job. The manual run of an instance is a step of a rerun. */
 export function awaitsManualTurn(ledger: Ledger, { origin, run }: StartRequest): boolean {
@@ -200,6 +273,12 @@ function checkPause(ledger: Ledger, job: JobRecord, request: StartRequest): Obst
     origin.type === 'delivery' || (origin.type === 'parents' && (isDeliveredCycle(run) || isPart(run.purpose)));
   const isTurnedAway = isOwed && !(runsAfterwards && canBeHeld(ledger, request));
   return isTurnedAway ? stoppedBy({ ...because('paused', first.reason), isOwed: true }) : heldBy('pause', pauses);
+}
+
+/** Whoever requests work during a pause knows of it. But a later pause is meant for that work too. */
+function checkLaterPause(ledger: Ledger, job: JobRecord, { requestedMs }: Turn): Held | null {
+  const pauses = activePauses(ledger, job, ledger.nowMs).filter(({ fromMs }) => fromMs > requestedMs);
+  return pauses.length === 0 ? null : heldBy('pause', pauses);
 }
 
 function pausesFor(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): readonly SchedulePause[] {
@@ -260,6 +339,13 @@ function checkNeeded(ledger: Ledger, job: JobRecord, { origin, run }: StartReque
   return isBelated(purpose) ? stoppedBy(findOutdatedReason(job, { purpose, input })) : null;
 }
 
+function checkCovered(_: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+  const isCovered = job.latestOnly === true && run.scheduledAtMs < lastSuccessMsOf(job) && usesLastSuccess(job);
+  // A success from a time when the clock was ahead must not hold back all real runs.
+  const isReal = lastSuccessMsOf(job) <= wallMsOf(run.nowNs) + scheduleLimits.clockAheadMs;
+  return isCovered && isReal ? stoppedBy(because('superseded')) : null;
+}
+
 function checkEnabled(_: Ledger, job: JobRecord, { origin }: StartRequest): Obstacle | null {
   if (job.heartbeat !== null && origin.type !== 'schedule') return stoppedBy(because('job_is_heartbeat', job.name));
   if (job.disabled && origin.type === 'held_delivery') return heldBy('disabled');
@@ -273,6 +359,11 @@ function checkFailures(ledger: Ledger, job: JobRecord, request: StartRequest): O
   const reason = because('paused_by_failures', job.failuresInRow);
   // Nobody has decided that the job needn't run.
   return stoppedBy({ ...reason, isOwed: true });
+}
+
+/** A person may run a job that has expired. But work that was accepted before that doesn't start afterwards. */
+function checkExpiry({ nowMs }: Ledger, job: JobRecord, { turn }: Pick<Released, 'turn'>): Stop | null {
+  return hasExpired(job, nowMs) && !hasExpired(job, turn.requestedMs) ? stoppedBy(owed(because('expired'))) : null;
 }
 
 function checkPeriod(_: Ledger, job: JobRecord, { origin, run }: StartRequest): Obstacle | null {
@@ -309,7 +400,26 @@ function checkTurn(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest
   return countActiveRuns(ledger, job) > 0 || runsAfterPause ? { type: 'turn' } : null;
 }
 
+function checkCycle(ledger: Ledger, job: JobRecord, request: StartRequest): Obstacle | null {
+  return isBehindOtherCycles(ledger, job, request) ? { type: 'turn' } : null;
+}
+
+export function isBehindOtherCycles(ledger: Ledger, job: JobRecord, { origin, run }: StartRequest): boolean {
+  const { turn, purpose = null } = run;
+  // Work that is held from the beginning asks when it is released.
+  if (turn === undefined || run.awaits !== undefined) return false;
+  const stepsBefore = origin.type === 'rerun' ? origin.stepsBefore : undefined;
+  return !new Line(ledger).isTurnOf({ job, purpose, turn, standing: 'new', stepsBefore });
+}
+
+function checkParametersAgain(ledger: Ledger, job: JobRecord, { run }: Released): Stop | null {
+  const checked = currentInput(ledger, job, run);
+  return checked.ok ? null : stoppedBy(checked.reason);
+}
+
 function checkParameters(ledger: Ledger, job: JobRecord, { run }: StartRequest): Obstacle | null {
+  const passed = run.purpose?.given === undefined ? undefined : run.input && completeInput(ledger, job, run.input);
+  if (passed?.ok === false) return stoppedBy(passed.reason);
   if (job.params === null || run.input !== undefined) return null;
   const needed = findParameterWithoutValue(ledger.withVariables(job).params ?? []);
   if (needed === null) return null;

@@ -15,6 +15,7 @@ import { hostOf } from '../calls/hosts.ts';
 import { runLimits } from '../limits.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { Run, RunInput, UnplacedWork, WaitCause } from '../records.ts';
+import { awaitsState } from '../timing/held-work.ts';
 
 /** `cordonedNode`: a suitable node that is online, but cordoned. */
 export const missingNodeReason = (job: JobName, { cordonedNode }: { readonly cordonedNode?: NodeName }): Reason =>
@@ -154,5 +155,12 @@ export function retryPauses(policy: RetryPolicy | null): RetryPauses | null {
  * Whether the work waits for a node that is offline. If a suitable node is online, it is found within milliseconds, so
  * work that has waited for longer needs an offline node.
  */
-export const awaitsNode = ({ reason, dueAtMs, waits, isHeld }: UnplacedWork, nowMs: WallMs): boolean =>
-  waits === null && isHeld !== true && reason !== 'retry' && nowMs - dueAtMs > scheduleLimits.punctualMs;
+export function awaitsNode(work: UnplacedWork, nowMs: WallMs): boolean {
+  const { reason, dueAtMs, waits, isHeld } = work;
+  if (waits !== null || isHeld === true || awaitsState(work)) return false;
+  return reason !== 'retry' && nowMs - dueAtMs > scheduleLimits.punctualMs;
+}
+
+/** Whether the job's `catchup` setting limits how late the work may start. */
+export const isDueStart = ({ cause, reason, isCatchUp }: UnplacedWork): boolean =>
+  reason === 'start' && (cause === 'schedule' || isCatchUp === true);

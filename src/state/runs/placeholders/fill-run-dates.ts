@@ -16,6 +16,7 @@ import {
   type LocalTime,
   numberOf,
   runDateError,
+  timeWithMilliseconds,
   valid,
 } from './run-dates.ts';
 
@@ -41,7 +42,12 @@ function shifted(atMs: WallMs, offsets: string, { offsetMs }: Zone): LocalTime {
       date.day = Math.min(date.day, daysInMonth(date.year, date.month));
     }
   }
-  return { ...date, secondOfDay: ((localSeconds % SECONDS_PER_DAY) + SECONDS_PER_DAY) % SECONDS_PER_DAY };
+  const secondOfDay = ((localSeconds % SECONDS_PER_DAY) + SECONDS_PER_DAY) % SECONDS_PER_DAY;
+  const daysMs = (numberOf(date) - Math.floor(localSeconds / SECONDS_PER_DAY)) * SECONDS_PER_DAY * 1_000;
+  const localMs = movedMs + offsetMs(movedMs) + daysMs;
+  // Another day may be on the other side of a change of the clocks.
+  const ownOffsetMs = daysMs === 0 ? offsetMs(movedMs) : offsetMs(localMs - offsetMs(movedMs + daysMs));
+  return { ...date, secondOfDay, offsetMinutes: Math.round(ownOffsetMs / 60_000) };
 }
 
 type Rules = Pick<JobRules, 'defaultTimezone' | 'offsetSeconds' | 'dueTimes' | 'hasEarlierRules'>;
@@ -74,6 +80,8 @@ export interface RunDate {
   readonly dueMs: WallMs;
   /** The previous due time, if the run has stored it. */
   readonly previousMs?: WallMs | undefined;
+  /** Undefined if there is no run yet. */
+  readonly run?: Pick<Run, 'scheduledAtMs' | 'lastSuccessMs'> | undefined;
 }
 
 export function zoneOfDates(rules: Rules, job: TimedDefinition | undefined): Zone {
@@ -82,24 +90,37 @@ export function zoneOfDates(rules: Rules, job: TimedDefinition | undefined): Zon
   return zoneOfJob(rules, usesDefaultZone ? undefined : job);
 }
 
+function timeOfBase(rules: Rules, { job, dueMs, previousMs, run }: RunDate, base: Base): WallMs | null {
+  if (base === 'previous') return previousMs ?? (job === undefined ? null : previousDueMs(rules, job, dueMs));
+  if (base === 'last_success') return run?.lastSuccessMs || null;
+  return base === 'scheduled_at' ? (run?.scheduledAtMs ?? dueMs) : dueMs;
+}
+
 /**
- * Replaces the dates in the values of a run's parameters. Without an earlier due time, `${run.previous}` is empty.
+ * Replaces the dates in the values of a run's parameters. Without an earlier due time or success, `${run.previous}` and
+ * `${run.last_success}` are empty.
  */
-export function fillRunDates(values: StringMap, rules: Rules, { job, dueMs, previousMs }: RunDate): StringMap {
+export function fillRunDates(values: StringMap, rules: Rules, date: RunDate): StringMap {
   if (!hasRunDates(values)) return values;
-  const zone = zoneOfDates(rules, job);
+  const zone = zoneOfDates(rules, date.job);
   const fill = (all: string, inner: string): string => {
-    const [, base, offsets = '', layout = '%Y-%m-%d'] = valid.exec(inner) ?? [];
-    if (runDateError(all) !== null) return all;
-    const isPrevious = (base as Base) === 'previous';
-    const fromMs = isPrevious ? (previousMs ?? (job === undefined ? null : previousDueMs(rules, job, dueMs))) : dueMs;
+    const [, base, offsets = '', givenLayout] = valid.exec(inner) ?? [];
+    // Before its run begins, the last success isn't known.
+    if (runDateError(all) !== null || (base === 'last_success' && date.run?.lastSuccessMs === undefined)) return all;
+    const fromMs = timeOfBase(rules, date, base as Base);
     if (fromMs === null) return '';
+    const isInstant = base === 'scheduled_at' || base === 'last_success';
+    if (isInstant && givenLayout === undefined && offsets === '') return timeWithMilliseconds(fromMs);
+    const layout = givenLayout ?? (isInstant ? '%Y-%m-%dT%H:%M:%S%z' : '%Y-%m-%d');
     if (base !== 'month') return format(shifted(fromMs, offsets, zone), layout);
     // The offset is counted from the first day of the month.
     const first = shifted(fromMs, '', zone);
     const [year, month] = [first.year, first.month];
     const startMs = dayNumber(year, month, 1) * SECONDS_PER_DAY * 1_000;
-    return format(shifted(wallMs(startMs), offsets, { name: '', offsetMs: () => 0 }), layout);
+    const local = shifted(wallMs(startMs), offsets, { name: '', offsetMs: () => 0 });
+    const localMs = (numberOf(local) * SECONDS_PER_DAY + local.secondOfDay) * 1_000;
+    const offsetMinutes = Math.round(zone.offsetMs(localMs - zone.offsetMs(localMs)) / 60_000);
+    return format({ ...local, offsetMinutes }, layout);
   };
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.replace(found, fill)]));
 }
@@ -109,11 +130,14 @@ export const localTimeOfRun = (rules: Rules, { job, dueMs }: RunDate): string =>
   format(shifted(dueMs, '', zoneOfDates(rules, job)), '%Y-%m-%d %H:%M:%S');
 
 /** Like `dateOfWork`, for a stored run. */
-export const dateOfRun = (
+export function dateOfRun(
   state: Pick<StateReads, 'get' | 'job' | 'single'>,
   { job: name, runStamp, scheduledAtMs }: Pick<Run, 'job' | 'runStamp' | 'scheduledAtMs'>,
   job: TimedDefinition | undefined,
-): RunDate => dateOfWork(state, state.get('runs', keyOfRun(name, runStamp))?.purpose ?? { forMs: scheduledAtMs }, job);
+): RunDate {
+  const run = state.get('runs', keyOfRun(name, runStamp));
+  return { ...dateOfWork(state, run?.purpose ?? { forMs: scheduledAtMs }, job), run: run ?? { scheduledAtMs } };
+}
 
 /**
  * Returns the time from which the dates of a run are counted, and the definition with their time zone and schedule. A chain

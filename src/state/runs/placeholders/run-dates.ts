@@ -1,20 +1,23 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { type CivilDay, civilDay, dayNumber, weekday } from '../../../encoding/calendar.ts';
+import { formatInstant } from '../../../encoding/json-time.ts';
 
 /*
  * Dates in the default values of parameters, such as `${run.date-1d:%Y%m%d}`. They are computed when the run starts, for
  * the time at which it was due. So repeated runs, such as those of a backfill, get the same dates as the original ones.
  */
 
-/** The days from which a date can be counted. */
-export const bases = ['date', 'previous', 'month'] as const;
+/** The times from which a date can be counted. */
+export const bases = ['date', 'previous', 'month', 'scheduled_at', 'last_success'] as const;
 
 export const found = /\$\{run\.([^}]*)\}/g;
-export const valid = /^([a-z]+)((?:[+-]\d{1,4}(?:h|d|w|mo|y))*)(?::(.+))?$/;
+export const valid = /^([a-z_]+)((?:[+-]\d{1,4}(?:h|d|w|mo|y))*)(?::(.+))?$/;
 
 /** A local date and time. */
 export interface LocalTime extends CivilDay {
   readonly secondOfDay: number;
+  /** The distance from UTC. */
+  readonly offsetMinutes: number;
 }
 
 const padded = (value: number, length = 2): string => String(value).padStart(length, '0');
@@ -40,6 +43,10 @@ export const conversions: Readonly<Record<string, (time: LocalTime) => string>> 
   G: (time) => padded(weekOf(time).year, 4),
   V: (time) => padded(weekOf(time).week),
   u: (time) => String(((weekday(numberOf(time)) + 6) % 7) + 1),
+  z: ({ offsetMinutes }) => {
+    const minutes = Math.abs(offsetMinutes);
+    return `${offsetMinutes < 0 ? '-' : '+'}${padded(Math.floor(minutes / 60))}${padded(minutes % 60)}`;
+  },
   '%': () => '%',
 };
 
@@ -48,7 +55,7 @@ export function runDateError(text: string): string | null {
   for (const [all, inner = ''] of text.matchAll(found)) {
     const [, base = '', , layout = ''] = valid.exec(inner) ?? [];
     if (!(bases as readonly string[]).includes(base))
-      return `${all} is not a valid date: write \${run.date}, \${run.previous} or \${run.month}, optionally with an offset and a format, such as \${run.date-1d:%Y%m%d}`;
+      return `${all} is not a valid date: write \${run.date}, \${run.previous}, \${run.month} or \${run.last_success}, optionally with an offset and a format, such as \${run.date-1d:%Y%m%d}`;
     const unknown = [...layout.matchAll(/%(.?)/gs)].find(([, name = '']) => !Object.hasOwn(conversions, name));
     if (unknown !== undefined)
       return `${all} has the unknown format ${unknown[0]}: use ${Object.keys(conversions)
@@ -113,6 +120,10 @@ export function findDateMacro(text: string): { readonly macro: string; readonly 
   }
   return null;
 }
+
+/** Writes a time in the same form as in `CARILLON_SCHEDULED_AT`, which always has three decimal places. */
+export const timeWithMilliseconds = (atMs: number): string =>
+  formatInstant([Math.floor(atMs / 1_000), 0]).replace('Z', `.${String(atMs % 1_000).padStart(3, '0')}Z`);
 
 export const hasRunDates = (values: StringMap): boolean =>
   Object.values(values).some((value) => value.includes('${run.'));

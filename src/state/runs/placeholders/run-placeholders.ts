@@ -1,6 +1,5 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { idOfStamp } from '../../../common/units.ts';
-import { formatInstant } from '../../../encoding/json-time.ts';
 import { isEnvironmentKey } from '../../jobs/definition/environment-config.ts';
 import { hasStrictPlaceholders, isBasicPlaceholder } from '../../jobs/definition/placeholder-modes.ts';
 import { jobOfInstance } from '../../jobs/instances/names.ts';
@@ -14,7 +13,7 @@ import {
 } from '../../jobs/params.ts';
 import type { ExecutionStart } from '../../machine/changes.ts';
 import { missingVariableReason } from '../../variables/variables.ts';
-import { dateFormatError, runDateError } from './run-dates.ts';
+import { dateFormatError, runDateError, timeWithMilliseconds } from './run-dates.ts';
 import { fillRunFacts, hasRunFacts, type RunFacts } from './run-facts.ts';
 
 /** Returns the values for the placeholders in the settings of an execution. */
@@ -38,16 +37,12 @@ export function placeholderLookupOf(start: ExecutionStart): PlaceholderLookup {
   };
 }
 
-/** Writes a time in the same form as in `CARILLON_SCHEDULED_AT`, which always has three decimal places. */
-const timeWithMilliseconds = (atMs: number): string =>
-  formatInstant([Math.floor(atMs / 1_000), 0]).replace('Z', `.${String(atMs % 1_000).padStart(3, '0')}Z`);
-
 const ownValue = (values: StringMap, name: string): string | undefined =>
   Object.hasOwn(values, name) ? values[name] : undefined;
 
 /** Returns why a placeholder that begins with `run.` is invalid. Null if it is valid. */
 export const runPlaceholderError = ({ name, text }: Placeholder): string | null =>
-  name === 'scheduled_at' || name === 'key' || hasRunFacts(text) ? null : (runDateError(text) ?? dateFormatError(text));
+  name === 'key' || hasRunFacts(text) ? null : (runDateError(text) ?? dateFormatError(text));
 
 /** What only the servers know. */
 export interface ClusterValues {

@@ -10,7 +10,7 @@ import { pauseRuleAfter } from '../../pauses/pause-rules.ts';
 import { restartInterval } from '../../schedules/interval-after-end.ts';
 import { catchUpOf, recordAbsentNodes } from '../absences/absent-parts.ts';
 import type { ChildStart } from '../chains/apply-after.ts';
-import { type StartRequest, startedByParents } from '../entrance/requests.ts';
+import { type NewRun, type StartRequest, startedByParents } from '../entrance/requests.ts';
 import { isForFormerJob } from '../launch/ephemeral-jobs.ts';
 import { isPart, planKeyOf } from '../launch/purposes.ts';
 import type { EndedRun, Run, RunRef, RunResult } from '../records.ts';
@@ -30,6 +30,7 @@ export function closeRun(ledger: Ledger, of: RunRef, atNs: WallNs, out: Change[]
   const open = ledger.runs.open(of);
   if (open !== undefined && open.pending < 0) ledger.quarantine(of.job, 'more attempts have ended than were pending');
   const stored = ledger.job(of.job);
+  if (open?.turn !== undefined && stored !== undefined) ledger.turns.changed(stored);
   if (open === undefined || stored === undefined || open.pending > 0) return [];
   // If a user has stopped a rerun on failed nodes before it had started on all of them, it has no result.
   const isAbandoned = open.failed === 0 && ledger.reruns.wasStopped(open);
@@ -75,10 +76,11 @@ export function announceResult(
   const hasRecovered = before.failure !== null && ledger.job(run.job)?.failure === null;
   if (hasRecovered) out[position] = { ...ended, endedFailures: Math.max(1, longestRowOf(before)) };
   for (const start of starts) detachFromParents(ledger, start);
-  return starts.map((start) => requestOfChild({ ...start, ...pauseRuleAfter(ledger, run, start.job) }, atNs));
+  const { turn } = run;
+  return starts.map((start) => requestOfChild({ ...start, ...pauseRuleAfter(ledger, run, start.job), turn }, atNs));
 }
 
-export const requestOfChild = (start: ChildStart, nowNs: WallNs): StartRequest => ({
+export const requestOfChild = (start: ChildStart & Pick<NewRun, 'turn'>, nowNs: WallNs): StartRequest => ({
   origin: { type: 'parents' },
   run: { ...start, cause: 'parent', startedBy: startedByParents(start.follows), scheduledAtMs: wallMsOf(nowNs), nowNs },
 });

@@ -43,6 +43,7 @@ import { addUnrepeated, countUnlisted, takeUnrepeated } from '../unrepeated/unre
 import { findUnrepeated, mayBeCounted, visitListsFrom } from '../unrepeated/unrepeated-reads.ts';
 import { excuseWork, recordDecision, recordOmission } from '../verdict/decisions.ts';
 import { afterFailure, afterSuccess, isForPast, withLongestRow, withoutLoss } from './job-health.ts';
+import { noteLastSuccess, withdrawSuccess } from './last-success.ts';
 import {
   hadNothingToDo,
   hasSucceeded,
@@ -120,6 +121,8 @@ export function concludeRun(
   const listed = findUnrepeated(ledger.runs.reads, job, purpose);
   const ended: Ended = { job, run, purpose, listed, lost, nowMs, stop: stopOfOwedWork(ledger, job, run) };
   const outcome = conclude(ledger, ended);
+  if (run.result === 'succeeded') noteLastSuccess(ledger, job, run);
+  else if (lost?.result === 'succeeded') withdrawSuccess(ledger, run);
   countReplacements(ledger, ended);
   noteDecision(ledger, ended, outcome);
   const current = ledger.job(run.job);

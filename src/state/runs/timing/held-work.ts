@@ -2,8 +2,8 @@ import { type WallMs, wallMsOf, wallNs } from '../../../common/units.ts';
 import type { Run, RunRef, StartPermission, UnplacedWork } from '../records.ts';
 
 /*
- * Work that waits for its hours, for its turn in a spread, or as a queued run for its node, is *held*. Its run is open, but
- * it overlaps nothing, and takes no place in a queue.
+ * Work that waits for its hours, for its turn, for the end of a pause, or as a queued run for its node, is *held*. Its run is
+ * open, but it overlaps nothing, and takes no place in a queue.
  */
 
 type Permitted = { readonly permission?: StartPermission | undefined };
@@ -30,10 +30,21 @@ export const awaitsItsTime = ({ awaits, dueAtMs }: UnplacedWork, nowMs: WallMs):
   (awaits === 'hours' || awaits === 'spread') && dueAtMs > nowMs;
 
 /** Returns what the work waits for by design, and not because something is full or away. Null if there is no such thing. */
-export function findPlannedWait(work: UnplacedWork, nowMs: WallMs): 'hours' | 'spread' | 'turn' | null {
+export function findPlannedWait(work: UnplacedWork, nowMs: WallMs): 'hours' | 'spread' | 'turn' | 'pause' | null {
   if (work.waits?.isTurn === true) return 'turn';
-  return work.awaits !== 'node' && awaitsItsTime(work, nowMs) ? (work.awaits ?? null) : null;
+  if (work.awaits === undefined || work.awaits === 'node') return null;
+  return awaitsState(work) || awaitsItsTime(work, nowMs) ? work.awaits : null;
 }
+
+/** Whether only a change of the state ends the wait. The dispatcher hears of the work again then. */
+export const awaitsState = ({ awaits }: UnplacedWork): boolean => awaits === 'turn' || awaits === 'pause';
+
+/** Returns the first scheduled run among this work that is held as a whole. */
+export const findHeldDueTime = (all: readonly UnplacedWork[]): UnplacedWork | undefined =>
+  all.find(
+    ({ cause, reason, awaits, node }) =>
+      cause === 'schedule' && reason === 'start' && awaits !== undefined && node === null,
+  );
 
 export function withoutHold(work: UnplacedWork): UnplacedWork {
   if (work.awaits === undefined) return work;

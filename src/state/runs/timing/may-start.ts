@@ -1,8 +1,9 @@
 import { type WallMs, wallMs } from '../../../common/units.ts';
+import { dateOfDay } from '../../../schedule/calendars.ts';
 import { type Opening, type Openings, openingAt } from '../../../schedule/hours/opening.ts';
 import { readHours } from '../../../schedule/hours/read-hours.ts';
 import type { JobRecord } from '../../jobs/records.ts';
-import { LocalTimes, zoneOfJob } from '../../schedules/local-time.ts';
+import { LocalTimes, type Zone, zoneOfJob } from '../../schedules/local-time.ts';
 import type { OriginType } from '../entrance/requests.ts';
 import { isFirstAttempt } from '../launch/launch-rules.ts';
 import type { Run, UnplacedWork } from '../records.ts';
@@ -26,6 +27,19 @@ export function openingsOf(rules: ZoneRules, job: TimedJob): Openings | null {
   const zone = zoneOfJob(rules, job);
   return (atMs) => openingAt(read.hours, zone, atMs);
 }
+
+/** Leaves out the openings that begin on these days, such as `2026-12-24`. A calendar ends, so another opening always follows. */
+export const withoutHolidays =
+  (openings: Openings, zone: Zone, isHoliday: (date: string) => boolean): Openings =>
+  (atMs) => {
+    const beginsOnHoliday = ({ fromMs, untilMs }: Opening): boolean =>
+      Number.isFinite(fromMs + untilMs) && isHoliday(dateOfDay(Math.floor((fromMs + zone.offsetMs(fromMs)) / DAY_MS)));
+    let opening = openings(atMs);
+    while (beginsOnHoliday(opening)) opening = openings(opening.untilMs);
+    return opening;
+  };
+
+const DAY_MS = 86_400_000;
 
 /** Returns the time itself if the hours allow it, and otherwise the beginning of the next opening. */
 export const firstAllowedMs = (openings: Openings | null, atMs: number): WallMs =>

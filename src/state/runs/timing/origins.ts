@@ -1,6 +1,6 @@
-import type { OriginType } from '../entrance/requests.ts';
+import type { OriginType, StartRequest } from '../entrance/requests.ts';
 import { planKeyOf } from '../launch/purposes.ts';
-import type { Run } from '../records.ts';
+import type { Run, StoredOrigin } from '../records.ts';
 
 /** What the time and the state of its job mean for a run. */
 interface TimeRules {
@@ -38,20 +38,28 @@ const originTypes = Object.keys(timeRules) as readonly OriginType[];
 export const originsWith = (isMeant: (rules: TimeRules) => boolean): readonly OriginType[] =>
   originTypes.filter((origin) => isMeant(timeRules[origin]));
 
-/** Returns the origin whose rules apply to the attempts of an open run. */
-export function originOfRun(run: Run): OriginType {
-  if (planKeyOf(run) !== undefined) return 'plan';
-  if (run.cause !== 'manual') return run.cause === 'schedule' ? 'schedule' : 'parents';
-  switch (run.startedBy?.how) {
-    case 'webhook':
+/** Returns what the record of a new run says about its origin. */
+export function storedOriginOf({ origin, run }: StartRequest): StoredOrigin | undefined {
+  switch (origin.type) {
+    case 'parents':
+    case 'end_of_pause':
+    case 'delivery':
+      return origin.type;
+    case 'held_delivery':
       return 'delivery';
-    case 'pause':
-      return 'end_of_pause';
+    case 'manual':
+    case 'bulk_change':
+      return run.series === undefined ? 'manual' : 'rerun';
     case 'rerun':
-    case 'backfill':
-    case 'failed_nodes':
+      // The manual run of an instance is a step of a rerun.
+      return origin.kind === 'nodes' ? 'manual' : 'rerun';
+    case 'absent_parts':
       return 'rerun';
     default:
-      return 'manual';
+      return undefined;
   }
 }
+
+/** Returns the origin whose rules apply to the attempts of an open run. */
+export const originOfRun = (run: Run): OriginType =>
+  planKeyOf(run) === undefined ? (run.origin ?? 'schedule') : 'plan';

@@ -15,7 +15,7 @@ import { decisionAfterEdit } from '../verdict/decisions.ts';
 import { findUnrepeatedFor } from './long-lists.ts';
 import type { UnrepeatedRun } from './records.ts';
 import type { BackedUpWork } from './saved-records.ts';
-import { awaitedPings, restoreWork, saveRows, saveWork } from './saved-work.ts';
+import { awaitedPings, restoreWork, saveHeldRuns, saveRows, saveWork } from './saved-work.ts';
 import { isPlannedWork, takeUndoneOfDeleted } from './undone-plans.ts';
 import { addUnrepeated, takeUnrepeated } from './unrepeated-ledger.ts';
 import { eachRunOf, runsNeedingResults } from './unrepeated-reads.ts';
@@ -46,7 +46,7 @@ export function keepWorkOfDeleted(ledger: Ledger, job: JobRecord): void {
   if (pieces.length === 0 && overlay.table('deliveryTotals').get(jobId) !== undefined)
     pieces.push({ job: job.name, isFirst: true, runs: [], cycles: [] });
   pieces.push(...saveRows(runs.reads, job.name));
-  if (!job.ephemeral) pieces.push(pieceForUndo(ledger, job));
+  if (!job.ephemeral) pieces.push(pieceForUndo(ledger, job), ...saveHeldRuns(runs.reads, job));
   for (const [at, piece] of pieces.entries())
     overlay.table('deletedWork').put(prefixOf(job.name, jobId) + timeKey(at), piece);
   const owed = [...pieces.flatMap((piece) => piece.runs), ...runsNeedingResults(runs.reads, job)];
@@ -107,7 +107,7 @@ export function restoreWorkOfDeleted(ledger: Ledger, name: JobName, nowMs: WallM
   for (const piece of pieces)
     restoreWork(ledger, { ...piece, runs: piece.runs.filter((run) => !goesOn(run)) }, nowMs, out);
   reviewDeliveries(ledger, name);
-  ledger.returnedJobs.push(...pieces.filter(({ deleted }) => deleted !== undefined));
+  ledger.returnedJobs.push(...pieces.filter(({ deleted, held }) => (deleted ?? held) !== undefined));
   return pieces.some(({ isFirst }) => isFirst);
 }
 

@@ -9,7 +9,8 @@ import { unrepeatedRuns } from './unrepeated-reads.ts';
 
 /* A success with `dry=yes` says nothing about the work that has failed with `dry=no`. */
 
-const textOf = (input: RunInput | undefined): string => JSON.stringify(Object.entries(input?.params ?? {}).sort());
+export const textOfParams = (input: RunInput | undefined): string =>
+  JSON.stringify(Object.entries(input?.params ?? {}).sort());
 
 /** Returns a function that says whether a success of the run can stand for listed work. Undefined if it can for any. */
 export function paramsTestOf(
@@ -17,12 +18,13 @@ export function paramsTestOf(
   job: JobRecord,
   run: Run,
 ): ((listed: UnrepeatedRun) => boolean) | undefined {
-  if (run.cause !== 'manual' || job.params === null || job.unrepeated === null) return undefined;
+  const isRequested = run.cause === 'manual' || run.purpose?.given !== undefined;
+  if (!isRequested || job.params === null || job.unrepeated === null) return undefined;
   if (ledger.writtenJob(job.name)?.latestOnly === true) return undefined;
   const { input: defaults } = defaultInput(ledger.withVariables(job));
-  const own = textOf(run.input);
-  if (own === textOf(defaults)) return undefined;
-  return ({ input = defaults }) => textOf(input) === own;
+  const own = textOfParams(run.input);
+  if (own === textOfParams(defaults)) return undefined;
+  return ({ input = defaults }) => textOfParams(input) === own;
 }
 
 /** Whether the job's latest regular work is not done, and this success must not make it seem so. */

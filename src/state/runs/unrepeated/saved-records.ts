@@ -1,11 +1,29 @@
 import type { JobName, WallMs } from '../../../common/units.ts';
-import { amount, count, flag, later, listOf, record, type Static, text } from '../../../encoding/shapes.ts';
+import { amount, count, flag, later, listOf, oneOf, record, type Static, text } from '../../../encoding/shapes.ts';
 import { progressFields } from '../../jobs/records.ts';
 import { waitingCycle } from '../chains/records.ts';
 import { chainStep } from '../chains/step-records.ts';
 import { nodeRow } from '../node-rows/records.ts';
-import { parentCycle, runPurpose } from '../records.ts';
+import { causes, parentCycle, rareRunFields, runPurpose } from '../records.ts';
 import { unrepeatedRun, unrepeatedSummary } from './records.ts';
+
+const { input, startedBy, ignoresPauses, runnable, permission, origin, turn, windowMs } = rareRunFields;
+
+const savedHeldRun = record({
+  scheduledAtMs: amount<WallMs>(),
+  cause: oneOf(...causes),
+  purpose: runPurpose,
+  heldUntilMs: amount<WallMs>(),
+  input,
+  startedBy,
+  ignoresPauses,
+  runnable,
+  permission,
+  origin,
+  turn,
+  windowMs,
+});
+export type SavedHeldRun = Static<typeof savedHeldRun>;
 
 /** The work of a job that is not done. `isFirst`: these records replace the list that its restored runs have implied. */
 export const backedUpWork = record({
@@ -40,6 +58,8 @@ export const backedUpWork = record({
       formerZones: progressFields.formerZones,
     }),
   ),
+  /** Runs that wait for their hours. They are among the `runs` of earlier pieces too. */
+  held: later(listOf(savedHeldRun)),
 });
 export type BackedUpWork = Static<typeof backedUpWork>;
 

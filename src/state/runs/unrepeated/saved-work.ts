@@ -10,16 +10,24 @@ import { markBlocked } from '../chains/blocked-runs.ts';
 import { readCycles } from '../chains/cycle-reads.ts';
 import { OpenCycles } from '../chains/open-cycles.ts';
 import { putStep, readSteps } from '../chains/step-inputs.ts';
-import { forDueTime, isPart, planKeyOf, purposeOf } from '../launch/purposes.ts';
+import { forDueTime, isPart, planKeyOf, purposeOf, sourceOf } from '../launch/purposes.ts';
 import { rowsOf } from '../node-rows/row-reads.ts';
 import { findPlan } from '../planned/find-plan.ts';
 import { isCancelled, isOpenRun } from '../planned/planned-record.ts';
-import { type ExecutionRecord, type Run, type RunPurpose, startedRuns, type UnplacedWork } from '../records.ts';
+import {
+  type ExecutionRecord,
+  keyOfRun,
+  type Run,
+  type RunPurpose,
+  startedRuns,
+  type UnplacedWork,
+} from '../records.ts';
 import { hasSucceeded, isRunResult, lastAttempts } from '../results/run-results.ts';
 import { attemptsOf } from '../storage/attempt-reads.ts';
+import { hasAnyAttempt } from '../timing/held-work.ts';
 import { unrepeatedOf } from './record-of-run.ts';
 import type { UnrepeatedRun } from './records.ts';
-import type { BackedUpWork } from './saved-records.ts';
+import type { BackedUpWork, SavedHeldRun } from './saved-records.ts';
 import { undonePlanSlices } from './undone-plans.ts';
 import { addUnrepeated, forgetUnrepeated, restoreCounted } from './unrepeated-ledger.ts';
 import { type Lists, storedRecords, unrepeatedKey } from './unrepeated-reads.ts';
@@ -66,6 +74,27 @@ export function* saveWork(
       runs: slice.filter(({ purpose }) => !saved.has(unrepeatedKey(name, purpose))),
       cycles: [],
     };
+}
+
+/** Yields the runs that wait for their hours, see `resumeHeldRuns`. */
+export function* saveHeldRuns(reads: Reads, job: JobRecord): Generator<BackedUpWork> {
+  if (job.hours === null || job.openRuns === 0) return;
+  const held: SavedHeldRun[] = [];
+  reads.scan('work', `${job.name}\0`, (_, work) => {
+    held.push(...savedRunOf(reads, work));
+    return true;
+  });
+  for (let at = 0; at < held.length; at += RUNS_PER_PIECE)
+    yield { job: job.name, isFirst: false, runs: [], cycles: [], held: held.slice(at, at + RUNS_PER_PIECE) };
+}
+
+/** Planned runs and deliveries return with their own records. */
+function savedRunOf(reads: Reads, work: UnplacedWork): readonly SavedHeldRun[] {
+  const run = work.awaits === 'hours' ? reads.get('runs', keyOfRun(work.job, work.runStamp)) : undefined;
+  const purpose = run && purposeOf(run);
+  if (run?.turn === undefined || purpose == null || run.pending > 1 || hasAnyAttempt(run) || isPart(purpose)) return [];
+  if (run.input?.delivery !== undefined || sourceOf(purpose) === 'plan') return [];
+  return [{ ...run, purpose, heldUntilMs: work.dueAtMs }];
 }
 
 /** Yields the rows of a job's nodes. */

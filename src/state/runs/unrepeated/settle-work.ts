@@ -39,8 +39,8 @@ export function settle(ledger: Ledger, name: JobName, runs: readonly UnrepeatedR
   for (const { purpose, wasDone, nodes } of runs)
     recordOmission(ledger, name, reason, { forMs: purpose.forMs, nodes: wasDone && nodes });
   const job = ledger.job(name);
-  for (const { purpose, wasDone } of runs)
-    if (job !== undefined && wasDone) partsEnded(ledger, job, purpose, 'settled');
+  for (const { purpose, wasDone, lacks } of runs)
+    if (job !== undefined && (wasDone || lacks !== undefined)) partsEnded(ledger, job, purpose, 'settled');
   const isUnblocked = runs.some(({ purpose }) => purpose.forMs === job?.blocked?.forMs);
   if (job !== undefined && isUnblocked) ledger.changeProgress(job, { blocked: null });
 }

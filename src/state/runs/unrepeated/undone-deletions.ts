@@ -14,6 +14,7 @@ import { because } from '../reasons/reasons.ts';
 import type { Run } from '../records.ts';
 import { requestOfChild } from '../results/close-run.ts';
 import { hadNothingToDo, isRunResult, isStoppedResult, statusOfResult } from '../results/run-results.ts';
+import { resumeHeldRuns } from './resume-held-runs.ts';
 import { unrepeatedRuns } from './unrepeated-reads.ts';
 
 /* When a deletion is undone, the job gets its verdict back. Nothing that was due in between starts by itself. */
@@ -21,7 +22,8 @@ import { unrepeatedRuns } from './unrepeated-reads.ts';
 /** Called after each command, once the instances have returned too. A restore has its own rules for the time in between. */
 export function continueReturnedJobs(ledger: Ledger, isRestore: boolean, out: Change[]): void {
   if (ledger.returnedJobs.length === 0) return;
-  for (const { job: name, deleted, pings = [] } of ledger.returnedJobs.splice(0)) {
+  for (const { job: name, deleted, pings = [], held } of ledger.returnedJobs.splice(0)) {
+    if (held !== undefined && !isRestore) resumeHeldRuns(ledger, name, held, ledger.nowMs, out);
     const stored = ledger.job(name);
     if (stored === undefined || deleted === undefined || isRestore) continue;
     const { atMs, recordedMs, anchorMs, status, failure, lastDone, lastDecision, formerZones } = deleted;

@@ -11,6 +11,7 @@ import { followsParentNodes, unknownParentNode } from '../chains/parent-nodes.ts
 import { nodesOfChild } from '../chains/parent-parts.ts';
 import type { Assign, AssignItem, Reassign, ReassignItem } from '../command-fields.ts';
 import { settleRun } from '../entrance/enter-run.ts';
+import { release } from '../entrance/release.ts';
 import { forgetExecution } from '../history/deleted-runs.ts';
 import {
   isCapacityWait,
@@ -26,6 +27,7 @@ import { holdPlannedAttempt } from '../planned/plan-holds.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { ExecutionRecord, LateStartCause, Run, Target, UnplacedWork, WorkWait } from '../records.ts';
 import { hasAnyAttempt, isQueued, releasedMsOf, withoutHold } from '../timing/held-work.ts';
+import { joinLine } from '../turns/join-line.ts';
 import { queueFull, waitOf } from './capacity.ts';
 import { checkWaiting, withLatestWorkFirst } from './check-waiting.ts';
 import { dropWork, hasStarted, leaveOutNodes } from './drop-work.ts';
@@ -103,6 +105,8 @@ function applyTiming(
   out: Change[],
 ): boolean {
   if (hold !== undefined) holdWork(ledger, job, work, hold, out);
+  else if (isOver === 'queue' && work.isPart === true && giveUpPart(ledger, job, work))
+    settleRun(ledger, work, nowNs, out);
   else if (isOver === 'queue') dropUnplaced(ledger, work, because('queue_expired'), nowNs, out);
   else if (isOver === 'hours') endWithHours(ledger, job, work, nowNs, out);
   return (hold ?? isOver) !== undefined;
@@ -209,11 +213,12 @@ function place(
   nowNs: WallNs,
   out: Change[],
 ): void {
-  const run = ledger.runs.open(given);
-  if (run === undefined) {
+  const open = ledger.runs.open(given);
+  if (open === undefined) {
     ledger.deleteWork(given);
     return;
   }
+  const run = joinLine(ledger, job, open, given);
   if (awaitsTurnAfterHold(ledger, { job, run, work: given }, nowNs, out)) return;
   const work = withoutHold(given);
   const { waits } = work;
@@ -223,7 +228,7 @@ function place(
   }
   const absent = item.absentNodes ?? [];
   const targets = checkWaiting(ledger, { job, run, work, nowNs }, item, out);
-  if (targets === null) {
+  if (targets === null || !release(ledger, { job, run, work }, out)) {
     settleRun(ledger, work, nowNs, out);
     return;
   }
@@ -231,7 +236,7 @@ function place(
   const hasBegun = (keepsItsNodes(job) && work.node !== null) || work.isPart === true;
   // Planned runs and their reruns are only opened when it is their turn, so their number is already limited.
   // Held work was accepted long ago.
-  const isPaced = planKeyOf(run) !== undefined || given.awaits !== undefined;
+  const isPaced = planKeyOf(run) !== undefined || (given.awaits ?? run.turn) !== undefined;
   const full = hasBegun || isPaced || isCapacityWait(waits?.for) ? null : queueFull(ledger, job, targets);
   if (full !== null) {
     dropUnplaced(ledger, work, full, nowNs, out);
@@ -257,10 +262,16 @@ function place(
 function findCauseOfDelay(run: Run, work: UnplacedWork, nowNs: WallNs): LateStartCause | null {
   const { reason, cause, waits, dueAtMs, scheduledAtMs } = work;
   if (!isFirstAttempt(reason) || cause !== 'schedule' || !isStartedLate(releasedMsOf(work), nowNs)) return null;
+  if (waits === null && hasWaitedAfterOpening(run, work)) return null;
   // After an outage, many runs start together and wait briefly for each other. The longer delay is the reason.
   const launchedMs = waits?.sinceMs ?? dueAtMs;
   const wasLaunchedLate = run.waitedFor === 'launch' && launchedMs - scheduledAtMs >= wallMsOf(nowNs) - launchedMs;
   return wasLaunchedLate ? null : (waits?.for ?? 'nodes');
+}
+
+function hasWaitedAfterOpening({ heldUntilMs, turn }: Run, { waits, dueAtMs }: UnplacedWork): boolean {
+  if (heldUntilMs === undefined) return false;
+  return waits === null ? turn !== undefined && dueAtMs > heldUntilMs : (waits.isTurn ?? waits.for === 'queue');
 }
 
 /** Runs that have waited for the same opening take turns by design, so that isn't a delay either. */
@@ -268,8 +279,7 @@ function noteOpening(ledger: Ledger, work: UnplacedWork, { closing }: AssignItem
   const run = ledger.runs.open(work);
   if (run === undefined || (closing ?? run.closing ?? run.heldUntilMs) === undefined) return;
   const { closing: _, ...rest } = run;
-  const hasHadTurn =
-    run.heldUntilMs !== undefined && !hasAnyAttempt(run) && (work.waits?.isTurn ?? work.waits?.for === 'queue');
+  const hasHadTurn = !hasAnyAttempt(run) && hasWaitedAfterOpening(run, work);
   ledger.runs.put({ ...rest, ...(closing && { closing }), ...(hasHadTurn && { heldUntilMs: wallMsOf(nowNs) }) });
 }
 

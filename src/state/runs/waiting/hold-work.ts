@@ -10,6 +10,7 @@ import { planKeyOf } from '../launch/purposes.ts';
 import { countSleepers } from '../planned/plan-counts.ts';
 import type { Run, UnplacedWork } from '../records.ts';
 import { hasAnyAttempt, withoutHold } from '../timing/held-work.ts';
+import { joinLine } from '../turns/join-line.ts';
 
 /* Records the leader's decision that work is held, and keeps held runs out of the rules for overlaps. */
 
@@ -24,13 +25,12 @@ export function holdWork(
   out: Change[],
 ): void {
   const heldUntilMs = isFirstAttempt(work.reason) ? { heldUntilMs: untilMs } : {};
+  const held = { ...work, ...heldUntilMs, awaits, dueAtMs: untilMs, waits: null };
   ledger.runs.change(work, (run) => (hasAnyAttempt(run) ? run : { ...run, ...heldUntilMs }));
-  openUnplacedWork(ledger, { ...work, ...heldUntilMs, awaits, dueAtMs: untilMs, waits: null }, job, out);
   const run = ledger.runs.open(work);
-  const rerun = run?.rerun && ledger.reruns.get(run.rerun.rerun);
-  // The other jobs of a rerun must not wait for the hours of this one.
-  if (run !== undefined && rerun?.kind === 'rerun' && rerun.jobsPrefix !== job.name)
-    ledger.reruns.releasePlace(run, ledger.lastStampNs);
+  if (run !== undefined) joinLine(ledger, job, run, held);
+  openUnplacedWork(ledger, held, job, out);
+  if (run !== undefined) ledger.reruns.releasePlace(run, ledger.lastStampNs, 'shared');
   ledger.reruns.jobChanged(job.name, ledger.lastStampNs);
 }
 

@@ -331,11 +331,12 @@ export class Cluster {
 
   #begin(node: string, request: ExecutionRequest) {
     const start = startOf(request, node, this.nowMs);
-    const { runMs = 300, fails = false, output = '' } = this.script(start);
+    const { runMs = 300, fails = false, output = '', values } = this.script(start);
     this.starts.push(start);
     const ends = { exit: fails ? 'failure' : 'success', signal: 'stopped', crash: 'vanished' } as const;
     return {
       config: { run_ms: String(runMs), exit_code: fails ? '1' : '0', output },
+      ...(values && { result: { values } }),
       ended: (how: keyof typeof ends): void => {
         start.end = ends[how];
         start.endMs = this.nowMs;

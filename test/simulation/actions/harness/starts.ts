@@ -22,6 +22,8 @@ export interface Start {
   readonly inputs: readonly string[];
   /** The nodes whose parts its parents lack. */
   readonly missingNodes: readonly string[];
+  /** What earlier steps have passed on. */
+  readonly values: Readonly<Record<string, string>>;
   readonly scheduledMs: number;
   readonly startMs: number;
   endMs: number;
@@ -33,6 +35,8 @@ export interface Outcome {
   readonly runMs?: number;
   readonly fails?: boolean;
   readonly output?: string;
+  /** What it writes to `$CARILLON_VALUES`. */
+  readonly values?: Readonly<Record<string, string>>;
 }
 
 export const MINUTE_MS = 60_000;
@@ -65,6 +69,7 @@ export function startOf(request: ExecutionRequest, node: string, startMs: number
     params: request.params ?? {},
     inputs: [...parents.map(({ output }) => output), ...bodies],
     missingNodes: parents.flatMap(({ missingNodes = [] }) => missingNodes),
+    values: Object.assign({}, ...parents.map(({ values }) => values)),
     scheduledMs: request.scheduledAtMs - MIDNIGHT_MS,
     startMs,
     endMs: Number.POSITIVE_INFINITY,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { WallMs } from '../../../../../src/common/units.ts';
 import { epoch, instantOfMs, jobName, stamp, wallMs, wallNsOf } from '../../../../../src/common/units.ts';
 import { everyJob } from '../../../../../src/state/jobs/job-selector.ts';
 import type { JobRecord, SubmittedJob } from '../../../../../src/state/jobs/records.ts';
@@ -34,11 +35,19 @@ interface Situation {
   readonly targets?: readonly Target[];
   readonly isSkipped?: true;
   readonly isRepair?: true;
+  /** When the rerun was requested. */
+  readonly requestedMs?: WallMs;
   /** The leader's finding that the hours of the job are closed. */
   readonly opensAt?: string;
 }
 
-function requestsIn({ targets = [{ node: NODE, epoch: epoch(1) }], isSkipped, isRepair, opensAt }: Situation) {
+function requestsIn({
+  targets = [{ node: NODE, epoch: epoch(1) }],
+  isSkipped,
+  isRepair,
+  opensAt,
+  requestedMs = nowMs,
+}: Situation) {
   const base = { job, scheduledAtMs: nowMs, nowNs };
   const due: NewRun = { ...base, cause: 'schedule', purpose: forDueTime(nowMs) };
   const requested: NewRun = { ...base, cause: 'manual' };
@@ -64,7 +73,10 @@ function requestsIn({ targets = [{ node: NODE, epoch: epoch(1) }], isSkipped, is
     },
     bulk_change: { origin: { type: 'bulk_change' }, run: requested },
     plan: { origin: { type: 'plan', planned }, run: { ...requested, plan: planned.plan } },
-    rerun: { origin: { type: 'rerun', kind: 'rerun' }, run: { ...requested, purpose: again(forDueTime(nowMs)) } },
+    rerun: {
+      origin: { type: 'rerun', kind: 'rerun' },
+      run: { ...requested, purpose: again(forDueTime(nowMs)), turn: { cycles: 1, requestedMs } },
+    },
     ping: { origin: { type: 'ping' }, run: due },
     silence: { origin: { type: 'silence' }, run: due },
     absent_parts: {
@@ -80,6 +92,8 @@ const heartbeat = { grace: '10m', timeout: '1h' };
 const running = (runs: number) => (state: StateHarness) => {
   for (let run = 1; run <= runs; run += 1) state.launch('a', run);
 };
+const backfilling = (state: StateHarness): void =>
+  void state.apply({ type: 'backfill', name: job, nowNs: wallNsOf(T0), dueTimes: [wallMs(T0 - 60_000)], atOnce: 1 });
 const pause = { id: 'p', selector: everyJob, reason: '', onResume: 'run-once', by: '', isEnded: false } as const;
 const paused = (state: StateHarness): void =>
   void state.apply({ type: 'pauseSchedules', pause: { ...pause, fromMs: T0, untilMs: wallMs(nowMs + 1) } });
@@ -96,6 +110,7 @@ const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readon
   skip: ['k k S S S S S S S S S S S S', { isSkipped: true }],
   expectation: ['S N S S S S S S S S S k S S', { progress: { effectiveFromMs: nowMs } }],
   pause: ['w w w S w w S S S S S k S S', { before: paused }],
+  laterPause: ['w w w S w w S S S w S k S S', { before: paused, requestedMs: wallMs(T0 - 1) }],
   outage: [
     'S N S S S S S S S S S N S S',
     {
@@ -112,6 +127,13 @@ const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readon
     { before: (state) => state.apply({ type: 'noteRollback', untilMs: nowMs, stamp: stamp(0n) }) },
   ],
   needed: ['S N S S S k S S S r S S r S', { isRepair: true }],
+  covered: [
+    'k N S S S S S S S S . . S S',
+    {
+      job: { latestOnly: true, executorConfig: { env: `SINCE=\${run.last_success}` } },
+      progress: { lastDone: { forMs: wallMs(nowMs + 1), atMs: nowMs, realForMs: nowMs } },
+    },
+  ],
   enabled: ['k N k k k w r r N r k k S S', { job: { disabled: true } }],
   failures: ['N N N N w w S S S S . . S S', { job: { pauseAfterFailures: 1 }, progress: { failuresInRow: 1 } }],
   period: ['k N k k k N S S S S S S S S', { job: { expiresAt: instantOfMs(T0) } }],
@@ -121,6 +143,7 @@ const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readon
   forbid: ['k N N k N w Q Q S w . . w S', { job: { concurrency: 'forbid' }, before: running(1) }],
   manualTurn: ['k N N k N w Q Q S w . . w S', { job: { concurrency: 'forbid' }, before: running(1) }],
   turn: ['Q N Q Q Q w Q Q S w . . w S', { job: { concurrency: 'queue' }, before: running(1) }],
+  cycle: ['S N S S S w S S S w . . S S', { before: backfilling }],
   parameters: [
     'N N N N . . r r N r . . . S',
     { job: { params: [{ name: 'day', default: '${var.gone}' }] as unknown as SubmittedJob['params'] } },
@@ -151,6 +174,7 @@ function enter(origin: OriginType, situation: Situation) {
   state.setJob(job, { ...situation.job, ...(runsElsewhere && { heartbeat }) });
   situation.before?.(state);
   const ledger = new Ledger(new RecordReader(state.store));
+  ledger.nowMs = nowMs;
   const before = ledger.putJob({ ...state.job(job), ...situation.progress });
   const out: Change[] = [];
   const fate = enterRun(ledger, requestsIn(situation)[origin], out);
