@@ -1,13 +1,11 @@
 import { readFileSync, readlinkSync } from 'node:fs';
+import { loadNodeProgram } from '../src/cli/program/node-program.ts';
 import { runCli } from '../src/cli/program/run.ts';
 import { CliError, type Recover, type RunAgent } from '../src/cli/program/types.ts';
 import { systemConfigHost } from '../src/config/host.ts';
 import { closedPortsRefusal } from '../src/config/node-ports.ts';
 import { withDkronPlugins } from '../src/config/plugins.ts';
 import { readServiceFacts, serviceWarnings } from '../src/config/service-warnings.ts';
-
-/** The package scripts run `carillon check-restart PID` before they restart a node. It is no command for users. */
-export const RESTART_CHECK_COMMAND = 'check-restart';
 
 /**
  * Reads the configuration as the next process of a running node would: with its arguments, environment, folder and user.
@@ -32,7 +30,7 @@ export async function checkRestart(pid: string, recover: Recover): Promise<numbe
       process.stderr.write(`WARNING: ${message}\n`);
     return 0;
   };
-  return runCli({ args, runAgent, recover });
+  return runCli({ loadProgram: loadNodeProgram, args, runAgent, recover });
 }
 
 const readWords = (pid: string, file: string): readonly string[] =>

@@ -1,3 +1,5 @@
+import { oncePerObject } from '../common/caches.ts';
+import type { StringMap } from '../common/string-map.ts';
 import { civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY } from '../encoding/calendar.ts';
 
 /**
@@ -9,9 +11,63 @@ export interface CalendarRule {
   readonly only: readonly string[];
 }
 
-/** Returns the days of a calendar as numbers of days since 1970-01-01. Empty if the calendar doesn't exist. */
+let calendarsRead = 0;
+
+/** One version of a calendar. Days are numbers of days since 1970-01-01. */
+export class Calendar {
+  /** In ascending order. */
+  readonly days: readonly number[];
+  /** Tells this version from all others of this thread, for the keys of caches. */
+  readonly serial: number;
+
+  constructor(days: Iterable<number>) {
+    this.days = [...new Set(days)].sort((a, b) => a - b);
+    calendarsRead += 1;
+    this.serial = calendarsRead;
+  }
+
+  has(day: number): boolean {
+    return this.firstDayFrom(day) === day;
+  }
+
+  /** Infinity if the calendar has ended before `day`. */
+  firstDayFrom(day: number): number {
+    return this.days[this.#firstIndexWith((listed) => listed >= day)] ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns the first day at or after `day` that isn't in the calendar. */
+  firstGapFrom(day: number): number {
+    const start = this.#firstIndexWith((listed) => listed >= day);
+    // Until the first gap, days and positions increase together.
+    const end = this.#firstIndexWith((listed, index) => index >= start && listed - day > index - start);
+    return day + end - start;
+  }
+
+  /** A binary search. Once `isReached` is true, it must stay true for all later days. */
+  #firstIndexWith(isReached: (day: number, index: number) => boolean): number {
+    let [low, high] = [0, this.days.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (isReached(this.days[middle] ?? 0, middle)) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+}
+
+const emptyCalendar = new Calendar([]);
+
+const readOnce = oncePerObject(
+  (dates: StringMap) => new Calendar(Object.keys(dates).flatMap((date) => dayOfDate(date) ?? [])),
+);
+
+/** Reads each object with dates only once. Without dates, because the calendar doesn't exist, it is empty. */
+export const readCalendar = (dates: StringMap | undefined): Calendar =>
+  dates === undefined ? emptyCalendar : readOnce(dates);
+
 export interface CalendarSource {
-  days(name: string): ReadonlySet<number>;
+  /** Empty if the calendar doesn't exist. */
+  days(name: string): Calendar;
   /**
    * Returns the name from which the values for `~` and `H` in a job's schedule are derived. This is the name that the
    * job had first. Undefined if it was never renamed.
@@ -19,8 +75,18 @@ export interface CalendarSource {
   readonly firstNameOf?: (job: string) => string | undefined;
 }
 
-const noDays: ReadonlySet<number> = new Set();
-export const noCalendars: CalendarSource = { days: () => noDays };
+export const noCalendars: CalendarSource = { days: () => emptyCalendar };
+
+/** Returns the first day at or after `day` on which the job may be due. Infinity if there is none. */
+export function firstOpenDay(rule: CalendarRule, calendars: CalendarSource, day: number): number {
+  const only = rule.only.map((name) => calendars.days(name));
+  const except = rule.except.map((name) => calendars.days(name));
+  for (let from = day; ; ) {
+    const listed = only.length === 0 ? from : Math.min(...only.map((calendar) => calendar.firstDayFrom(from)));
+    from = except.reduce((first, calendar) => calendar.firstGapFrom(first), listed);
+    if (from === listed) return from;
+  }
+}
 
 /** Returns the name of the calendar that prevents a job from running on this day, or null if it may run. */
 export function findClosingCalendar(rule: CalendarRule, calendars: CalendarSource, day: number): string | null {
@@ -52,18 +118,10 @@ const daysBeforeEnd = 60;
  * Returns a warning if the last day of a calendar is past or near. After that day, jobs would run on holidays, or not
  * at all. Otherwise returns null.
  */
-export function calendarEndWarning(name: string, days: Readonly<Record<string, string>>, nowMs: number): string | null {
-  const last = Object.keys(days).sort().at(-1) ?? '';
+export function calendarEndWarning(name: string, dates: StringMap, nowMs: number): string | null {
+  const last = readCalendar(dates).days.at(-1);
   const today = Math.floor(nowMs / 1000 / SECONDS_PER_DAY);
-  if ((dayOfDate(last) ?? 0) > today + daysBeforeEnd) return null;
-  const end = last === '' ? 'has no days' : `${(dayOfDate(last) ?? 0) < today ? 'ended' : 'ends'} on ${last}`;
+  if (last !== undefined && last > today + daysBeforeEnd) return null;
+  const end = last === undefined ? 'has no days' : `${last < today ? 'ended' : 'ends'} on ${dateOfDay(last)}`;
   return `the calendar ${name} ${end}: write its days and later ones into a file, and replace them with carillon calendars set ${name} FILE`;
 }
-
-/** Converts the dates of a calendar to day numbers. */
-export const dayNumbers = (days: Readonly<Record<string, string>>): ReadonlySet<number> =>
-  new Set(
-    Object.keys(days)
-      .map(dayOfDate)
-      .filter((day) => day !== null),
-  );

@@ -30,7 +30,7 @@ export type Schedule =
       readonly firstDay: number | null;
       /**
        * Returns `day` itself if the schedule may be due on it. Otherwise, returns the first later day that has to be
-       * checked.
+       * checked, or Infinity if there is none.
        */
       readonly nextDay: (day: number) => number;
     };

@@ -1,5 +1,6 @@
 import { assert } from '../common/assert.ts';
 import { type CivilDay, civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY, weekday } from '../encoding/calendar.ts';
+import type { Calendar } from './calendars.ts';
 import type { CronFields, FieldValues } from './parse.ts';
 import { workingDayBits } from './working-days.ts';
 import type { ZoneTable } from './zone-table.ts';
@@ -371,7 +372,7 @@ export function dueDayBits({ days, workingDays }: CronTable, firstDay: number, l
 }
 
 /** Returns the days that aren't working days, by calendar. The table outlives edits of calendars, so it asks each time. */
-export type Holidays = () => readonly ReadonlySet<number>[];
+export type Holidays = () => readonly Calendar[];
 
 export function cronTable(fields: CronFields, isSteady: boolean, holidays: Holidays): CronTable {
   const seconds = sixtyBits(fields.second);

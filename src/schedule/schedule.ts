@@ -2,7 +2,7 @@ import { compareInstants, type Instant, instantOfMs, type WallMs, wallMs } from 
 import { parseRfc3339, SECONDS_PER_DAY } from '../encoding/calendar.ts';
 import { trimBlanks } from '../encoding/go-text.ts';
 import { afterEndWords } from './after-end.ts';
-import { type CalendarRule, type CalendarSource, findClosingCalendar, noCalendars } from './calendars.ts';
+import { type CalendarRule, type CalendarSource, firstOpenDay, noCalendars } from './calendars.ts';
 import type { Schedule } from './compiled-schedule.ts';
 import { nextDueInHours } from './hours/due-in-hours.ts';
 import { isAlwaysOpen } from './hours/hours.ts';
@@ -85,6 +85,7 @@ function nextOpenMs(
     const day = Math.floor(local / SECONDS_PER_DAY);
     const allowedDay = nextDay(day);
     if (allowedDay === day) return dueMs;
+    if ((allowedDay - 1) * SECONDS_PER_DAY * 1000 - afterMs > HORIZON_MS) return null;
     const beforeMidnightMs = (startOfDay(zone, allowedDay, second + allowedDay * SECONDS_PER_DAY - local) - 1) * 1000;
     dueMs = nextDueMs(schedule, wallMs(Math.max(dueMs, beforeMidnightMs)), anchorMs);
   }
@@ -245,7 +246,7 @@ function compileOne(spec: ScheduleSpec, { jobName, zones, extensions, calendars 
     return compiledAs(schedule, value.type === 'cron' && isDefaultZone(name));
   const nextDay = (day: number): number => {
     const inWeeks = weeks === null ? day : nextDayInWeeks(weeks, day);
-    return inWeeks === day && hasCalendars && findClosingCalendar(rule, calendars, day) !== null ? day + 1 : inWeeks;
+    return hasCalendars ? firstOpenDay(rule, calendars, inWeeks) : inWeeks;
   };
   const firstDay = weeks?.firstDay ?? null;
   return compiledAs({ type: 'onDays', schedule, zone: found.zone, firstDay, nextDay }, isDefaultZone(name));

@@ -1,4 +1,5 @@
 import { weekday } from '../encoding/calendar.ts';
+import type { Calendar } from './calendars.ts';
 
 /** Stands for `LB` among the numbers of working days. */
 export const LAST_WORKING_DAY = 0;
@@ -19,7 +20,7 @@ export const countsWorkingDays = (schedule: string): boolean => /(?<![\w-])(?:[\
  */
 export function workingDayBits(
   numbers: readonly number[],
-  holidays: readonly ReadonlySet<number>[],
+  holidays: readonly Calendar[],
   firstDay: number,
   length: number,
 ): number {

@@ -2,7 +2,7 @@ import { keepRecent } from '../common/caches.ts';
 import { type WallMs, wallMs } from '../common/units.ts';
 import { civilDay } from '../encoding/calendar.ts';
 import { requiresBothDays } from './both-days.ts';
-import { type CalendarSource, noCalendars } from './calendars.ts';
+import { type Calendar, type CalendarSource, noCalendars } from './calendars.ts';
 import type { Schedule } from './compiled-schedule.ts';
 import { cronExtensions } from './cron-extensions.ts';
 import { HORIZON_YEARS } from './next-due.ts';
@@ -47,12 +47,12 @@ export function isAtMostDaily(schedule: string): boolean {
   return compiled?.ok === true && referenceYear.every((day) => countOf(compiled.schedule, [day]) <= 1);
 }
 
-/** Like `countYearly`, for a schedule that is only due on these days. It averages over the months from the first to the last one. */
-export function countYearlyOn(schedule: string, given: readonly number[]): number {
-  const days = [...new Set(given)].sort((a, b) => a - b);
-  const key = `${schedule}\0${days.join()}`;
+/** Like `countYearly`, for a schedule that is only due on the days of these calendars. It averages over the months from the first to the last one. */
+export function countYearlyOn(schedule: string, calendars: readonly Calendar[]): number {
+  const key = `${schedule}\0${calendars.map(({ serial }) => serial).join()}`;
   const known = counts.get(key);
   if (known !== undefined) return known;
+  const days = [...new Set(calendars.flatMap((calendar) => calendar.days))].sort((a, b) => a - b);
   const compiled = compileSchedule({ schedule, timezone: '' }, options);
   const months = monthOf(days.at(-1) ?? 0) - monthOf(days[0] ?? 0) + 1;
   const count = compiled.ok ? (12 * countOf(compiled.schedule, days)) / months : 0;

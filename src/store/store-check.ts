@@ -1,10 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { CHECK_COMMAND } from '../common/node-commands.ts';
 import type { StoreName } from './port.ts';
-
-/** Internal command for the child process that checks the stores: `carillon check-stores DIRECTORY`. */
-export const CHECK_COMMAND = 'check-stores';
 
 /** The child process gets the node's log here. Its standard error is ignored, because a crash would fill it. */
 export const CHECK_LOG_DESCRIPTOR = 3;

@@ -39,7 +39,7 @@ describe('the V8 code cache made by the build', { timeout: 90_000 }, () => {
     // Only scripts of the bundle are checked, not those of packages.
     expect(refused.filter((file) => file.includes('/dist/bundle/'))).toEqual([]);
     for (const script of [
-      'actors/main.code.js',
+      'actors/node-main.js',
       'actors/log/ports.js',
       'actors/executor/ports.js',
       'actors/api/ports.js',

@@ -12,6 +12,8 @@ export class Delivery {
   readonly #headers: HttpRequest['allHeaders'];
   readonly #query: Query | undefined;
   #fields: unknown;
+  /** The same with numbers as they are written, because long IDs would lose digits. That takes five times as long. */
+  #exactFields: unknown;
 
   /** Without `query`, paths don't reach the query of the URL. */
   constructor({ body, allHeaders }: Pick<HttpRequest, 'body' | 'allHeaders'>, query?: Query) {
@@ -45,10 +47,18 @@ export class Delivery {
   }
 
   #valueInBody(path: string): string | undefined {
-    this.#fields ??= parseBody(new TextDecoder().decode(this.body), this.header('content-type'));
-    const found = path.split('.').reduce(memberOf, this.#fields);
+    this.#fields ??= this.#parse(JSON.parse);
+    let found = valueAt(path, this.#fields);
+    if (typeof found === 'number') {
+      this.#exactFields ??= this.#parse(parseWithExactNumbers);
+      found = valueAt(path, this.#exactFields);
+    }
     if (typeof found === 'boolean') return String(found);
     return typeof found === 'string' ? wellFormed(found) : undefined;
+  }
+
+  #parse(parseJson: ParseJson): unknown {
+    return parseBody(new TextDecoder().decode(this.body), this.header('content-type'), parseJson);
   }
 
   #valueInQuery(path: string): string | undefined {
@@ -90,25 +100,33 @@ export const shortened = (text: string, characters = SHOWN_CHARACTERS): string =
 const memberOf = (value: unknown, key: string): unknown =>
   typeof value === 'object' && value !== null ? Object.getOwnPropertyDescriptor(value, key)?.value : undefined;
 
+const valueAt = (path: string, fields: unknown): unknown => path.split('.').reduce(memberOf, fields);
+
 const isForm = (contentType: string): boolean => /^application\/x-www-form-urlencoded/i.test(contentType);
 
+/** Throws if the text isn't JSON. */
+type ParseJson = (text: string) => unknown;
+
 /** The type in the header is only a last resort, because `curl -d` calls JSON a form. */
-function parseBody(text: string, contentType: string): unknown {
-  const json = parseJson(text);
+function parseBody(text: string, contentType: string, parseJson: ParseJson): unknown {
+  const json = tryToParse(text, parseJson);
   if (json !== undefined || !isForm(contentType)) return json ?? {};
   const form = new URLSearchParams(text);
-  return parseJson(form.get('payload') ?? '') ?? Object.fromEntries(form);
+  return tryToParse(form.get('payload') ?? '', parseJson) ?? Object.fromEntries(form);
+}
+
+function tryToParse(text: string, parseJson: ParseJson): unknown {
+  try {
+    return parseJson(text);
+  } catch {
+    return undefined;
+  }
 }
 
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Reads numbers as they are written, because long IDs would lose digits. Undefined if the text isn't JSON. */
-function parseJson(text: string): unknown {
-  try {
-    // In invalid JSON, the search could take quadratic time.
-    JSON.parse(text);
-    return JSON.parse(text.replace(stringOrNumber, (found) => (found.startsWith('"') ? found : `"${found}"`)));
-  } catch {
-    return undefined;
-  }
+function parseWithExactNumbers(text: string): unknown {
+  // In invalid JSON, the search could take quadratic time.
+  JSON.parse(text);
+  return JSON.parse(text.replace(stringOrNumber, (found) => (found.startsWith('"') ? found : `"${found}"`)));
 }

@@ -58,6 +58,14 @@ function verify(services: InboundServices, url: string, { request, query }: Call
   return authentic.ok ? { ok: true, value: { job, trigger, delivery: authentic.value } } : authentic;
 }
 
+/** Each authentic delivery counts, even if it turns out to be ignored, because parsing its body takes time. */
+function takeAllowance(services: InboundServices, url: string, { body }: Delivery): Result<null> {
+  const { requests, bytes } = services.inbound.allowancesOf(url, 'webhook');
+  if (!requests.tryTake(1, services.nowMs())) return failure('too_many_requests', TOO_MANY_REQUESTS);
+  if (!bytes.tryTake(body.length, services.nowMs())) return failure('too_many_requests', TOO_MANY_BYTES);
+  return { ok: true, value: null };
+}
+
 type Handled = Pick<InboundRequest, 'outcome' | 'reason' | 'run'>;
 
 function deliver(services: InboundServices, url: string, target: Triggered, done: Done<Handled>) {
@@ -76,9 +84,6 @@ function deliver(services: InboundServices, url: string, target: Triggered, done
   if (!isWithinInputLimit({ params }))
     return done(failure('run_invalid', 'the values for the parameters are too long'));
   const [nowMs, { body }] = [services.nowMs(), delivery];
-  const { requests, bytes } = services.inbound.allowancesOf(url, 'webhook');
-  if (!requests.tryTake(1, nowMs)) return done(failure('too_many_requests', TOO_MANY_REQUESTS));
-  if (!bytes.tryTake(body.length, nowMs)) return done(failure('too_many_requests', TOO_MANY_BYTES));
   services.writes.submit({ type: 'deliver', nowNs: wallNsOf(nowMs), secret: url, params, keys, body }, (result) => {
     if (result.ok && result.value.type === 'delivered')
       end(result.value.outcome, result.value.message, result.value.runStamp || null);
@@ -188,6 +193,8 @@ const receiveWebhook = route('POST /hooks/:secret', {
           if (!target.ok) return respond(target);
           const { job } = target.value;
           services.refusedDeliveries.verified(job.name);
+          const allowance = takeAllowance(services, url, target.value.delivery);
+          if (!allowance.ok) return respond(allowance);
           const event = senders[target.value.trigger.from].event(target.value.delivery);
           deliver(services, url, target.value, (result) => {
             if (result.ok) services.refusedDeliveries.accepted(job.name, () => markOf(job, call));

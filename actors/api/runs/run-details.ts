@@ -154,7 +154,7 @@ export function findRun({ state }: Pick<Services, 'state'>, id: string, caller: 
 
 /** Null if the run is no longer stored. */
 const situationOf = (services: RunReads, job: JobName, runStamp: Stamp) =>
-  new JobTimes(services, job, changesOf(services.state, job) ?? []).ofRun(runStamp);
+  new JobTimes(services, job, changesOf(services.state, job) ?? [], { firstRun: runStamp }).ofRun(runStamp);
 
 /** `formerName`: the name of the job at the start of the request. It may have been renamed during the run. */
 export function runWithOutputJson(

@@ -416,7 +416,11 @@ export function unevenPrevious(of: AnchoredSchedule, dueMs: WallMs): { readonly 
   const evenMs = 2 * dueMs - nextMs;
   if (after(evenMs - 1) === evenMs && after(evenMs) === dueMs) return {};
   // Time zones are loaded for each period that is searched, so a short one comes first.
-  const lastSince = (periodMs: number): WallMs | null => lastDueMs(of, wallMs(dueMs - periodMs), wallMs(dueMs - 1));
+  const lastSince = (periodMs: number): WallMs | null => {
+    const firstMs = after(dueMs - periodMs);
+    if (firstMs === null || firstMs >= dueMs) return null;
+    return lastDueMs(of, firstMs, wallMs(dueMs - 1)) ?? firstMs;
+  };
   const previousMs = lastSince(8 * 86_400_000) ?? lastSince(SEARCHED_BACK_MS);
   return previousMs === null ? {} : { previousMs };
 }

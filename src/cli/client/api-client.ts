@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
-import type { Dispatcher, Pool } from 'undici';
+import type { Dispatcher } from 'undici';
 import { parse } from 'yaml';
 import { hasOldRelease } from '../../common/old-releases.ts';
 import { NODE_NAME_FILE } from '../../common/servers.ts';
@@ -22,6 +22,7 @@ import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-file
 import { OWN_TOKEN_FILE, SESSION_COOKIE } from '../../state/access/access.ts';
 import { CliError, type CliHost, exitCodes, messageOf } from '../program/types.ts';
 import type { AnswerTo, ItemIn, ObjectIn } from './answer-types.ts';
+import { Connections } from './connections.ts';
 import { findMeantJob } from './meant-job.ts';
 import { withCommands } from './route-commands.ts';
 
@@ -422,12 +423,6 @@ export class ConnectionFailedError extends CliError {
   }
 }
 
-/** Undici is only loaded when a request is sent, because it is large, and `carillon agent` doesn't need it. */
-async function openPool(url: URL, trust: Trust): Promise<Pool> {
-  const undici = await import('undici');
-  return new undici.Pool(url.origin, { connections, connect: trust });
-}
-
 function withoutPassword(api: URL): URL {
   const url = new URL(api);
   url.username = '';
@@ -466,7 +461,7 @@ export class ApiClient {
   readonly #forProxy: string | null;
   #credential: Credential | null;
   readonly #host: ClientHost;
-  readonly #pool: Promise<Pool>;
+  readonly #pool: Connections;
   readonly #closing = new AbortController();
   #hasAnnouncedRetries = false;
   #answeredAtMs = Number.POSITIVE_INFINITY;
@@ -485,7 +480,7 @@ export class ApiClient {
     this.#credential = credentialFor(this.url, host.config);
     this.#forProxy = api.username + api.password === '' ? null : basicAuthorization(api);
     this.trust = trustOf(this.url, host);
-    this.#pool = openPool(this.url, this.trust);
+    this.#pool = new Connections(this.url.origin, { connections, connect: this.trust });
   }
 
   /** The headers of each request. */
@@ -617,9 +612,8 @@ export class ApiClient {
     { method, path, body, contentType = 'application/json', timeoutMs = answerTimeoutMs }: ApiRequest,
     signal?: AbortSignal,
   ): Promise<Dispatcher.ResponseData> {
-    const pool = await this.#pool;
     if (performance.now() - this.#answeredAtMs > idleMs) await setTimeout(noticeMs);
-    const answer = await pool.request({
+    const answer = await this.#pool.send({
       method,
       path: `${this.url.pathname}${path}`,
       headers: body === undefined ? this.headers : { ...this.headers, 'content-type': contentType },
@@ -634,7 +628,7 @@ export class ApiClient {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await (await this.#pool).destroy();
+    await this.#pool.destroy();
   }
 }
 

@@ -5,7 +5,7 @@ import { isJsonObject, type JsonObject, memberOf, numberOf, textOf } from '../..
 import { visible } from '../../encoding/visible-text.ts';
 import { secretsIn } from '../../notifications/named-webhooks.ts';
 import { isLoopback } from '../../platform/loopback.ts';
-import { dayNumbers } from '../../schedule/calendars.ts';
+import { readCalendar } from '../../schedule/calendars.ts';
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { HostZones } from '../../schedule/host-zones.ts';
 import { hasFixedDueTimes } from '../../schedule/kinds.ts';
@@ -211,7 +211,7 @@ export const contextWithoutServer = (host: CliHost): RefusalContext => ({
 
 const rulesOf = (timezone: string, calendars: ReadonlyMap<string, StringMap> | null): ScheduleRules =>
   new ScheduleRules(new HostZones(timezone), cronExtensions, {
-    days: (name) => dayNumbers(calendars?.get(name) ?? {}),
+    days: (name) => readCalendar(calendars?.get(name)),
   });
 
 /** Returns the jobs and rules from which the cluster will compute due times, once the `planned` settings are stored. */

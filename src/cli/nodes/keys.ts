@@ -90,7 +90,7 @@ async function changeKeys(request: Omit<ApiRequest, 'about'>, { api, json }: Api
 const keyBytes = 16;
 
 /** The command prints the key on stdout, so that scripts can use it. Dkron prints it in a log line on stderr. */
-export function addKeygenCommand(parent: Command, host: CliHost, name: 'generate' | 'keygen'): void {
+export function addKeygenCommand(parent: Command, host: CliHost, name: 'generate' | 'keygen' = 'keygen'): void {
   parent
     .command(name)
     .description('Generate a new encryption key')

@@ -3,7 +3,7 @@ import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import type { Answer, Listed } from '../client/answer-types.ts';
 import { type ApiClient, objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
-import { CliError, type CliHost, type RecoverOptions } from '../program/types.ts';
+import { CliError, type CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable } from '../show/table.ts';
 
 /** The columns of Dkron's command, and two additional ones that show the progress of each server. */
@@ -85,28 +85,4 @@ async function removePeer({ api, peerId }: { readonly api?: string; readonly pee
     client.ask({ method: 'DELETE', path: `v1/servers/${encodeURIComponent(peerId)}`, about: `the server ${peerId}` }),
   );
   host.output.out('Peer removed\n');
-}
-
-export function addRecoverCommand(program: Command, host: CliHost): void {
-  program
-    .command('recover')
-    .description('Diagnose and repair the log or state of a node that does not start')
-    .option('--data-dir <path>', 'Data directory of the node, which must be stopped', 'carillon.data')
-    .option('--skip-index <n>', 'Skip this log entry, so that its change is lost; only for clusters with one server')
-    .option('--rebuild-state', 'Rebuild the state from the log at the next start')
-    .option(
-      '--rebuild-log',
-      'Replace a lost log with a new one that continues from the current state; only for clusters with one server',
-    )
-    .option(
-      '--accept-state',
-      'Accept the current state as correct, and recompute its hash; only for clusters with one server',
-    )
-    .option(
-      '--rejoin',
-      'Move log and state to a separate folder, so that the server rejoins its cluster as a new server',
-    )
-    .option('--alone', 'Make this server the only one of its cluster, if most other servers are lost')
-    .option('--yes', 'Do not ask for confirmation')
-    .action((options: RecoverOptions) => host.recover(options, host));
 }

@@ -5,8 +5,6 @@ import { reloadConfig } from '../../config/reload.ts';
 import type { Notice } from '../../config/values.ts';
 import type { CliHost } from './types.ts';
 
-const kinds: ReadonlyMap<string, FlagDefinition['kind']> = new Map(flags.map(({ name, kind }) => [`--${name}`, kind]));
-
 export function addAgentCommand(program: Command, host: CliHost): void {
   const given = new Map<string, readonly string[]>();
   const command = program
@@ -50,20 +48,4 @@ function agentOption(flag: FlagDefinition): Option {
   // The help texts are also part of docs/reference/configuration.md, and contain links to other pages.
   const help = flag.help.replace(/\[([^\]]+)\]\([^)]*\)/g, '$1');
   return new Option(`--${flag.name}${value}`, `${help}${standard}`);
-}
-
-/**
- * Adds `=true` to boolean flags without a value. As in Go, a value must be joined with `=` (`--ui=false`). Without this
- * change, Commander would use the next argument as the value.
- */
-export function bindBooleans(args: readonly string[]): readonly string[] {
-  if (args[0] !== 'agent') return args;
-  const bound: string[] = [];
-  let isValue = false;
-  for (const arg of args) {
-    const kind: FlagDefinition['kind'] | undefined = isValue ? undefined : kinds.get(arg);
-    bound.push(kind === 'bool' ? `${arg}=true` : arg);
-    isValue = kind !== undefined && kind !== 'bool';
-  }
-  return bound;
 }

@@ -93,14 +93,20 @@ export function findCommand(program: Command, args: readonly string[]): readonly
   return [command, undefined];
 }
 
+/** Whether a word that must be the name of a command isn't one. */
+export function namesUnknownCommand(program: Command, args: readonly string[]): boolean {
+  const [group, word] = findCommand(program, args);
+  if (word === undefined || word.startsWith('-') || group.commands.length === 0) return false;
+  return group.registeredArguments.length === 0 && word !== 'help';
+}
+
 /**
  * Returns the command that a user probably means, if the command line contains a name from another tool, or a name
  * without its group. Null if it isn't known.
  */
 function adviseCommand(program: Command, args: readonly string[]): string | null {
-  const [group, word] = findCommand(program, args);
-  if (word === undefined || word.startsWith('-') || group.commands.length === 0) return null;
-  if (group.registeredArguments.length > 0 || word === 'help') return null;
+  if (!namesUnknownCommand(program, args)) return null;
+  const [group, word = ''] = findCommand(program, args);
   if (group.name() === 'alerts' && ['create', 'new'].includes(word)) return 'carillon alerts add SERVICE';
   if (group.name() === 'alerts' && ['set', 'remove', 'rm', 'delete'].includes(word))
     return 'carillon alerts default RECIPIENTS';

@@ -6,10 +6,10 @@ import { setTimeout } from 'node:timers/promises';
 import { type Command, CommanderError } from 'commander';
 import { type ConfigHost, systemConfigHost } from '../../config/host.ts';
 import { ConfigError } from '../../config/values.ts';
-import { bindBooleans } from './agent.ts';
-import { buildAgentProgram, type GivenHost } from './agent-program.ts';
+import { bindBooleans } from './boolean-flags.ts';
 import { asksForAllCommands } from './help.ts';
 import { adviseUsage, findCommand, withSynonym } from './other-names.ts';
+import type { GivenHost, LoadProgram } from './root.ts';
 import {
   type CliClock,
   CliError,
@@ -143,16 +143,8 @@ function openScreen(): Screen {
   };
 }
 
-type BuildProgram = (host: GivenHost, listsAllCommands: boolean) => Command;
-
-/** A node would keep the code of all other commands in its memory for as long as it runs. */
-async function loadProgram([command]: readonly string[]): Promise<BuildProgram> {
-  if (command === 'agent') return (host) => buildAgentProgram(host).program;
-  const { buildProgram } = await import('./program.ts');
-  return buildProgram;
-}
-
 interface CliOptions {
+  readonly loadProgram: LoadProgram;
   readonly runAgent: RunAgent;
   readonly recover: Recover;
   /** The command line, without the paths of node and the script. */
@@ -162,8 +154,6 @@ interface CliOptions {
   readonly configHost?: ConfigHost;
   readonly terminal?: Terminal;
   readonly clock?: CliClock;
-  /** For callers with virtual time, which can't wait until a module is loaded. */
-  readonly buildProgram?: BuildProgram;
 }
 
 /** Runs one `carillon` command line and returns the exit code. The promise is only rejected after an internal error. */
@@ -197,8 +187,7 @@ async function runOn(output: CliOutput, options: CliOptions): Promise<number> {
       return agentExitCode;
     },
   };
-  const buildProgram = options.buildProgram ?? (await loadProgram(args));
-  const program = buildProgram(host, listsAll);
+  const program = await options.loadProgram(args, host);
   const advice = adviseUsage(program, args);
   if (advice !== null) {
     output.error(`Error: ${advice}\n`);

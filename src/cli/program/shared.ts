@@ -182,3 +182,6 @@ export function settingsDifferencesIn(problems: Answer<'GET /v1/problems'>): str
   if (lines.length === 0) return '';
   return `These settings must be the same on all servers, because each of them can become the leader:\n${lines.map((line) => `  ${line}\n`).join('')}`;
 }
+
+/** The option that includes secrets, which the API hides by default. */
+export const secretsTexts = ['--secrets', 'Include values that are hidden by default, such as passwords'] as const;

@@ -24,6 +24,8 @@ const beginnings = [
   'src/importers/calendars/reader-thread',
 ];
 const codeCache = 'src/platform/code-cache';
+/** The commands that don't need a node. */
+const commandLine = 'src/cli/main';
 /** The process that loads users' code. It remains a module, and the bundle contains a script that imports it. */
 const moduleHost = { name: 'src/executors/plugins/module-host', process: 'runModuleHost' };
 /** The processes that contain the clients of brokers and services. */
@@ -67,10 +69,33 @@ export async function bundle(dist, target) {
     writeFileSync(join(target, 'actors', 'main.js'), `${noDebugger}await import(${JSON.stringify(compiled)});\n`);
     return false;
   }
-  const input = Object.fromEntries(entriesOf(dist).map((entry) => [entry, join(dist, `${entry}.js`)]));
+  const output = [
+    ...(await writeScripts(rolldown, dist, target, entriesOf(dist), 'chunks')),
+    ...(await writeScripts(rolldown, dist, target, [commandLine], 'commands')),
+  ];
+  await writeLazyYaml(rolldown, target, { reading, writing });
+  checkAddresses(output, target);
+  writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
+  for (const name of beginnings) writeFileSync(join(target, `${name}.js`), beginningOf(name));
+  writeImportingScript(target, moduleHost, join(dist, `${moduleHost.name}.js`));
+  const ofClients = await bundleClients(rolldown, dist, target);
+  listLibraries(
+    target,
+    [...output, ...ofClients].flatMap(({ moduleIds = [] }) => moduleIds),
+  );
+  return true;
+}
+
+/**
+ * Nodes and the command line get separate copies of the modules that they share. A copy has all that any of its entry points
+ * uses, so each would otherwise load code that only the other runs.
+ */
+async function writeScripts(rolldown, dist, target, entries, chunkFolder) {
   const bundled = await rolldown({
     ...reading,
-    input,
+    external: (id, importer) => reading.external(id) || (importer !== undefined && id.endsWith(`/${commandLine}.js`)),
+    makeAbsoluteExternalsRelative: false,
+    input: Object.fromEntries(entries.map((entry) => [entry, join(dist, `${entry}.js`)])),
     // None of our modules is imported for its effects, so a thread that uses none of its exports needn't load it.
     treeshake: { moduleSideEffects: (id, isExternal) => isExternal || !id.startsWith(dist) },
     plugins: [
@@ -88,20 +113,10 @@ export async function bundle(dist, target) {
     ...writing,
     dir: target,
     entryFileNames: ({ name }) => (beginnings.includes(name) ? '[name].code.js' : '[name].js'),
-    chunkFileNames: 'chunks/[name]-[hash].js',
+    chunkFileNames: `${chunkFolder}/[name]-[hash].js`,
   });
   await bundled.close();
-  await writeLazyYaml(rolldown, target, { reading, writing });
-  checkAddresses(output, target);
-  writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
-  for (const name of beginnings) writeFileSync(join(target, `${name}.js`), beginningOf(name));
-  writeImportingScript(target, moduleHost, join(dist, `${moduleHost.name}.js`));
-  const ofClients = await bundleClients(rolldown, dist, target);
-  listLibraries(
-    target,
-    [...output, ...ofClients].flatMap(({ moduleIds = [] }) => moduleIds),
-  );
-  return true;
+  return output;
 }
 
 /**
@@ -153,7 +168,7 @@ function entriesOf(dist) {
   const actors = readdirSync(join(dist, 'actors'), { recursive: true })
     .filter((path) => path.endsWith('ports.js'))
     .map((path) => `actors/${path.replaceAll('\\', '/').slice(0, -'.js'.length)}`);
-  return [...beginnings, codeCache, ...actors];
+  return [...beginnings, 'actors/node-main', codeCache, ...actors];
 }
 
 function beginningOf(name) {

@@ -1,5 +1,5 @@
-// Fills V8's code cache with the functions that a node runs from its start to the end of its first jobs, so that later
-// starts are faster.
+// Fills V8's code cache with the functions that a node runs from its start to the end of its first jobs, and with those
+// of the most common commands, so that later starts are faster.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -19,17 +19,22 @@ const pollMs = 20;
 export async function compileCode(program) {
   const directory = mkdtempSync(join(tmpdir(), 'carillon-build-'));
   try {
-    // A node doesn't load the other commands.
-    execFileSync(process.execPath, ['--require', recorder, program, 'version'], {
-      env: { PATH: process.env.PATH },
-      timeout: lifeMs,
-    });
+    // The help loads all commands.
+    runCommand(program, ['help']);
     const ports = await freePorts(3);
     await live(program, directory, ports, createJobs);
-    await live(program, directory, ports, async () => {});
+    await live(program, directory, ports, (api, { headers }) => {
+      const server = { CARILLON_API: api, CARILLON_TOKEN: headers['x-dkron-token'] };
+      for (const words of [['status'], ['jobs', 'list']]) runCommand(program, words, server);
+    });
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+function runCommand(program, words, variables = {}) {
+  const options = { env: { PATH: process.env.PATH, ...variables }, timeout: lifeMs, stdio: 'pipe' };
+  execFileSync(process.execPath, ['--require', recorder, program, ...words], options);
 }
 
 /** Runs all actors on one thread, so that each script is only compiled once for all threads that load it. */

@@ -181,7 +181,7 @@ export class StateReader extends StoredTables {
     key: Uint8Array,
     bytes: Uint8Array,
   ): RecordOf<Name> {
-    if (this.#readsForPage)
+    if (this.#readsForPage && table !== 'calendars')
       return this.#recordsOfPages.decode(`${table} ${name}`, bytes, () => super.decode(table, name, key, bytes));
     if (table !== 'jobs' && table !== 'runs') return super.decode(table, name, key, bytes);
     const isRepeated = name === this.#lastNames.get(table);

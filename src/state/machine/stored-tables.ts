@@ -1,3 +1,4 @@
+import { keepRecent } from '../../common/caches.ts';
 import { type LogIndex, logIndex } from '../../common/units.ts';
 import { storeLimits } from '../../store/limits.ts';
 import type { RangeOptions, StoreReads } from '../../store/port.ts';
@@ -9,10 +10,13 @@ import { EMPTY_META, type StateMeta } from './state-meta.ts';
 import { type RecordOf, rowOf, type Single, type SingleOf, singleRowOf, type Table } from './tables.ts';
 
 const NAMES_PER_READ = 1_000;
+/** A calendar with the workdays of two years takes about 50 kB. */
+const CACHED_CALENDARS = 256;
 
 /** Reads and decodes the records of a store or snapshot. */
 export class StoredTables implements TableReader {
   protected readonly store: StoreReads;
+  readonly #calendars = new Map<string, { readonly bytes: Uint8Array; readonly record: RecordOf<'calendars'> }>();
 
   constructor(store: StoreReads) {
     this.store = store;
@@ -104,12 +108,16 @@ export class StoredTables implements TableReader {
     });
   }
 
-  protected decode<Name extends Table>(
-    table: Name,
-    _name: string,
-    _key: Uint8Array,
-    bytes: Uint8Array,
-  ): RecordOf<Name> {
-    return rowOf(table).decode(bytes);
+  protected decode<Name extends Table>(table: Name, name: string, _key: Uint8Array, bytes: Uint8Array): RecordOf<Name> {
+    return table === 'calendars' ? (this.#decodeCalendar(name, bytes) as RecordOf<Name>) : rowOf(table).decode(bytes);
+  }
+
+  /** Returns the same record for as long as a calendar doesn't change, so that `readCalendar` only reads it once. */
+  #decodeCalendar(name: string, bytes: Uint8Array): RecordOf<'calendars'> {
+    const known = this.#calendars.get(name);
+    const isCurrent = known !== undefined && Buffer.compare(known.bytes, bytes) === 0;
+    const current = isCurrent ? known : { bytes: new Uint8Array(bytes), record: rowOf('calendars').decode(bytes) };
+    keepRecent(this.#calendars, name, current, CACHED_CALENDARS);
+    return current.record;
   }
 }

@@ -1,4 +1,5 @@
-import { type CalendarSource, dayNumbers } from '../../schedule/calendars.ts';
+import type { Calendar } from '../../schedule/calendars.ts';
+import { type CalendarSource, readCalendar } from '../../schedule/calendars.ts';
 import type { ReadStoredZone } from '../../schedule/cluster-zones.ts';
 import type { StateReader } from '../machine/state-reader.ts';
 import type { DefaultTimezone } from '../settings/records.ts';
@@ -6,18 +7,18 @@ import type { DefaultTimezone } from '../settings/records.ts';
 /** Provides the calendars of the committed state. They are cached until the state changes. */
 export class StoredCalendars implements CalendarSource {
   readonly #reader: Pick<StateReader, 'appliedIndex' | 'get'>;
-  readonly #days = new Map<string, ReadonlySet<number>>();
+  readonly #days = new Map<string, Calendar>();
   #index = -1;
 
   constructor(reader: Pick<StateReader, 'appliedIndex' | 'get'>) {
     this.#reader = reader;
   }
 
-  days(name: string): ReadonlySet<number> {
+  days(name: string): Calendar {
     const index = this.#reader.appliedIndex();
     if (index !== this.#index) this.#days.clear();
     this.#index = index;
-    const known = this.#days.get(name) ?? dayNumbers(this.#reader.get('calendars', name)?.days ?? {});
+    const known = this.#days.get(name) ?? readCalendar(this.#reader.get('calendars', name)?.days);
     this.#days.set(name, known);
     return known;
   }

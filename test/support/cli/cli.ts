@@ -1,9 +1,10 @@
 import { recover } from '../../../actors/log/recovery/command.ts';
-import { buildProgram } from '../../../src/cli/program/program.ts';
+import { asksForAllCommands } from '../../../src/cli/program/help.ts';
 import { runCli } from '../../../src/cli/program/run.ts';
 import type { AgentSession, CliClock, RunAgent, Terminal } from '../../../src/cli/program/types.ts';
 import type { AgentConfig } from '../../../src/config/agent-config.ts';
 import { type FakeMachine, fakeConfigHost } from '../fakes/config-host.ts';
+import { buildProgram } from './program.ts';
 
 export interface CliResult {
   readonly exitCode: number;
@@ -44,7 +45,7 @@ export async function cli(
     return agentExitCode;
   };
   const exitCode = await runCli({
-    buildProgram,
+    loadProgram: (words, host) => buildProgram(host, asksForAllCommands(words)),
     args,
     runAgent,
     recover,

@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import { routes } from '../../../actors/api/routes.ts';
 import { openApiText } from '../../../actors/api/server/openapi-document.ts';
-import { buildProgram } from '../../../src/cli/program/program.ts';
 import { flags } from '../../../src/config/flag-table.ts';
 import { webhookRecipes } from '../../../src/notifications/webhook-recipes.ts';
 import { definitionFields, type FieldType, keyOf, leastOf, type Part } from '../../../src/state/jobs/job-fields.ts';
@@ -10,6 +9,7 @@ import type { OriginType } from '../../../src/state/runs/entrance/requests.ts';
 import { appliesTo, roomRules, startRules } from '../../../src/state/runs/entrance/rules.ts';
 import { errorStatuses } from '../api/openapi.ts';
 import { noTerminal } from '../cli/cli.ts';
+import { buildProgram } from '../cli/program.ts';
 import { fakeConfigHost } from '../fakes/config-host.ts';
 
 const cell = (text: string): string => text.replace(/\.$/, '');

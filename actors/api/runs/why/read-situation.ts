@@ -39,6 +39,7 @@ import { isBlocked } from '../../../../src/state/runs/reasons/reasons.ts';
 import {
   absentRuns,
   type ExecutionRecord,
+  keyOfRun,
   noteOf,
   type RunNote,
   type UnplacedWork,
@@ -96,6 +97,13 @@ const LATEST_PLANS = 100;
 
 type Sources = Pick<Services, 'state' | 'rules' | 'cluster' | 'nowMs'>;
 
+interface Focus {
+  /** The time zone in which times are shown. Default: that of the job. */
+  readonly timezone?: string | undefined;
+  /** Earlier runs aren't read. The result of a run doesn't depend on them, only the facts around it do. */
+  readonly firstRun?: Stamp;
+}
+
 /** Reads everything from the state that explains why one job ran or didn't run at certain times. */
 export class JobTimes {
   readonly #sources: Sources;
@@ -112,8 +120,8 @@ export class JobTimes {
   /** The time zone in which times are shown. */
   readonly zone: Zone;
 
-  /** `changes` contains the changes of the job, latest first. `timezone`: see `zone`. Default: that of the job. */
-  constructor(sources: Sources, name: JobName, changes: readonly ShownChange[], timezone?: string) {
+  /** `changes` contains the changes of the job, latest first. */
+  constructor(sources: Sources, name: JobName, changes: readonly ShownChange[], { timezone, firstRun }: Focus = {}) {
     const { state, rules, nowMs } = sources;
     this.#sources = sources;
     this.#name = name;
@@ -123,8 +131,8 @@ export class JobTimes {
     // An instance has the versions of its job, but `H` depends on its own name.
     this.#versions = isInstanceName(name) ? versions.map((one) => ({ ...one, job: { ...one.job, name } })) : versions;
     this.#nowMs = nowMs();
-    this.#outcomes = new StoredOutcomes(state, name, rules);
-    this.#runs = state.runs(name);
+    this.#outcomes = new StoredOutcomes(state, name, rules, firstRun);
+    this.#runs = firstRun === undefined ? state.runs(name) : state.runsFrom(name, keyOfRun(name, firstRun));
     this.#executions = this.#runs.flatMap(({ executions }) => executions).sort((a, b) => (isEarlier(a, b) ? -1 : 1));
     this.#notes = state.notes(name);
     this.#unrepeated = latestUnrepeated(state, name, LATEST_PLANS);

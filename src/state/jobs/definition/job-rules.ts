@@ -3,6 +3,7 @@ import type { StringMap } from '../../../common/string-map.ts';
 import type { Instant, WallMs } from '../../../common/units.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import type { ZonedInstant } from '../../../encoding/json-time.ts';
+import type { Calendar } from '../../../schedule/calendars.ts';
 import { readHours } from '../../../schedule/hours/read-hours.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
@@ -74,7 +75,7 @@ export interface JobRules {
    */
   scheduleError(timing: Pick<Timing, 'name' | 'schedule' | 'timezone'>, wording?: Wording): string | null;
   /** Returns the days of a calendar as numbers of days since 1970-01-01. */
-  calendarDays(name: string): ReadonlySet<number>;
+  calendarDays(name: string): Calendar;
   /** The time zone of jobs that don't specify one. */
   defaultTimezone(): string;
   /** The rule of jobs without `clock_change`. */

@@ -9,7 +9,8 @@ import {
 import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { parseGoDuration } from '../../../encoding/go-text.ts';
 import { isWritable, type ZonedInstant } from '../../../encoding/json-time.ts';
-import { type CalendarSource, dayNumbers, findClosingCalendar, noCalendars } from '../../../schedule/calendars.ts';
+import type { Calendar } from '../../../schedule/calendars.ts';
+import { type CalendarSource, findClosingCalendar, noCalendars, readCalendar } from '../../../schedule/calendars.ts';
 import type { Schedule } from '../../../schedule/compiled-schedule.ts';
 import { lastDueBefore } from '../../../schedule/hours/due-in-hours.ts';
 import type { DayExtensions } from '../../../schedule/parse.ts';
@@ -61,7 +62,7 @@ export class ScheduleRules implements JobRules {
     return wording === 'plain' ? (compiled.explanation ?? compiled.error) : compiled.error;
   }
 
-  calendarDays(name: string): ReadonlySet<number> {
+  calendarDays(name: string): Calendar {
     return this.#calendars.days(name);
   }
 
@@ -195,10 +196,10 @@ export class ScheduleRules implements JobRules {
   }
 
   withCalendar({ name, days }: CalendarRecord): ScheduleRules {
-    const numbers = dayNumbers(days);
+    const changed = readCalendar(days);
     const calendars: CalendarSource = {
       ...this.#calendars,
-      days: (other) => (other === name ? numbers : this.#calendars.days(other)),
+      days: (other) => (other === name ? changed : this.#calendars.days(other)),
     };
     return new ScheduleRules(this.#zones, this.#extensions, calendars);
   }

@@ -1,5 +1,5 @@
 import { type JobName, jobName } from '../../../common/units.ts';
-import { type CalendarSource, dayNumbers } from '../../../schedule/calendars.ts';
+import { type CalendarSource, readCalendar } from '../../../schedule/calendars.ts';
 import { countYearly, countYearlyOn, dueDaysOf, shareInHours } from '../../../schedule/yearly-count.ts';
 import type { JobDefinition } from '../../jobs/records.ts';
 import type { TableReader } from '../../machine/overlay.ts';
@@ -25,14 +25,14 @@ type CalendarDays = CalendarSource['days'] | null;
 export const storedCalendarDays =
   (reads: Pick<TableReader, 'get'>): CalendarSource['days'] =>
   (name) =>
-    dayNumbers(reads.get('calendars', name)?.days ?? {});
+    readCalendar(reads.get('calendars', name)?.days);
 
 function frequencyOf({ schedule, calendars }: JobDefinition, daysOf: CalendarDays): number {
   const only = calendars?.only ?? [];
   if (only.length === 0 || daysOf === null) return countYearly(schedule);
   return countYearlyOn(
     schedule,
-    only.flatMap((name) => [...daysOf(name)]),
+    only.map((name) => daysOf(name)),
   );
 }
 

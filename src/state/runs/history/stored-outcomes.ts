@@ -8,6 +8,7 @@ import {
   absentRuns,
   type DueOutcome,
   type ExecutionRecord,
+  keyOfRun,
   keyOfRunsSince,
   type LateStartCause,
   type Run,
@@ -22,14 +23,22 @@ import { addRun, addScheduledResult, findRange, includesTime, isDueOutcome } fro
 /** Several due times with the same result. */
 export type DueRange = OutcomeRange & { readonly kind: DueOutcome };
 
+/** A due time in ms, or a run. */
+type Since = number | Stamp;
+
 export type OutcomeReads = Pick<StateReads, 'list' | 'scan' | 'get'> & Partial<Pick<StateReads, 'scanEncoded'>>;
 
 /**
  * Returns the results of a job's runs, in the order in which they were recorded: those of deleted runs, and those in the
- * records of the stored ones. Runs that were due before `sinceMs` may be missing. `isCut`: whether the job has run so
+ * records of the stored ones. Runs before `since` may be missing. `isCut`: whether the job has run so
  * often that its history was overwritten.
  */
-export function readOutcomes(state: OutcomeReads, job: JobName, sinceMs = 0, progress = state.get('progress', job)) {
+export function readOutcomes(
+  state: OutcomeReads,
+  job: JobName,
+  since: Since = 0,
+  progress = state.get('progress', job),
+) {
   const records = state.list('history', `${job}\0`).toSorted((a, b) => a.ordinal - b.ordinal);
   const ranges = records.flatMap((record) => record.ranges);
   const add = (_: string, run: Run): boolean => {
@@ -44,7 +53,7 @@ export function readOutcomes(state: OutcomeReads, job: JobName, sinceMs = 0, pro
   };
   if (progress?.notesKept !== 0) state.scan('runs', absentRuns(job), add);
   const prefix = startedRuns(job);
-  const from = keyOfRunsSince(job, sinceMs);
+  const from = typeof since === 'bigint' ? keyOfRun(job, since) : keyOfRunsSince(job, since);
   if (progress?.executionsKept !== 0) {
     // The state machine reads records that aren't encoded yet.
     if (state.scanEncoded === undefined) state.scan('runs', prefix, add, from);
@@ -60,9 +69,9 @@ export class StoredOutcomes {
   readonly #job: JobName;
   readonly #rules: Pick<JobRules, 'dueTimes'>;
 
-  constructor(state: OutcomeReads, job: JobName, rules: Pick<JobRules, 'dueTimes'>, sinceMs = 0) {
+  constructor(state: OutcomeReads, job: JobName, rules: Pick<JobRules, 'dueTimes'>, since: Since = 0) {
     [this.#job, this.#rules] = [job, rules];
-    this.#ranges = readOutcomes(state, job, sinceMs).ranges.reverse();
+    this.#ranges = readOutcomes(state, job, since).ranges.reverse();
   }
 
   /**

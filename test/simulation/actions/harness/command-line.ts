@@ -1,7 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
-import { type Dispatcher, Pool } from 'undici';
+import type { Dispatcher } from 'undici';
 import { vi } from 'vitest';
 import type { HttpAnswer } from '../../../../actors/api/server/http.ts';
+import { Connections } from '../../../../src/cli/client/connections.ts';
 import type { CliClock } from '../../../../src/cli/program/types.ts';
 import { assert } from '../../../../src/common/assert.ts';
 import { type CliResult, cli, noTerminal } from '../../../support/cli/cli.ts';
@@ -45,8 +46,8 @@ export class SimulatedCommand {
   }
 
   async run(words: readonly string[], input: string | Uint8Array, runUntil: RunUntil): Promise<CliResult> {
-    assert(!vi.isMockFunction(Pool.prototype.request), 'only one command can run at a time');
-    const requests = vi.spyOn(Pool.prototype, 'request').mockImplementation((request) => this.#send(request));
+    assert(!vi.isMockFunction(Connections.prototype.send), 'only one command can run at a time');
+    const requests = vi.spyOn(Connections.prototype, 'send').mockImplementation((request) => this.#send(request));
     const clock: CliClock = { nowMs: () => this.#server.node.wallNow(), pause: (forMs) => this.#pause(forMs) };
     const command = cli(words, { environment, clock }, 0, noTerminal, input).finally(() => {
       this.#hasEnded = true;

@@ -11,6 +11,7 @@ import {
   planDue,
 } from '../../../../actors/scheduler/core/due-times.ts';
 import { instantOfMs, wallMs } from '../../../../src/common/units.ts';
+import { Calendar } from '../../../../src/schedule/calendars.ts';
 import { cronExtensions } from '../../../../src/schedule/cron-extensions.ts';
 import { getNextRun, limits, nextDueMs, nextInstant, ScheduleInterner } from '../../../../src/schedule/schedule.ts';
 import type { CatchupPolicy } from '../../../../src/state/jobs/records.ts';
@@ -150,7 +151,7 @@ describe('due times in a range', () => {
     const calendars = {
       except: ['holidays'],
       only: [],
-      days: () => new Set([at('2024-01-17T00:00:00Z') / 86_400_000]),
+      days: () => new Calendar([at('2024-01-17T00:00:00Z') / 86_400_000]),
     };
     const schedule = compiled('@every 90m from 06:00', { calendars });
     expect(countDueTimes({ schedule, anchorMs: T0 }, at('2024-01-15T00:00:00Z'), at('2024-01-19T00:00:00Z'))).toBe(48);

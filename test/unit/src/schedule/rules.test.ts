@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { dayOfDate } from '../../../../src/schedule/calendars.ts';
+import { Calendar, dayOfDate } from '../../../../src/schedule/calendars.ts';
 import { compiled, errorOf, nextTimes } from '../../../support/state/schedules.ts';
 
 describe('a list of schedules', () => {
@@ -79,7 +79,7 @@ describe('calendars', () => {
     ['workdays', ['2026-12-24', '2026-12-25', '2026-12-28']],
   ]);
   const source = {
-    days: (name: string) => new Set((days.get(name) ?? []).map((date) => dayOfDate(date) ?? 0)),
+    days: (name: string) => new Calendar((days.get(name) ?? []).map((date) => dayOfDate(date) ?? 0)),
   };
   const on = (except: string[], only: string[], spec: string, from = '2026-12-23T12:00:00Z'): string[] =>
     nextTimes(compiled(spec, { timezone: 'Europe/Berlin', calendars: { except, only, ...source } }), from, 3);

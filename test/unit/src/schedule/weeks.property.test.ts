@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { countDueTimes } from '../../../../actors/scheduler/core/due-times.ts';
 import { wallMs } from '../../../../src/common/units.ts';
+import { Calendar } from '../../../../src/schedule/calendars.ts';
 import type { Schedule } from '../../../../src/schedule/compiled-schedule.ts';
 import { nextDueMs } from '../../../../src/schedule/schedule.ts';
 import { compiled, errorOf, nextTimes } from '../../../support/state/schedules.ts';
@@ -66,7 +67,7 @@ describe('a schedule with every N weeks from DATE', () => {
   });
 
   test('`every N weeks` can be combined with calendars, descriptors and other schedules', () => {
-    const calendars = { except: ['holidays'], only: [], days: () => new Set([Date.UTC(2027, 0, 18) / DAY_MS]) };
+    const calendars = { except: ['holidays'], only: [], days: () => new Calendar([Date.UTC(2027, 0, 18) / DAY_MS]) };
     const schedule = compiled('0 0 9 * * MON every 2 weeks from 2027-01-04', { calendars });
     expect(nextTimes(schedule, '2027-01-01T00:00:00Z', 2)).toEqual(['2027-01-04T09:00:00Z', '2027-02-01T09:00:00Z']);
     const several = compiled('@weekly every 2 weeks from 2027-01-04; TZ=Asia/Tokyo 0 0 9 * * TUE');

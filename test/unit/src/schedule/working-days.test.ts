@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { countDueTimes } from '../../../../actors/scheduler/core/due-times.ts';
 import { wallMs } from '../../../../src/common/units.ts';
 import { requiresBothDays } from '../../../../src/schedule/both-days.ts';
-import { dayOfDate } from '../../../../src/schedule/calendars.ts';
+import { Calendar, dayOfDate } from '../../../../src/schedule/calendars.ts';
 import { shortSchedule, withSecondsField } from '../../../../src/schedule/foreign-schedules.ts';
 import { sixFields } from '../../../../src/schedule/parse.ts';
 import { convertOnCalendar } from '../../../../src/schedule/systemd-calendar.ts';
@@ -16,7 +16,7 @@ import { compile, compiled, nextTimes, testZones } from '../../../support/state/
 const DAY_MS = 86_400_000;
 const weekdayNames = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
 
-const excluding = (days: ReadonlySet<number>) => ({ except: ['holidays'], only: [], days: () => days });
+const excluding = (days: ReadonlySet<number>) => ({ except: ['holidays'], only: [], days: () => new Calendar(days) });
 
 function nextDays(days: string, from: string, count: number, holidays: readonly string[] = []): string {
   const calendars = excluding(new Set(holidays.map((date) => dayOfDate(`2027-${date}`) ?? 0)));

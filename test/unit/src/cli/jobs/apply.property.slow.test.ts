@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { AnyJob } from '../../../../../src/cli/client/answer-types.ts';
 import { jobsInText } from '../../../../../src/cli/jobs/apply/job-files.ts';
 import { makePlan, type Plan } from '../../../../../src/cli/jobs/apply/plan.ts';
-import { jobDocument } from '../../../../../src/cli/jobs/jobs.ts';
+import { jobDocument } from '../../../../../src/cli/jobs/get.ts';
 import { timesIn } from '../../../../../src/cli/show/time-zone.ts';
 import type { JsonObject } from '../../../../../src/encoding/json-object.ts';
 import { withStatedTags } from '../../../../../src/state/jobs/spelling/implied-tags.ts';

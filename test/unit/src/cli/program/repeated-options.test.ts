@@ -2,9 +2,9 @@ import { inspect } from 'node:util';
 import type { Command, Option } from 'commander';
 import { expect, it } from 'vitest';
 import { findCommand } from '../../../../../src/cli/program/other-names.ts';
-import { buildProgram } from '../../../../../src/cli/program/program.ts';
 import type { CliHost } from '../../../../../src/cli/program/types.ts';
 import { cli } from '../../../../support/cli/cli.ts';
+import { buildProgram } from '../../../../support/cli/program.ts';
 
 /** Options are only parsed, so nothing uses the host. */
 const newProgram = (): Command => buildProgram({} as CliHost);

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { noCalendars } from '../../../../../src/schedule/calendars.ts';
 import { emptyDraft, type JobDraft } from '../../../../../src/state/jobs/definition/job-json.ts';
 import { type JobRules, validateJob } from '../../../../../src/state/jobs/definition/job-rules.ts';
 
 /** Rules that accept one valid value of each kind. */
 const rules: JobRules = {
-  calendarDays: () => new Set(),
+  calendarDays: noCalendars.days,
   scheduleError: ({ schedule }) => (schedule === '@daily' ? null : 'bad spec'),
   defaultClockChange: () => 'wall_clock',
   defaultTimezone: () => 'UTC',

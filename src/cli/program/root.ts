@@ -1,14 +1,19 @@
 import { Command } from 'commander';
 import { version } from '../../common/version.ts';
-import { addAgentCommand } from './agent.ts';
 import { helpConfiguration } from './help.ts';
 import type { ServerOptions } from './shared.ts';
 import type { CliHost } from './types.ts';
 
 export type GivenHost = Omit<CliHost, keyof ServerOptions>;
 
-/** Builds a command line whose only command is `agent`. Also returns the host for further commands. */
-export function buildAgentProgram(given: GivenHost): { readonly program: Command; readonly host: CliHost } {
+/** `host` provides files, terminal, clock and output to the commands. */
+export type BuildProgram = (host: GivenHost, listsAllCommands?: boolean) => Command;
+
+/** Returns a command line that can run `args`. */
+export type LoadProgram = (args: readonly string[], host: GivenHost) => Command | Promise<Command>;
+
+/** Builds a command line without commands. Also returns the host for them. */
+export function buildRoot(given: GivenHost): { readonly program: Command; readonly host: CliHost } {
   let server: ServerOptions = {};
   const host: CliHost = {
     ...given,
@@ -28,6 +33,5 @@ export function buildAgentProgram(given: GivenHost): { readonly program: Command
     .hook('preAction', (_, command) => {
       server = command.optsWithGlobals<ServerOptions>();
     });
-  addAgentCommand(program, host);
   return { program, host };
 }
