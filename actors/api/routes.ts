@@ -26,6 +26,7 @@ import { latestJobChangeRoutes } from './jobs/latest-job-changes.ts';
 import { jobNodeRoutes } from './jobs/nodes/routes.ts';
 import { orphanedPlanRoutes } from './jobs/orphaned-plans.ts';
 import { rehearsalRoutes } from './jobs/rehearsals.ts';
+import { setCheckRoutes } from './jobs/set-checks.ts';
 import { allowListRoutes } from './nodes/allow-lists.ts';
 import { cordonRoutes } from './nodes/cordons.ts';
 import { drainRoutes } from './nodes/drains.ts';
@@ -172,6 +173,7 @@ export const routes: readonly Route[] = [
   ...unrepeatedRoutes,
   ...dismissRoutes,
   ...rehearsalRoutes,
+  ...setCheckRoutes,
   ...runReportRoutes,
   ...runDetailRoutes,
   ...chainRoutes,

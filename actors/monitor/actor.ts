@@ -7,6 +7,7 @@ import type { ReadStoredZone, ReadZoneDefaults } from '../../src/schedule/cluste
 import type { JobRules } from '../../src/state/jobs/definition/job-rules.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
 import { readOverdueRuns } from '../../src/state/runs/waiting/held-runs.ts';
+import { checksumOfJob } from '../../src/state/schedules/job-checksum.ts';
 import { StoredCalendars, storedZones } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
 import type { LogCommand } from '../log/protocol.ts';
@@ -20,6 +21,8 @@ export interface MonitorPorts {
 }
 
 const CHECK_INTERVAL_MS = 1_000;
+/** The scheduler makes a pass at least each second. Checks are counted, because a suspended process makes none. */
+const BLOCKED_CHECKS = 5;
 
 /**
  * Detects that this server is the leader, but doesn't launch jobs that are due, whatever the reason is. It only reads
@@ -35,6 +38,8 @@ class MonitorActor implements Actor<MonitorCommand> {
   #isLeader = false;
   #isChecking = false;
   #isStalled = false;
+  #passes: number | undefined;
+  #checksWithoutPass = 0;
 
   constructor(context: Context<MonitorCommand>, ports: MonitorPorts) {
     this.#context = context;
@@ -66,8 +71,10 @@ class MonitorActor implements Actor<MonitorCommand> {
 
   #check(): void {
     this.#isChecking = this.#isLeader;
+    const gauges = this.#metrics.readGauges();
+    this.#checkScheduler(gauges);
     // Other servers launch nothing, and a leader with too many due jobs is only busy.
-    if (!this.#isLeader || this.#metrics.readGauges().get('scheduler_due_held') === 1) {
+    if (!this.#isLeader || gauges.get('scheduler_due_held') === 1) {
       this.#checked(undefined);
       return;
     }
@@ -78,6 +85,24 @@ class MonitorActor implements Actor<MonitorCommand> {
       (delayMs, turn) => this.#timers.after(delayMs, turn),
       ([run]) => this.#checked(run),
     );
+  }
+
+  #checkScheduler(gauges: ReadonlyMap<string, number>): void {
+    const passes = gauges.get('scheduler_passes');
+    const isSilent = this.#isLeader && passes !== undefined && passes === this.#passes;
+    this.#passes = passes;
+    this.#checksWithoutPass = isSilent ? this.#checksWithoutPass + 1 : 0;
+    this.#context.gauge('scheduler_blocked', Number(this.#checksWithoutPass >= BLOCKED_CHECKS));
+    if (this.#checksWithoutPass === BLOCKED_CHECKS)
+      this.#context.log.warn('the scheduler is blocked, so no jobs start', {
+        busyWith: this.#findJob(gauges.get('scheduler_busy_job') ?? 0) ?? 'no job',
+      });
+  }
+
+  #findJob(checksum: number): string | undefined {
+    if (checksum === 0) return undefined;
+    for (const name of this.#reader.names('jobs')) if (checksumOfJob(name) === checksum) return name;
+    return undefined;
   }
 
   #checked(run: OverdueRun | undefined): void {

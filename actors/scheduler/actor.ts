@@ -147,6 +147,8 @@ class SchedulerActor implements Actor<SchedulerCommand> {
   #readJobs = 0;
   /** Launches must not be sent before this time of the monotonic clock. */
   #notBeforeMs = 0;
+  /** While this number increases, `monitor` knows that the scheduler isn't blocked. */
+  #passes = 0;
 
   constructor(context: Context<SchedulerCommand>, config: SchedulerConfig, ports: SchedulerPorts) {
     this.#context = context;
@@ -170,6 +172,7 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     const isSkipped = (name: JobName, atMs: WallMs): boolean => this.#pauseEnds.skips(this.#reader.job(name), atMs);
     this.#planner = new Planner(this.#schedules, context.wallNow(), isSkipped);
     this.#planner.shutdownWait = ports.shutdownWait ?? undefined;
+    this.#planner.onBusyWith = (checksum) => context.gauge('scheduler_busy_job', checksum);
     this.#clocks = new ClockWatch(context);
     this.#rewinds = new ClockRewinds(context.monoNow());
     this.#clockTrust = new ClockTrust(context.monoNow());
@@ -247,6 +250,9 @@ class SchedulerActor implements Actor<SchedulerCommand> {
       this.#maintain(this.#sweepSteps.takeDue(nowMs, atMs, reachedMs));
       this.#maintain(this.#awaited.takeDue(nowMs, atMs, reachedMs));
     }
+    this.#context.gauge('scheduler_busy_job', 0);
+    this.#passes += 1;
+    this.#context.gauge('scheduler_passes', this.#passes);
     this.#context.gauge('scheduler_due_held', Number(this.#planner.isBusy));
     this.#context.gauge('scheduler_jobs_read', this.#scannedUpTo === null ? 0 : this.#readJobs);
     if (this.#scanned && this.#scannedUpTo === null) this.#context.gauge('scheduler_jobs', this.#planner.jobCount);

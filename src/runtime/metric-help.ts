@@ -65,6 +65,9 @@ export const metricHelp: ReadonlyMap<string, string> = new Map(
     scheduler_due: 'Due runs that the scheduler has passed on to be started.',
     scheduler_zone_disputed:
       "1 if this host's file for the time zone has no version, and differs from the rules in force.",
+    scheduler_blocked: "1 if this leader's scheduler has not looked for due jobs for five seconds.",
+    scheduler_busy_job: 'Checksum of the name of the job whose due times are being computed. Otherwise 0.',
+    scheduler_passes: 'Times that the scheduler has looked for due jobs.',
     scheduler_due_held: '1 while more jobs are due than the leader can start at a time.',
     scheduler_jobs: 'Jobs that the scheduler of this server knows.',
     scheduler_jobs_read: 'Jobs that the scheduler has read so far, while it reads all jobs. Otherwise 0.',

@@ -1,6 +1,7 @@
 import { oncePerObject } from '../common/caches.ts';
 import type { StringMap } from '../common/string-map.ts';
 import { civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY } from '../encoding/calendar.ts';
+import { countedWork } from './counted-work.ts';
 
 /**
  * The calendars that restrict a job's due times. The job is not due on days in `except` and, if `only` is not empty, is
@@ -11,8 +12,6 @@ export interface CalendarRule {
   readonly only: readonly string[];
 }
 
-let calendarsRead = 0;
-
 /** One version of a calendar. Days are numbers of days since 1970-01-01. */
 export class Calendar {
   /** In ascending order. */
@@ -22,8 +21,8 @@ export class Calendar {
 
   constructor(days: Iterable<number>) {
     this.days = [...new Set(days)].sort((a, b) => a - b);
-    calendarsRead += 1;
-    this.serial = calendarsRead;
+    countedWork.calendars += 1;
+    this.serial = countedWork.calendars;
   }
 
   has(day: number): boolean {

@@ -1,4 +1,5 @@
 import { assert } from '../common/assert.ts';
+import { keepRecent } from '../common/caches.ts';
 import { type CivilDay, civilDay, dayNumber, daysInMonth, SECONDS_PER_DAY, weekday } from '../encoding/calendar.ts';
 import type { Calendar } from './calendars.ts';
 import type { CronFields, FieldValues } from './parse.ts';
@@ -379,7 +380,7 @@ export function cronTable(fields: CronFields, isSteady: boolean, holidays: Holid
   const minutes = sixtyBits(fields.minute);
   const hours = bits(fields.hour.values);
   const months = bits(fields.month.values.map((month) => month - 1));
-  const days = dayMasks((day, length, weekday) => admits(fields, day, length, weekday));
+  const days = fixedDayMasks(fields);
   const workingDays = workingDaysOf(fields, holidays);
   const hasPlus = fields.needsBothDays && !fields.dayOfMonth.star && !fields.dayOfWeek.star;
   const table: CronTable = {
@@ -428,6 +429,18 @@ function workingDaysOf(fields: CronFields, holidays: Holidays): CronTable['worki
   );
   return (firstDay, length) =>
     workingDayBits(numbers, holidays(), firstDay, length) & (allowed[daysIndex(length, weekday(firstDay))] ?? 0);
+}
+
+/** Thousands of schedules with different times of day have the same few days, whose masks take most of the time to compile. */
+const knownDayMasks = new Map<string, Int32Array>();
+const CACHED_DAY_MASKS = 256;
+
+function fixedDayMasks(fields: CronFields): Int32Array {
+  const { dayOfMonth, dayOfWeek, monthRelative, needsBothDays } = fields;
+  const key = JSON.stringify([dayOfMonth.values, dayOfWeek.values, monthRelative, needsBothDays]);
+  const masks = knownDayMasks.get(key) ?? dayMasks((day, length, weekday) => admits(fields, day, length, weekday));
+  keepRecent(knownDayMasks, key, masks, CACHED_DAY_MASKS);
+  return masks;
 }
 
 function dayMasks(matches: (day: number, length: number, weekday: number) => boolean): Int32Array {

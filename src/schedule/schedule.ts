@@ -4,6 +4,7 @@ import { trimBlanks } from '../encoding/go-text.ts';
 import { afterEndWords } from './after-end.ts';
 import { type CalendarRule, type CalendarSource, firstOpenDay, noCalendars } from './calendars.ts';
 import type { Schedule } from './compiled-schedule.ts';
+import { countedWork } from './counted-work.ts';
 import { nextDueInHours } from './hours/due-in-hours.ts';
 import { isAlwaysOpen } from './hours/hours.ts';
 import { type Openings, openingAt } from './hours/opening.ts';
@@ -56,6 +57,7 @@ export function nextDueMs(schedule: Schedule, afterMs: WallMs, anchorMs: WallMs)
     case 'onDays':
       return nextOpenMs(schedule, afterMs, anchorMs);
     default:
+      countedWork.dueTimes += 1;
       return (scheduleKinds[schedule.type] as ScheduleKind<typeof schedule>).next(schedule, afterMs, anchorMs);
   }
 }

@@ -13,7 +13,7 @@ type CalendarServices = Pick<Services, 'rules' | 'nowMs'> & { readonly state: Ca
 export function calendarChange(services: CalendarServices, name: string, days: StringMap | null): Command {
   const { state } = services;
   const nowMs = services.nowMs();
-  const rules = services.rules.withCalendar({ name, days: days ?? {} });
+  const rules = services.rules.withSettings({ calendars: new Map([[name, days ?? {}]]) });
   const users = state.jobsNaming('calendarUsers', name).flatMap((user) => state.job(user) ?? []);
   const next = users.map((job) => ({ job: job.name, next: rules.next(job, job.anchorMs, nowMs) }));
   const affected = users.flatMap((job) => {

@@ -18,7 +18,7 @@ export function calendarEffects(
   calendar: CalendarRecord,
   isVisible: (job: JobName) => boolean = () => true,
 ): readonly string[] {
-  const changed = rules.withCalendar(calendar);
+  const changed = rules.withSettings({ calendars: new Map([[calendar.name, calendar.days]]) });
   const effects: string[] = [];
   for (const name of state.jobsNaming('calendarUsers', calendar.name).filter(isVisible)) {
     if (effects.length === limits.describedJobs) return [...effects, 'further jobs may repeat or leave out a run too'];

@@ -67,6 +67,8 @@ const rehearsalSchema = objectOf({
   warnings: { ...listOf(text), description: 'Those of the effects that keep planned runs from starting.' },
 });
 
+export type Rehearsal = ValueOf<typeof rehearsalSchema>;
+
 /** Nothing is changed, so this also works without a leader. */
 const rehearseChange = route('POST /v1/rehearsals', {
   id: 'rehearseChange',
@@ -106,10 +108,10 @@ function checkTiming({ rules }: Pick<Services, 'rules'>, job: SubmittedJob): voi
 const hasSchedule = ({ schedule, parentJob, after }: Pick<SubmittedJob, 'schedule' | 'parentJob' | 'after'>): boolean =>
   schedule !== '' && parentJob === '' && after === null;
 
-function* rehearseBoth(
+export function* rehearseBoth(
   services: Pick<Services, 'nowMs' | 'rules' | 'state'>,
   job: SubmittedJob,
-): TimeSliced<ValueOf<typeof rehearsalSchema>> {
+): TimeSliced<Rehearsal> {
   const { state, nowMs } = services;
   const stored = job.name === '' ? undefined : state.job(job.name);
   const durationsMs = stored === undefined ? [] : recentDurations(services, stored);

@@ -1,6 +1,8 @@
 import { oncePerObject } from '../../../src/common/caches.ts';
 import { jobName } from '../../../src/common/units.ts';
+import { describeNames } from '../../../src/encoding/name-ranges.ts';
 import type { Requester } from '../../../src/state/access/records.ts';
+import type { JobSet } from '../../../src/state/jobs/checks/job-set.ts';
 import type { JobDefinition } from '../../../src/state/jobs/records.ts';
 import { withSaver } from '../../../src/state/jobs/saved-by.ts';
 import { isUpgradingFrom013 } from '../../../src/state/machine/command-levels.ts';
@@ -24,7 +26,7 @@ export type Placing = Pick<Services, 'cluster' | 'state'>;
 export const rankOf = ({ state }: Pick<Services, 'state'>, caller: Caller | null): Pick<Requester, 'isOperator'> =>
   caller === null || caller.role === 'admin' || isUpgradingFrom013(state) ? {} : { isOperator: true };
 
-const expectedNodesOf = oncePerObject((members: readonly ClusterMember[]) =>
+export const expectedNodesOf = oncePerObject((members: readonly ClusterMember[]) =>
   members.filter(isExpected).map(({ name, tags }) => tagsWithName(name, tags)),
 );
 
@@ -74,4 +76,26 @@ export function checkOperatorInput(
   if (!isTrialRun({ input }) && selectorOf(neededTags(job)).matches(own)) return input;
   if (accepts(own, demandOf(kindOfJob(job), job.name))) return marked;
   return refuse('not_allowed', `job ${job.name}: ${describeLostNodes([own], caller?.jobs ?? '')}`);
+}
+
+/** Like `refuseSaveThatLosesNodes`, in one sentence for all saved jobs of a set, so that one command helps. */
+export function describeNodesLostBy(services: Placing, caller: Caller | null, set: JobSet): string | null {
+  const rank = rankOf(services, caller);
+  if (caller?.role !== 'operator' || rank.isOperator !== true) return null;
+  const entries = set.entries.filter(({ isSaved }) => isSaved);
+  const saved = new Map(entries.map((entry) => [entry.job.name, withSaver(entry.job, set.before(entry), rank)]));
+  const context = {
+    nodes: expectedNodesOf(services.cluster.regionMembers()),
+    untagged: untaggedRule(services),
+    job: (name: string) => saved.get(jobName(name)) ?? set.stored(name),
+  };
+  const losses = entries
+    .map((entry) => ({
+      name: entry.job.name,
+      nodes: findLostNodes(context.job(entry.job.name) ?? entry.job, set.before(entry), context),
+    }))
+    .filter(({ nodes }) => nodes.length > 0);
+  if (losses.length === 0) return null;
+  const lost = new Set(losses.flatMap(({ nodes }) => nodes));
+  return `${describeNames(losses.map(({ name }) => name))}: ${describeLostNodes([...lost], caller.jobs)}`;
 }

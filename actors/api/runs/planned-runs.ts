@@ -29,7 +29,6 @@ import { isDotSegment } from '../../../src/state/jobs/params.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import type { PlanSetting } from '../../../src/state/runs/command-fields.ts';
 import { reasonText } from '../../../src/state/runs/explanations/reason-texts.ts';
-import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { isRunKey, reusedKeyMessage } from '../../../src/state/runs/launch/run-keys.ts';
 import { runLimits } from '../../../src/state/runs/limits.ts';
 import { otherTimeMessage, limits as requestLimits } from '../../../src/state/runs/planned/apply-planned-run.ts';
@@ -75,7 +74,7 @@ import {
   withLatestTry,
 } from '../../../src/state/runs/planned/shown-plans.ts';
 import { because } from '../../../src/state/runs/reasons/reasons.ts';
-import { dueOutcomes, keyOfRun, type PlannedRun } from '../../../src/state/runs/records.ts';
+import { dueOutcomes, type PlannedRun } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
@@ -88,7 +87,7 @@ import type { QueryValues, Reply } from '../server/route.ts';
 import { propose, route } from '../server/route.ts';
 import { findJobOrInstance, findJobToStart, type Services } from '../server/services.ts';
 import { explainedJson, perhapsExplained } from './launch-schemas.ts';
-import { countPlans } from './remaining-work.ts';
+import { countOpenPlans, countPlans } from './remaining-work.ts';
 import { givenParams, inputOf, readRunKey } from './run-input.ts';
 import { type Placing, refuseUntaggedPlan } from './untagged-plans.ts';
 
@@ -574,14 +573,11 @@ const countPlannedRunsOfJob = route('GET /v1/jobs/:job/planned-counts', {
     const { state, after, nowMs } = services;
     const job = findJobOrInstance(services, path.job);
     const held = state.list('schedulePauses').some((pause) => holdsPlansOf(pause, job));
-    const waitingRuns = new Set(state.openWork(job.name).map(({ runStamp }) => runStamp));
-    const open = [...waitingRuns].filter((runStamp) =>
-      planKeyOf(state.get('runs', keyOfRun(job.name, runStamp)) ?? {}),
-    );
+    const open = countOpenPlans(state, job.name);
     const retrying = countRetrying(state, job.name);
     return ({ answer }) =>
       runInSlices(countPlans(state, job.name, nowMs()), after, ({ waiting, later }) =>
-        answer({ waiting: waiting + open.length, retrying, later, held }),
+        answer({ waiting: waiting + open, retrying, later, held }),
       );
   },
 });

@@ -8,8 +8,10 @@ import { nextDueMs } from '../../../src/state/pauses/skipped-run.ts';
 import type { Rerun } from '../../../src/state/reruns/records.ts';
 import { isRerunActive } from '../../../src/state/reruns/reruns.ts';
 import { stepKey, stepsPrefix } from '../../../src/state/reruns/step-keys.ts';
+import { planKeyOf } from '../../../src/state/runs/launch/purposes.ts';
 import { countPlansUntil, countSleepers } from '../../../src/state/runs/planned/plan-counts.ts';
 import { countUpcoming } from '../../../src/state/runs/planned/plan-lists.ts';
+import { keyOfRun } from '../../../src/state/runs/records.ts';
 import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
 import { countUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
 import { timeOf } from '../server/answers.ts';
@@ -52,6 +54,12 @@ export function* readRemainingWork(
     nextMs = Math.min(nextMs, nextDueMs(rules, job, nowMs()) ?? nextMs);
   }
   return { ...totals, next: Number.isFinite(nextMs) ? timeOf(wallMs(nextMs)) : undefined };
+}
+
+/** Counts the planned runs of a job that are open, and wait for a node. */
+export function countOpenPlans(state: StateReads, job: JobName): number {
+  const waitingRuns = new Set(state.openWork(job).map(({ runStamp }) => runStamp));
+  return [...waitingRuns].filter((runStamp) => planKeyOf(state.get('runs', keyOfRun(job, runStamp)) ?? {})).length;
 }
 
 /** Counts the planned runs of a job that aren't open. */

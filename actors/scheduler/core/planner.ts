@@ -11,6 +11,7 @@ import { rolledBackMark } from '../../../src/state/runs/command-fields.ts';
 import { advantageMsOf } from '../../../src/state/runs/launch/launch-rules.ts';
 import { catchupWindowOf } from '../../../src/state/schedules/catchup.ts';
 import { isSeenAhead } from '../../../src/state/schedules/clock-ahead.ts';
+import { checksumOfJob } from '../../../src/state/schedules/job-checksum.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
 import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
@@ -58,6 +59,7 @@ function boundsBeside(of: AnchoredSchedule, bounds: DueBounds, recorded: readonl
  */
 interface Entry {
   readonly id: number;
+  readonly checksum: number;
   job: JobSchedule;
   /** The compiled schedule. Null if the job is disabled or its schedule is invalid. */
   schedule: Schedule | null;
@@ -136,6 +138,8 @@ export class Planner {
   #zone: DefaultTimezone | null = null;
   /** The times at which pauses of schedules begin or end. */
   #pauseLimitsMs: readonly WallMs[] = [];
+  /** Called before due times of a job are computed, with the checksum of its name. */
+  onBusyWith: (checksum: number) => void = () => undefined;
 
   /** `isSkipped`: whether a pause prevents the run of this due time, and the job doesn't run after the pause either. */
   constructor(
@@ -293,7 +297,8 @@ export class Planner {
       isReleasedLate: false,
     };
     const zone = { zoneVersion: this.#zoneVersion, zoneSinceMs: 0 };
-    const entry: Entry = { id, job, schedule: null, recordedMs: 0, ...onItsWay, ...turn, scan: 0, ...zone };
+    const checksum = checksumOfJob(job.name);
+    const entry: Entry = { id, checksum, job, schedule: null, recordedMs: 0, ...onItsWay, ...turn, scan: 0, ...zone };
     this.#byId[id] = entry;
     this.#entries.set(job.name, entry);
     return entry;
@@ -366,6 +371,7 @@ export class Planner {
 
   /** Puts the job's next unrecorded due time into the wheel, unless launches are still waiting to be recorded. */
   #arm(entry: Entry): void {
+    this.onBusyWith(entry.checksum);
     this.#overdue.delete(entry);
     this.#awaitingScan.delete(entry);
     const { schedule, job } = entry;
@@ -450,6 +456,7 @@ export class Planner {
   #handOver(entry: Entry, nowMs: WallMs, share: number, batch: Batch): void {
     const { schedule, job } = entry;
     assert(schedule !== null && entry.plannedMs === 0, 'a due job must have a schedule and no pending launch');
+    this.onBusyWith(entry.checksum);
     const { name, scheduleRevision, anchorMs, catchup } = job;
     const bounds = withFields(boundsOf(entry, schedule), {
       unknownUntilMs: this.#unknownUntilMs,

@@ -6,7 +6,8 @@ import { firstDueMs, followsClock } from '../../state/jobs/definition/time-notes
 import type { SubmittedJob } from '../../state/jobs/records.ts';
 import { formatClock } from '../../state/schedules/local-time.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { readTimings } from '../jobs/job-notes.ts';
+import { readTimeRules } from '../jobs/cluster-facts.ts';
+import { readSubmitted } from '../jobs/decoded-jobs.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
 import { quantity } from '../show/words.ts';
 
@@ -44,7 +45,9 @@ export async function withFormerZone(
 async function describeOtherZone(client: ApiClient, exported: readonly JsonObject[]): Promise<string> {
   const nextTimes = new Map(exported.map((job) => [textOf(job, 'name'), Date.parse(textOf(job, 'next'))]));
   const nextMsOf = ({ name }: SubmittedJob): number => nextTimes.get(name) ?? 0;
-  const { jobs, rules } = await readTimings(client, exported, []);
+  const rules = await readTimeRules(client);
+  // Calendars only leave out due times, so they don't show a zone.
+  const jobs = readSubmitted(exported).map((job) => ({ ...job, calendars: null }));
   const isDue = (job: SubmittedJob, atMs: number): boolean => firstDueMs(job, rules, wallMs(0), atMs) === atMs;
   const moved = jobs.filter((job) => dependsOnServerZone(job) && nextMsOf(job) > 0 && !isDue(job, nextMsOf(job)));
   const sample = moved.slice(0, sampledJobs).map((job) => ({ ...job, timezone: 'UTC' }));

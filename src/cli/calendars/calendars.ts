@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { StringMap } from '../../common/string-map.ts';
 import { InputError } from '../../encoding/input-text.ts';
-import { numberOf, textOf } from '../../encoding/json-object.ts';
+import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { isICalendar, readCalendarFile } from '../../importers/calendars/calendar-file.ts';
 import { calendarTextOf } from '../../importers/calendars/calendar-text.ts';
@@ -13,7 +13,6 @@ import type { ZoneTable } from '../../schedule/zone-table.ts';
 import { calendarLimits } from '../../state/calendars/limits.ts';
 import type { Listed } from '../client/answer-types.ts';
 import { listOf, objectIn, objectsIn, withApi } from '../client/api-client.ts';
-import { labelledDaysOf } from '../jobs/job-notes.ts';
 import { type ApiOptions, addApiOptions } from '../program/shared.ts';
 import { CliError, type CliHost, InputFileError, messageOf } from '../program/types.ts';
 import { type Column, painter, renderTable } from '../show/table.ts';
@@ -156,4 +155,10 @@ async function change(
     for (const effect of listOf(objectIn(answer), 'effects')) host.output.error(`Note: ${visible(effect)}\n`);
     if (body !== null) warnOfEnd(name, days, host);
   });
+}
+
+/** Returns the days of a calendar from the API, as a map from date to label. */
+function labelledDaysOf({ days }: { readonly days?: unknown }): StringMap {
+  const entries = isJsonObject(days) ? Object.entries(days) : [];
+  return Object.fromEntries(entries.map(([date, label]) => [date, typeof label === 'string' ? label : '']));
 }

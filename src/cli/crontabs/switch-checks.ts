@@ -2,9 +2,11 @@ import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-objec
 import { visible } from '../../encoding/visible-text.ts';
 import { type Need, needsOf, testCommands } from '../../importers/crontab/job-needs.ts';
 import type { MachineSource } from '../../importers/crontab/machine-crontabs.ts';
+import { isLoopbackPlace } from '../../platform/loopback.ts';
+import { describeUnreachedUsers } from '../../state/jobs/checks/mail-notes.ts';
 import { mailAddressesIn } from '../../state/notifications/recipients.ts';
 import { type ApiClient, codeOf, listOf, objectIn, objectsIn, sentenceOf } from '../client/api-client.ts';
-import { findLocalMailProblemOf } from '../jobs/job-notes.ts';
+import { readSubmitted } from '../jobs/decoded-jobs.ts';
 import type { CliOutput } from '../program/types.ts';
 import { runOnce } from '../runs/run-once.ts';
 import { quantity } from '../show/words.ts';
@@ -97,8 +99,8 @@ export async function findEndingEmails(
       ? null
       : `${about} the servers have no mail server. To receive them, set mail-host on each server`;
   const jobs = taken.flatMap(({ lines }) => [...lines.values()]);
-  const problem = await findLocalMailProblemOf(client, jobs);
-  if (problem !== null) return problem;
+  const unreached = describeUnreachedUsers(readSubmitted(jobs));
+  if (unreached !== null && (await hasRemoteMailServer(client))) return unreached;
   const failure = await testEmailOf(mailed, client, output);
   return failure === null ? null : `${about} ${failure}. To receive them, check mail-host on each server`;
 }
@@ -188,4 +190,10 @@ async function findMissing(
       ({ where, what }) =>
         `${where}: ${visible(what)} doesn't exist, or the user ${visible(user)} has no permission to use it`,
     );
+}
+
+async function hasRemoteMailServer(client: ApiClient): Promise<boolean> {
+  const answer = await client.send({ method: 'GET', path: 'v1/notifications', about: 'the channels' });
+  const server = answer.status === 200 ? objectsIn(answer).find(({ kind }) => kind === 'mail') : undefined;
+  return server !== undefined && !isLoopbackPlace(server.place);
 }

@@ -25,7 +25,7 @@ import { lineDifferences } from '../show/line-differences.ts';
 import { quantity } from '../show/words.ts';
 import { changeLine } from './apply/plan.ts';
 import { requestBulkChange } from './bulk-changes.ts';
-import { readTimings } from './job-notes.ts';
+import { readTimeRules } from './cluster-facts.ts';
 import {
   configPatchOf,
   findForeignKey,
@@ -110,8 +110,8 @@ async function readWish(names: readonly string[], options: ChangeOptions, host: 
   ];
   const localKeys = localTimeKeysOf(Object.fromEntries(set.map(pairIn)));
   if (short.length + localKeys.length === 0) return { ...selection, settings };
-  const [stored, { rules }] = await withApi(api, host, (client) =>
-    Promise.all([readSelectedJobs(client, names, options), readTimings(client, [], [])]),
+  const [stored, rules] = await withApi(api, host, (client) =>
+    Promise.all([readSelectedJobs(client, names, options), readTimeRules(client)]),
   );
   const jobs = stored.map((job): JsonObject => ({ ...job, executor: settings.executor ?? job.executor }));
   const fitting = jobsWithKeys(jobs, short, host);

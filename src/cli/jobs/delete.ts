@@ -4,7 +4,8 @@ import { type ApiClient, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, forEachJob } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { idOf, jobPath } from '../runs/execution-requests.ts';
-import { describeDeletedWork, readRemainingWork } from './remaining-work.ts';
+import { checkOnServer } from './job-checks.ts';
+import { describeDeletedWork } from './remaining-work.ts';
 
 interface DeleteOptions extends ApiOptions {
   readonly stop?: true;
@@ -22,7 +23,7 @@ export function addDeleteCommand(jobs: Command, host: CliHost): void {
 
 async function deleteJobs(names: readonly string[], { api, json, stop }: DeleteOptions, host: CliHost): Promise<void> {
   await withApi(api, host, async (client) => {
-    const remaining = await readRemainingWork(client, names);
+    const remaining = (await checkOnServer(client, { jobs: [], deleted: names }))?.deleted ?? [];
     const warnings = new Map(remaining.map((work) => [work.job, describeDeletedWork(work)]));
     await forEachJob(names, {
       waitsAt: 'has_dependents',

@@ -31,7 +31,7 @@ import { contentOfText } from './apply/job-files.ts';
 import { jobYaml } from './apply/job-yaml.ts';
 import { withoutSecrets } from './apply/settings-plan.ts';
 import { permissionsOfCaller, storedSettings } from './apply/stored-settings.ts';
-import { readPlacement } from './job-notes.ts';
+import { readPlacement } from './cluster-facts.ts';
 
 /** No job can have these names, because they contain dots. `apply` ignores files whose names begin with a dot. */
 const settingsFile = 'cluster.settings.yaml';

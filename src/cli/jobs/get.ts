@@ -13,7 +13,8 @@ import { isPausedAnywhere, markedNext, pausedText } from '../schedules/next.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
 import { jobYaml } from './apply/job-yaml.ts';
-import { readPlacement, warningsOf } from './job-notes.ts';
+import { readPlacement } from './cluster-facts.ts';
+import { warningsOf } from './job-checks.ts';
 
 interface GetOptions extends ApiOptions {
   readonly secrets?: true;

@@ -18,12 +18,12 @@ import {
   selectorTexts,
 } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
+import { jobNotes } from '../runs/failure-notes.ts';
 import { healthText } from '../runs/unrepeated.ts';
 import { isPaused, markedNext, timingText } from '../schedules/next.ts';
 import { type Cell, type Column, painter, renderTable, shownTime } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { quantity } from '../show/words.ts';
-import { jobNotes } from './job-notes.ts';
 
 interface ListOptions extends ApiOptions {
   readonly search?: string;

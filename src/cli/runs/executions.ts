@@ -4,12 +4,12 @@ import { runLimits } from '../../state/runs/limits.ts';
 import type { AnyExecution } from '../client/answer-types.ts';
 import { objectIn, objectsIn, objectsOf, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
-import { reasonOf } from '../jobs/job-notes.ts';
 import { type ApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { type Cell, type Column, painter, renderTable, shownDuration } from '../show/table.ts';
 import type { TimeFormat } from '../show/time-zone.ts';
 import { httpStatusText, isRunning, jobPath, nestedText, stopText } from './execution-requests.ts';
+import { reasonOf } from './failure-notes.ts';
 
 interface ListOptions extends ApiOptions {
   readonly since?: string;

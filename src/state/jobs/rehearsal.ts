@@ -1,3 +1,4 @@
+import { Heap } from '../../common/heap.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
 import type { WallMs } from '../../common/units.ts';
 import type { SubmittedJob } from './records.ts';
@@ -71,8 +72,9 @@ export function* rehearse(job: RehearsedJob, { fromMs, durationsMs }: RehearsedW
 class RunSimulation {
   readonly #job: RehearsedJob;
   readonly #fromMs: WallMs;
-  /** For each second, how many runs start minus how many end. */
-  readonly #changes: Int32Array;
+  /** The seconds in which the active runs end. Runs are added in the order of their starts. */
+  readonly #endSeconds = new Heap<number>((a, b) => a - b);
+  #concurrent = 0;
   /** Until when the runs that were simulated so far keep the job busy. */
   #busyUntilMs = 0;
   /**
@@ -89,7 +91,6 @@ class RunSimulation {
   constructor(job: RehearsedJob, fromMs: WallMs) {
     this.#job = job;
     this.#fromMs = fromMs;
-    this.#changes = new Int32Array(WEEK_MS / 1000 + 1);
     this.#deadlines = job.doneBy === null ? null : new Deadlines(job.doneBy, fromMs);
   }
 
@@ -112,12 +113,7 @@ class RunSimulation {
   }
 
   result(): Omit<RehearsedRuns, 'due' | 'perDay'> {
-    let running = 0;
-    let concurrent = this.#busyUntilMs > 0 ? 1 : 0;
-    for (const change of this.#changes) {
-      running += change;
-      if (running > concurrent) concurrent = running;
-    }
+    const concurrent = Math.max(this.#concurrent, this.#busyUntilMs > 0 ? 1 : 0);
     if (this.#endMs !== null) this.#deadlines?.ended(this.#endMs);
     return { ...this.#counts, concurrent, missedDeadlines: this.#deadlines?.missed ?? 0 };
   }
@@ -138,14 +134,12 @@ class RunSimulation {
   #run(startMs: number, durationMs: number): void {
     this.#busyUntilMs = Math.max(this.#busyUntilMs, startMs + durationMs);
     this.#deadlines?.ended(startMs + durationMs);
-    this.#change(startMs, 1);
+    const secondOf = (atMs: number): number => Math.floor((atMs - this.#fromMs) / 1000);
+    const ends = this.#endSeconds;
+    ends.add(secondOf(startMs + durationMs));
     // A run that ends in the second in which the next one starts doesn't count as concurrent.
-    this.#change(startMs + durationMs, -1);
-  }
-
-  #change(atMs: number, by: 1 | -1): void {
-    const second = Math.floor((atMs - this.#fromMs) / 1000);
-    if (second < this.#changes.length) this.#changes[second] = (this.#changes[second] ?? 0) + by;
+    while (ends.first !== undefined && ends.first <= secondOf(startMs)) ends.removeFirst();
+    this.#concurrent = Math.max(this.#concurrent, ends.size);
   }
 }
 

@@ -189,8 +189,8 @@ const ofDimension: Readonly<Partial<Record<DimensionName, readonly Exception[]>>
       costs: [
         ...both('GET /v1/jobs/work/why', 'GET /v1/jobs/work/days', 'GET /v1/jobs/work/backfill'),
         ...both('GET /v1/jobs/work/executions:', 'GET /v1/jobs/work/executions/<execution>/comparison'),
-        ...both('GET /v1/executions?_end=5&state=late&job', 'GET /v1/runs?', 'GET /v1/runs/<run>:', 'GET /v1/agenda'),
-        ...both('POST /v1/jobs/work/runs', 'carillon why', 'carillon runs'),
+        ...both('GET /v1/executions?_end=5&state=late&job', 'GET /v1/runs?', 'GET /v1/agenda'),
+        ...both('carillon why', 'carillon runs'),
         ...totals('GET /v1/executions?_end=5&job', 'GET /v1/executions?_end=5&state=failed&job'),
         ...turns('GET /v1/backup', 'notifier'),
         ...both('POST /v1/jobs/work/stop'),

@@ -3,6 +3,7 @@ import { decodeEntry, rowOf, splitEntry } from '../../../src/state/machine/log-e
 import type { Cluster, Response } from '../actions/harness/cluster.ts';
 import { watchCommitted } from '../support/committed-log.ts';
 import { Callers } from './callers.ts';
+import { findCostlyTurns } from './computed-work.ts';
 import { changes, fleetChanges, lookups, type Probe, reads } from './probes.ts';
 import { clusterOf, type DimensionName, dimensions, listHosts, workOf } from './sizes.ts';
 
@@ -154,6 +155,8 @@ export async function measure(dimension: DimensionName, size: number): Promise<M
     const supplies = { size, backup };
     for (const probe of fleetChanges) await accounts.play(probe, probe, supplies);
   }
+  const costly = findCostlyTurns(cluster);
+  assert(costly.length === 0, costly.join('\n'));
   const { costs, refused, commands } = accounts;
   return { costs, refused, commands };
 }

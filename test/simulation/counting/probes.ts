@@ -132,6 +132,7 @@ export const reads: readonly Probe[] = [
   'GET /v1/schedule/preview?spec=@daily&name=work',
   'GET /v1/backup',
   'POST /v1/rehearsals <work>',
+  'POST /v1/job-checks {"jobs":[{"job":<work>}],"deleted":["work"]}',
   'POST /v1/calendars/holidays/preview {"days":["2026-12-25"]}',
   'POST /v1/forecast/plan {"jobs":["work"],"move_minutes":30}',
   'POST /v1/bulk-changes/preview {"names":["work"],"settings":{"retries":3}}',

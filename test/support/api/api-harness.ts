@@ -555,7 +555,12 @@ export class ApiHarness {
         done(this.#takeFailure() ?? { ok: true, value: this.firstTakeOvers.shift() ?? this.takeOver });
       },
       listChannels: (done) =>
-        done(this.#takeFailure() ?? { ok: true, value: [{ kind: 'mail', to: '', place: this.mailServer }] }),
+        done(
+          this.#takeFailure() ?? {
+            ok: true,
+            value: this.hasMailServer === false ? [] : [{ kind: 'mail', to: '', place: this.mailServer }],
+          },
+        ),
       readOutput: ({ offset, maxBytes }, _timeoutMs, done) => {
         const file = this.wholeOutput;
         if (file === 'away') done({ ok: false, failure: { code: 'outcome_unknown', message: '' } });

@@ -80,6 +80,11 @@ export class HttpApi {
     if (answer.status !== 201) throw new Error(`the job was rejected: ${String(answer.body)}`);
   }
 
+  /** The requests that may have changed something. */
+  writes(): readonly string[] {
+    return this.requests.filter((request) => !request.startsWith('GET ') && request !== 'POST /v1/job-checks');
+  }
+
   names(): string[] {
     const names: string[] = [];
     this.harness.state.reader.eachJob((job) => names.push(job.name));

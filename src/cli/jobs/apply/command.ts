@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { wallMs } from '../../../common/units.ts';
 import { visible } from '../../../encoding/visible-text.ts';
 import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import { type ApiClient, codeOf, sentenceOf, withApi } from '../../client/api-client.ts';
@@ -9,43 +8,32 @@ import { type ApiOptions, addApiOptions, addSelector, answersYes, collect } from
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../../program/types.ts';
 import { Progress, painter } from '../../show/table.ts';
 import { quantity } from '../../show/words.ts';
-import {
-  contextWithoutServer,
-  readRefusalContext,
-  UnsupportedJobs,
-  warningsOf,
-  warningsWithoutServer,
-} from '../job-notes.ts';
-import { describePrunedWork, readRemainingWork } from '../remaining-work.ts';
+import { checkLines, type JobsCheck } from '../job-checks.ts';
+import { describePrunedWork } from '../remaining-work.ts';
 import { refuseFormerNames } from '../rename.ts';
+import { UnsupportedJobs } from '../unsupported-jobs.ts';
 import { sendMarks } from './applied-marks.ts';
 import { calendarNotes } from './calendar-notes.ts';
+import { checkPlan, checkPlanWithoutServer } from './check-plan.ts';
 import { withUndoneDeletions } from './deleted-jobs.ts';
 import { describeDisabledImports } from './disabled-imports.ts';
-import { findFirstRuns } from './first-runs.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
-import { refuseLostNodes } from './lost-nodes.ts';
 import { nameMistakes, nameMistakesOffline, outsideParents } from './name-mistakes.ts';
-import { withNodeChanges } from './node-changes.ts';
 import { withChosenNodes } from './node-choice.ts';
-import { pauseNotes } from './pause-notes.ts';
 import { switchChain } from './per-node-chains.ts';
 import {
   countsOf,
+  type Effects,
   makePlan,
-  ownerNotes,
   type Plan,
   type PlannedWrite,
   planJson,
   planText,
-  type Rehearsals,
   type SettingStep,
   withShortKeys,
 } from './plan.ts';
-import { refuseMistakes, writtenJobs } from './refusals.ts';
-import { rehearsalWarnings, rehearsePlan } from './rehearsals.ts';
-import { refuseUnstorable } from './settings-checks.ts';
+import { refuseUnstorable, settingWarnings } from './settings-checks.ts';
 import { planSettings, refuseUsedDeletions } from './settings-plan.ts';
 import { withChosenShells } from './shell-choice.ts';
 import { relevantJobs } from './stored-jobs.ts';
@@ -117,7 +105,6 @@ export function addCheckCommand(parent: Command, host: CliHost): void {
 
 async function checkFiles(paths: readonly string[], options: CheckOptions, host: CliHost): Promise<void> {
   const files = await readJobs(allPaths(paths, options), host, async (invalid) => nameMistakesOffline(invalid));
-  const jobs = files.jobs.map(({ job }) => job);
   const others = outsideParents(files);
   const plan = makePlan({
     files,
@@ -126,11 +113,11 @@ async function checkFiles(paths: readonly string[], options: CheckOptions, host:
     rules: plainRules(),
     isOffline: true,
   });
-  refuseMistakes(plan, [], contextWithoutServer(host), files.shortJobs);
+  const check = checkPlanWithoutServer(plan, files, host);
   planSettings({ filed: files.settings, stored: [], prunes: false, isOffline: true });
-  report(files.warnings + warningsWithoutServer(jobs, files.shortJobs, host), options, host);
+  report(files.warnings + checkLines(check), options, host);
   if (others.length > 0) host.output.error(`Note: these parent jobs must exist on the server: ${listed(others)}\n`);
-  host.output.out(`${quantity(jobs.length, 'job')} checked\n`);
+  host.output.out(`${quantity(files.jobs.length, 'job')} checked\n`);
 }
 
 /** Prints warnings, or throws them as an error with `--strict`. */
@@ -208,57 +195,35 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const whole = { ...ofJobs, settings: settings.steps, unchanged: ofJobs.unchanged + settings.unchanged };
     const { plan, notes: deletionNotes } = await withUndoneDeletions(whole, client);
     refuseUncertainDeletions(plan, read);
-    if (plan.writes.length > 0)
-      refuseMistakes(
-        plan,
-        stored,
-        await readRefusalContext(client, writtenJobs(plan), read.settings, host),
-        read.shortJobs,
-      );
+    const check = await checkPlan(plan, read, client, host);
     const jobs = files.jobs.map(({ job }) => job);
     const replaced = new Set([...plan.prunes.flat(), ...plan.formerNames.values(), ...jobs.map(({ name }) => name)]);
     refuseUsedDeletions(plan.settings, [...jobs, ...stored.filter(({ name }) => !replaced.has(name))]);
     if (!dryRun && caller !== null) await refuseUnstorable(plan.settings, caller, client);
     await refuseFormerNames(plan, client);
-    await refuseLostNodes(plan, stored, client);
-    const firstRuns = await findFirstRuns(plan, read.settings, client, wallMs(host.clock.nowMs()));
-    const ofSchedules = new Map([...firstRuns.effects, ...(await rehearsePlan(plan, client))]);
-    const rehearsals = await withNodeChanges(ofSchedules, plan, stored, client);
-    showPlan(withShortKeys(plan, read.shortJobs), rehearsals, yes ? { ...options, yes } : options, host);
-    for (const readNotes of [pauseNotes, ownerNotes])
-      for (const note of await readNotes(plan, stored, client)) host.output.error(`Note: ${visible(note)}\n`);
-    const notes = [
-      ...deletionNotes,
-      ...firstRuns.notes.map(({ text }) => text),
-      ...(await calendarNotes(plan, client)),
-    ];
+    const effects = new Map(check.plan.map((one) => [one.job, one.effects]));
+    showPlan(withShortKeys(plan, read.shortJobs), effects, yes ? { ...options, yes } : options, host);
+    const notes = [...deletionNotes, ...(await calendarNotes(plan, client))];
     host.output.error(notes.map((note) => `Note: ${visible(note)}\n`).join(''));
     noteScopes(plan, files, options, host);
     noteOthersJobs(plan, host);
     noteOutdated(maybeOutdated, host);
     noteReplaced(plan, host);
-    const prunedWork = await readRemainingWork(client, plan.prunes.flat());
-    const aboutPruned = prunedWork.map(describePrunedWork).join('');
     const unsupported = new UnsupportedJobs();
     for (const job of jobs) unsupported.addJson(job);
-    const warnings = await warningsOf(client, jobs, host, {
-      planned: read.settings,
-      shortJobs: read.shortJobs,
-      stored,
-      withOffsets: relevant,
-    });
-    const aboutWork = aboutPruned + rehearsalWarnings(rehearsals);
-    report(aboutWork + read.warnings + settings.notes + unsupported.notes + warnings, options, host);
-    if (!dryRun && options.yes !== true) warnOfRunCounts(rehearsals, host);
+    const aboutPruned = check.deleted.map(describePrunedWork).join('');
+    const aboutSettings = settings.notes + (await settingWarnings(client, read.settings));
+    report(aboutPruned + read.warnings + aboutSettings + unsupported.notes + checkLines(check), options, host);
+    if (!dryRun && options.yes !== true) warnOfRunCounts(check, host);
     if (dryRun || !(yes || (await isConfirmed(plan, host)))) {
-      if (json) host.output.out(`${planJson(plan, rehearsals, false, [])}\n`);
+      if (json) host.output.out(`${planJson(plan, effects, false, [])}\n`);
       if (options.exitCode && steps(plan) > 0) throw new CliError([], exitCodes.differences);
       return;
     }
     const refused = await execute(plan, client, host, 'files');
     if (json)
       host.output.out(
-        `${planJson(isAboutWrites(plan, refused) ? withoutDeletions(plan) : plan, rehearsals, !hasRejectedSetting(plan, refused), refused)}\n`,
+        `${planJson(isAboutWrites(plan, refused) ? withoutDeletions(plan) : plan, effects, !hasRejectedSetting(plan, refused), refused)}\n`,
       );
     else if (refused.length === 0 && steps(plan) > 0) host.output.out('Applied\n');
     failOnRefused(plan, refused);
@@ -366,13 +331,8 @@ function noteReplaced({ prunes, writes }: Plan, host: CliHost): void {
   );
 }
 
-function showPlan(
-  plan: Plan,
-  rehearsals: Rehearsals,
-  { json, dryRun, yes, selector }: ApplyOptions,
-  host: CliHost,
-): void {
-  if (!json) host.output.out(planText(plan, rehearsals, dryRun || yes ? null : linesBeforeQuestion, painter(host)));
+function showPlan(plan: Plan, effects: Effects, { json, dryRun, yes, selector }: ApplyOptions, host: CliHost): void {
+  if (!json) host.output.out(planText(plan, effects, dryRun || yes ? null : linesBeforeQuestion, painter(host)));
   if (selector !== undefined && plan.unselected > 0) {
     host.output.error(
       `Note: ${plan.unselected} jobs in the files don't match --selector, so --prune with this selector won't delete them later\n`,
@@ -381,8 +341,8 @@ function showPlan(
 }
 
 /** Warns about jobs that would run much more often than before. The usual cause is a mistake in the schedule. */
-function warnOfRunCounts(rehearsals: Rehearsals, host: CliHost): void {
-  const names = [...rehearsals].filter(([, { needsConfirmation }]) => needsConfirmation).map(([name]) => name);
+function warnOfRunCounts({ plan }: JobsCheck, host: CliHost): void {
+  const names = plan.filter((one) => one.needs_confirmation).map(({ job }) => job);
   if (names.length === 0) return;
   host.output.error(
     `Warning: ${quantity(names.length, 'job')} will run at least 10 times as often as before: ${listed(names)}\n`,

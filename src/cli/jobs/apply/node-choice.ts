@@ -1,6 +1,7 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { type JsonObject, textOf } from '../../../encoding/json-object.ts';
 import { visible } from '../../../encoding/visible-text.ts';
+import { selectorOfJob } from '../../../state/jobs/checks/node-changes.ts';
 import {
   describeTagChoice,
   lacksTags,
@@ -12,15 +13,17 @@ import type { UntaggedRule } from '../../../state/settings/records.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { answersYes } from '../../program/shared.ts';
 import type { CliHost } from '../../program/types.ts';
-import { knownNodes, readPlacement } from '../job-notes.ts';
+import { clusterValuesIn, readNodeTags, readPlacement, untaggedRuleIn } from '../cluster-facts.ts';
+import { readSubmitted } from '../decoded-jobs.ts';
 import type { FileContents, FiledJob } from './job-files.ts';
-import { selectorIn } from './node-changes.ts';
 import { failOn } from './plan.ts';
 
 /*
  * A job without tags may be meant for one node or for each. A wrong guess either repeats its work or leaves hosts out, and
  * both look like a success. So if it has run on all nodes, or would do so, its author has to say which is meant.
  */
+
+const selectorIn = (job: JsonObject) => readSubmitted([job]).map(selectorOfJob)[0] ?? null;
 
 function nodesOf(job: JsonObject, nodes: readonly StringMap[]): readonly StringMap[] {
   const selector = selectorIn(job);
@@ -42,15 +45,17 @@ export async function withChosenNodes(
   host: CliHost,
 ): Promise<readonly FiledJob[]> {
   if (!filed.some(({ job }) => lacksTags(job))) return filed;
-  const { untagged: ruleBefore } = await readPlacement(client);
-  const { untagged: ruleAfter, region } = await readPlacement(client, settings);
-  const nodes = (await knownNodes(client)) ?? [];
+  const { untagged: ruleBefore, region } = await readPlacement(client);
+  const ruleAfter = untaggedRuleIn(clusterValuesIn(settings)) ?? ruleBefore;
+  const nodes = await readNodeTags(client, region);
   const storedByName = new Map(stored.map((job) => [job.name, job]));
   const problems: string[] = [];
   const choose = async ({ job, file, renamedFrom }: FiledJob): Promise<JsonObject> => {
     const isShort = shortJobs.has(textOf(job, 'name'));
-    const matching = nodesOf(job, nodes);
-    const hasRunOnAll = runsOnAll(storedByName.get(job.name) ?? storedByName.get(renamedFrom), matching, ruleBefore);
+    const matching = nodes.length < 2 ? nodes : nodesOf(job, nodes);
+    const hasRunOnAll =
+      matching.length > 1 &&
+      runsOnAll(storedByName.get(job.name) ?? storedByName.get(renamedFrom), matching, ruleBefore);
     const wouldRunOnAll = !isShort && ruleAfter === 'all';
     if (matching.length < 2 || !(hasRunOnAll || wouldRunOnAll)) return isShort ? onOneNode(job, region) : job;
     const where = `${hasRunOnAll ? 'runs' : 'would run'} on all ${matching.length} nodes`;

@@ -5,21 +5,21 @@ import { unusedName } from '../../../importers/crontab/crontab-jobs.ts';
 import { shortSchedule } from '../../../schedule/foreign-schedules.ts';
 import { withStoredPartitioner } from '../../../state/jobs/definition/broker-config.ts';
 import { isComputedKey } from '../../../state/jobs/definition/defined-part.ts';
-import { decodeJob, explain, type JobDraft, submittedJob } from '../../../state/jobs/definition/job-json.ts';
+import { explain, type JobDraft, submittedJob } from '../../../state/jobs/definition/job-json.ts';
 import { type JobRules, validateJob } from '../../../state/jobs/definition/job-rules.ts';
 import { withPlaceholderMode } from '../../../state/jobs/definition/placeholder-modes.ts';
 import { findAwsSchedule } from '../../../state/jobs/definition/schedule-warnings.ts';
 import { importKeys } from '../../../state/jobs/import-keys.ts';
 import { definitionFields, keyOf } from '../../../state/jobs/job-fields.ts';
-import { OwnerChanges } from '../../../state/jobs/owner-change.ts';
 import { inShortSpelling, withShortSchedules } from '../../../state/jobs/spelling/short-keys.ts';
 import { findParentCycle } from '../../../state/runs/chains/after.ts';
-import { describeLostSecret, JobSecrets, type SecretRestoreResult } from '../../../state/secrets/job-secrets.ts';
-import { type ApiClient, objectsIn, parentsIn } from '../../client/api-client.ts';
+import { describeLostSecret, JobSecrets } from '../../../state/secrets/job-secrets.ts';
+import { parentsIn } from '../../client/api-client.ts';
 import { withRespacedLines } from '../../crontabs/respaced-lines.ts';
 import { CliError, exitCodes } from '../../program/types.ts';
 import { lineDifferences } from '../../show/line-differences.ts';
 import type { Paint } from '../../show/table.ts';
+import { decodeJson } from '../decoded-jobs.ts';
 import { type FiledMark, isFromFiles, lacksMark, staysDisabled } from './applied-marks.ts';
 import type { Setting } from './file-settings.ts';
 import type { FiledJob, JobFiles } from './job-files.ts';
@@ -40,17 +40,8 @@ import {
 } from './scopes.ts';
 import { findValueMistakes } from './value-mistakes.ts';
 
-/** How a change of a job affects its runs, as computed by the server. */
-export interface Rehearsal {
-  /** Sentences such as "1 → 3,600 runs a day". */
-  readonly effects: readonly string[];
-  readonly needsConfirmation: boolean;
-  /** Effects that keep planned runs from starting. */
-  readonly warnings?: readonly string[];
-}
-
-/** The effects of the planned changes, by job name. */
-export type Rehearsals = ReadonlyMap<string, Rehearsal>;
+/** What the planned changes do, as sentences such as "1 → 3,600 runs a day", by job name. */
+export type Effects = ReadonlyMap<string, readonly string[]>;
 
 /** The parents of each job, by job name. */
 type Parents = ReadonlyMap<string, readonly string[]>;
@@ -127,6 +118,9 @@ export interface Plan {
    * parents.
    */
   readonly prunes: readonly (readonly string[])[];
+  /** The jobs in the files that need no write, by their names. */
+  readonly unchangedJobs: ReadonlyMap<string, JsonObject>;
+  /** Number of jobs and settings that stay as they are. */
   readonly unchanged: number;
   /**
    * Number of jobs in the files that don't match `--selector`. `--prune` with the same selector would never delete
@@ -193,6 +187,7 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
   const present = new Map(stored.map((job) => [textOf(job, 'name'), job]));
   const problems: string[] = [];
   const writes: PlannedWrite[] = [];
+  const unchangedJobs = new Map<string, JsonObject>();
   const marks: FiledMark[] = [];
   const switchings = new Map<string, Switching>();
   for (const [name, entry] of wanted) {
@@ -207,7 +202,8 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
     if (typeof write === 'string') {
       for (const mistake of new Set([withShortSchedules(write), ...findValueMistakes(job, rules)]))
         problems.push(`${file}: job ${JSON.stringify(name)}: ${mistake}`);
-    } else if (write !== null) writes.push(write);
+    } else if (write === null) unchangedJobs.set(name, job);
+    else writes.push(write);
   }
   const unlisted = missing.filter((name) => !wanted.has(name));
   const pruned = prune === null ? [] : unlisted;
@@ -217,7 +213,6 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
   failOn([...nameProblems, ...problems], nameProblems.length > 0 ? exitCodes.usage : exitCodes.refused);
   const switches = switchesOf(writes, wanted, present);
   const depthsBefore = depthsOf(new Map(pruned.map((name) => [name, parentsIn(present.get(name) ?? {})])));
-  const written = new Set(writes.map(({ name }) => name));
   const jobsThat = (wish: Switching): readonly string[] =>
     [...wanted.keys()].filter((name) => switchings.get(name) === wish);
   return {
@@ -226,7 +221,8 @@ export function makePlan({ files: read, stored: current, prune, rules, isOffline
     switches,
     writes: inWaves(writes, ({ name }) => depths.get(name) ?? 0),
     prunes: inWaves(pruned, (name) => -(depthsBefore.get(name) ?? 0)),
-    unchanged: [...wanted.keys()].filter((name) => !written.has(name) && !formerNames.has(name)).length,
+    unchangedJobs,
+    unchanged: [...unchangedJobs.keys()].filter((name) => !formerNames.has(name)).length,
     unselected: [...wanted.values()].filter(({ job }) => !isSelected(job, prune ?? new Map())).length,
     missingInFiles: prune === null && scopes.length > 0 ? unlisted : [],
     otherCrontabs: crontabsMissingInFiles(stored, (job) => wanted.has(textOf(job, 'name')), scopes),
@@ -439,11 +435,14 @@ export function planWrite(
   withSecrets = stored,
 ): PlannedWrite | string | null {
   const sent = Object.fromEntries(Object.entries(job).filter(([key]) => !isComputedKey(key)));
-  const after = readDefinition(sent, rules, withSecrets);
-  if (!after.ok) return after.error;
-  const before = stored === undefined ? null : readDefinition(stored, null);
-  const changes = before === null ? null : shownChanges(before, after);
+  const decoded = decodeJson(sent);
+  if (!decoded.ok) return explain(decoded);
+  const after = readFiledDefinition(decoded.value, withSecrets);
+  const changes = stored === undefined || typeof after === 'string' ? null : shownChanges(stored, after);
+  // Most jobs are unchanged, and the server has validated those.
   if (changes?.length === 0) return null;
+  const error = validateJob(decoded.value, rules, 'plain') ?? (typeof after === 'string' ? after : null);
+  if (error !== null) return error;
   // The server would accept this schedule, as Dkron does, but the job would run at other times than intended.
   const isNewSchedule = changes === null || changes.some(({ key }) => key === 'schedule');
   const awsProblem = isNewSchedule ? findAwsSchedule(textOf(sent, 'schedule').trim().split(/\s+/)) : null;
@@ -469,10 +468,12 @@ function switchesOf(
 }
 
 /** Returns the changed values for display, with secrets hidden. */
-function shownChanges(before: ReadDefinition, after: ReadDefinition & { readonly ok: true }): readonly Change[] {
-  const changes = changesBetween(before.ok ? before.definition : new Map(), after.definition);
+function shownChanges(stored: JsonObject, after: JobDraft): readonly Change[] {
+  const decoded = decodeJson(stored);
+  const none: Definition = new Map();
+  const changes = changesBetween(decoded.ok ? definitionOf(decoded.value) : none, definitionOf(after));
   if (changes.length === 0) return changes;
-  const [shownBefore, shownAfter] = [before.ok ? before.shown() : new Map<string, string>(), after.shown()];
+  const [shownBefore, shownAfter] = [decoded.ok ? shownDefinitionOf(decoded.value) : none, shownDefinitionOf(after)];
   return changes.map(({ key }) => ({
     key,
     before: shownBefore.get(key) ?? null,
@@ -528,28 +529,6 @@ function inWaves<Item>(items: readonly Item[], depth: (item: Item) => number): r
   return [...waves].sort(([a], [b]) => a - b).map(([, wave]) => wave);
 }
 
-/** Says what stays with the former team of the jobs whose owner the plan changes. */
-export async function ownerNotes(
-  { writes, formerNames, settings }: Plan,
-  stored: readonly JsonObject[],
-  client: ApiClient,
-): Promise<readonly string[]> {
-  const owners = new OwnerChanges();
-  const byName = new Map(stored.map((job) => [job.name, job]));
-  for (const { name, changes, body } of writes.flat()) {
-    if (!changes?.some(({ key }) => key === 'owner')) continue;
-    const [before, after] = [decode(byName.get(formerNames.get(name) ?? name) ?? {}), decode(JSON.parse(body))];
-    if (before.ok && after.ok) owners.add(submittedJob(before.value), submittedJob(after.value));
-  }
-  if (owners.isEmpty) return [];
-  const answer = await client.send({ method: 'GET', path: 'v1/summaries', about: 'the summaries' });
-  // The files may hand over a summary together with its jobs.
-  const isChanged = (name: string): boolean =>
-    settings.some(({ setting }) => setting.section === 'summaries' && setting.name === name);
-  const summaries = answer.status === 200 ? objectsIn(answer).filter(({ name }) => !isChanged(name)) : [];
-  return owners.notes(summaries.map((summary) => ({ name: summary.name, owner: textOf(summary, 'owner') })));
-}
-
 /** Names the changed settings of these jobs as their files do. */
 export function withShortKeys(plan: Plan, shortJobs: ReadonlySet<string>): Plan {
   const shorten = (write: PlannedWrite): PlannedWrite => ({
@@ -603,11 +582,11 @@ export function countsOf(plan: Plan): PlanCounts {
  * Describes the plan with one line per job or setting: `-` for deleted, `~` for changed (with the keys), `+` for created,
  * `=` for a job that stays disabled. Deletions come first. `maxLines`: null for no limit.
  */
-export function planText(plan: Plan, rehearsals: Rehearsals, maxLines: number | null, paint: Paint): string {
+export function planText(plan: Plan, effects: Effects, maxLines: number | null, paint: Paint): string {
   const { created, changed, pruned } = stepsOf(plan);
   const writeLines = (write: Step): readonly string[] => [
     ...changeLines(write, paint),
-    ...(rehearsals.get(write.name)?.effects ?? []).map((effect) => `    ${visible(effect)}`),
+    ...(effects.get(write.name) ?? []).map((effect) => `    ${visible(effect)}`),
   ];
   const lines = [
     ...pruned.map((name) => paint('red', `- ${visible(name)}`)),
@@ -665,7 +644,7 @@ function shownValue(json: string | null, from: number): string {
 /** The plan as JSON. `refused`: jobs that the server has rejected. */
 export function planJson(
   plan: Plan,
-  rehearsals: Rehearsals,
+  effects: Effects,
   applied: boolean,
   refused: readonly { readonly name: string; readonly message: string }[],
 ): string {
@@ -675,7 +654,7 @@ export function planJson(
     applied,
     created: created.map(({ name }) => name),
     ...(restored.length > 0 && { restored }),
-    changed: changed.map(({ name, changes }) => ({ name, changes, effects: rehearsals.get(name)?.effects ?? [] })),
+    changed: changed.map(({ name, changes }) => ({ name, changes, effects: effects.get(name) ?? [] })),
     pruned,
     ...(plan.stayDisabled.length > 0 && { stay_disabled: plan.stayDisabled }),
     unchanged: plan.unchanged,
@@ -698,37 +677,25 @@ export interface Change {
   readonly after: string | null;
 }
 
-type ReadDefinition =
-  | {
-      readonly ok: true;
-      readonly definition: Definition;
-      /** Returns the definition without secrets, which can be displayed. */
-      readonly shown: () => Definition;
-    }
-  | { readonly ok: false; readonly error: string };
-
 const secrets = new JobSecrets();
 
 /**
- * Decodes a job to its definition. `rules`: null if the job comes from a server, which has already validated it.
- * `stored`: the job on the server. If secrets were hidden when the file was written, they are restored from this job.
+ * Completes a job from a file with what it takes over from the `stored` one, such as secrets that were hidden when the file
+ * was written. Returns the reason if this is impossible.
  */
-function readDefinition(job: JsonObject, rules: JobRules | null, stored?: JsonObject): ReadDefinition {
-  const decoded = decode(job);
-  if (!decoded.ok) return { ok: false, error: explain(decoded) };
-  const error = rules === null ? null : validateJob(decoded.value, rules, 'plain');
-  if (error !== null) return { ok: false, error };
-  const known = stored === undefined ? null : decode(stored);
+function readFiledDefinition(filed: JobDraft, stored: JsonObject | undefined): JobDraft | string {
+  const known = stored === undefined ? null : decodeJson(stored);
   const before = known?.ok ? known.value : undefined;
-  const draft = withStoredPartitioner(decoded.value, () => before);
-  const kept: SecretRestoreResult<JobDraft> = rules === null ? { ok: true, job: draft } : secrets.keep(draft, before);
-  if (!kept.ok) return { ok: false, error: describeLostSecret(kept.key) };
-  const shown = () => definitionOf({ ...secrets.hide(kept.job), schedule: shortSchedule(kept.job.schedule) });
-  return { ok: true, definition: definitionOf(kept.job), shown };
+  const kept = secrets.keep(
+    withStoredPartitioner(filed, () => before),
+    before,
+  );
+  return kept.ok ? kept.job : describeLostSecret(kept.key);
 }
 
-const decode = (job: JsonObject): ReturnType<typeof decodeJob> =>
-  decodeJob(new TextEncoder().encode(JSON.stringify(job)));
+/** Without secrets, so that it can be displayed. */
+const shownDefinitionOf = (job: JobDraft): Definition =>
+  definitionOf({ ...secrets.hide(job), schedule: shortSchedule(job.schedule) });
 
 function definitionOf(draft: JobDraft): Definition {
   const definition = new Map<string, string>();

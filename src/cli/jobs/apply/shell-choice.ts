@@ -8,7 +8,7 @@ import { isForWindows } from '../../../state/jobs/definition/shell-config.ts';
 import type { SubmittedJob } from '../../../state/jobs/records.ts';
 import { answersYes } from '../../program/shared.ts';
 import type { CliHost } from '../../program/types.ts';
-import { readSubmitted } from '../job-notes.ts';
+import { readSubmitted } from '../decoded-jobs.ts';
 import type { FiledJob } from './job-files.ts';
 import { failOn } from './plan.ts';
 

@@ -7,7 +7,6 @@ import type { Calendar } from '../../../schedule/calendars.ts';
 import { readHours } from '../../../schedule/hours/read-hours.ts';
 import type { ScheduleSpec } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
-import type { CalendarRecord } from '../../calendars/records.ts';
 import { findInboundError } from '../../inbound/job-rules.ts';
 import { DEFAULT, NOBODY } from '../../notifications/job-recipients.ts';
 import { readRecipient } from '../../notifications/recipients.ts';
@@ -65,6 +64,14 @@ export type Preview =
  */
 export type Wording = 'dkron' | 'plain';
 
+/** Settings of the cluster on which due times depend. */
+export interface PlannedTimes {
+  /** The days of calendars, by their names. */
+  readonly calendars: ReadonlyMap<string, StringMap>;
+  readonly timezone?: string | undefined;
+  readonly clockChange?: ClockChangeRule | undefined;
+}
+
 /**
  * Validation that depends on schedules, time zones and executors. Methods ending in `Error` return null if the value is
  * valid.
@@ -110,8 +117,8 @@ export interface JobRules {
    * that were computed. Each takes about 1 µs.
    */
   addDueMinutes(counts: Float64Array, jobs: TimedJobs, fromMs: WallMs): number;
-  /** Returns a copy of these rules that uses the given version of a calendar. */
-  withCalendar(calendar: CalendarRecord): JobRules;
+  /** Returns a copy of these rules that uses settings which aren't stored yet. */
+  withSettings(planned: PlannedTimes): JobRules;
   /** Returns the UTC offset in seconds, positive east of Greenwich. An empty time zone means UTC. */
   offsetSeconds(timezone: string, at: Instant): number;
 }

@@ -25,12 +25,20 @@ import {
   zoneOf,
 } from '../../../schedule/schedule.ts';
 import type { ClockChangeRule } from '../../../schedule/zone-table.ts';
-import { checkTimezone, type ZoneSource } from '../../../schedule/zone-table.ts';
-import type { CalendarRecord } from '../../calendars/records.ts';
+import { checkTimezone, isDefaultZone, type ZoneSource } from '../../../schedule/zone-table.ts';
 import { hasExpired } from '../../runs/timing/period.ts';
 import { jobLimits } from '../limits.ts';
 import { readTimingText } from '../listed-job.ts';
-import type { JobRules, LeftOutTime, Preview, PreviewRange, TimedJobs, Timing, Wording } from './job-rules.ts';
+import type {
+  JobRules,
+  LeftOutTime,
+  PlannedTimes,
+  Preview,
+  PreviewRange,
+  TimedJobs,
+  Timing,
+  Wording,
+} from './job-rules.ts';
 import { parseMemoryLimit, parseSuccessCodes } from './shell-config.ts';
 
 export const limits = {
@@ -195,13 +203,16 @@ export class ScheduleRules implements JobRules {
     return steps;
   }
 
-  withCalendar({ name, days }: CalendarRecord): ScheduleRules {
-    const changed = readCalendar(days);
-    const calendars: CalendarSource = {
-      ...this.#calendars,
-      days: (other) => (other === name ? changed : this.#calendars.days(other)),
+  withSettings({ calendars, timezone, clockChange }: PlannedTimes): ScheduleRules {
+    const [zones, stored] = [this.#zones, this.#calendars];
+    const plannedZones: ZoneSource = {
+      find: (name) => zones.find(timezone !== undefined && isDefaultZone(name) ? timezone : name),
+      defaultClockChange: () => clockChange ?? this.defaultClockChange(),
+      hasEarlierRules: () => this.hasEarlierRules(),
     };
-    return new ScheduleRules(this.#zones, this.#extensions, calendars);
+    const days = (name: string): Calendar =>
+      calendars.has(name) ? readCalendar(calendars.get(name)) : stored.days(name);
+    return new ScheduleRules(plannedZones, this.#extensions, { ...stored, days });
   }
 
   offsetSeconds(timezone: string, at: Instant): number {

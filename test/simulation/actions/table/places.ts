@@ -72,6 +72,7 @@ export const placesOfRoutes: Readonly<Record<string, Place>> = {
   'POST /v1/not-repeated-runs/dismiss': 'dismiss',
   'POST /v1/applied-jobs': noWork,
   'POST /v1/rehearsals': onlyReads,
+  'POST /v1/job-checks': onlyReads,
   'POST /v1/nodes/match': onlyReads,
   'POST /v1/forecast/plan': 'move',
   'POST /v1/bulk-changes': 'disable',

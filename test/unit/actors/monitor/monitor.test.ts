@@ -4,6 +4,7 @@ import { definition } from '../../../../actors/monitor/actor.ts';
 import type { MonitorCommand } from '../../../../actors/monitor/protocol.ts';
 import { instantOfMs, jobName, logIndex, term, wallMs } from '../../../../src/common/units.ts';
 import { Counters, makeSharedMetrics } from '../../../../src/runtime/counters.ts';
+import { checksumOfJob } from '../../../../src/state/schedules/job-checksum.ts';
 import { testRules } from '../../../support/api/api-harness.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { NODE, StateHarness, submitted } from '../../../support/state/state-harness.ts';
@@ -89,4 +90,17 @@ it('a leader that is still reading its jobs reports its progress, and advises no
   expect(findImpairment(metrics)).toContain('has read 120,000 so far: wait');
   metrics.gauge('scheduler_jobs_read', 0);
   expect(findImpairment(metrics)).toContain('restart it');
+});
+
+it('a leader whose scheduler is blocked is not ready, and logs the job with which it is busy', () => {
+  for (const name of ['a', 'b', 'c']) addOverdue(name);
+  // A leader with too many due jobs counts as busy, but only while it works through them.
+  metrics.gauge('scheduler_due_held', 1);
+  metrics.gauge('scheduler_passes', 1);
+  metrics.gauge('scheduler_busy_job', checksumOfJob('b'));
+  expect(isReadyAfter(5)).toBe(true);
+  expect(isReadyAfter(10)).toBe(false);
+  expect(monitor.lines).toMatchObject([{ level: 'warn', fields: { busyWith: 'b' } }]);
+  metrics.gauge('scheduler_passes', 2);
+  expect(isReadyAfter(1)).toBe(true);
 });

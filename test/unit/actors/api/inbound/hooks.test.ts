@@ -247,6 +247,12 @@ describe('a webhook', () => {
     expect(statuses.indexOf(429)).toBe(urlLimits.burstDeliveries - 1);
   });
 
+  it('counts against the rate limit even if it is ignored', () => {
+    const world = triggered({ when: { ref: 'main' } });
+    const statuses = Array.from({ length: urlLimits.burstDeliveries + 1 }, () => push(world, { ref: 'other' }).status);
+    expect(statuses.indexOf(429)).toBe(urlLimits.burstDeliveries);
+  });
+
   it('is listed although another server has received it', () => {
     const world = triggered({});
     push(world, {});

@@ -1106,6 +1106,11 @@ const executionCases: Case[] = [
   { ask: 'POST /v1/rehearsals', body: '{"name":"ended","schedule":"* * 6 * * *"}' },
   { ask: 'POST /v1/rehearsals', body: '{"name":"new","schedule":"x"}', code: 'schedule_invalid' },
   { ask: 'POST /v1/rehearsals', body: '{', code: 'payload_unreadable' },
+  {
+    ask: 'POST /v1/job-checks',
+    body: '{"jobs":[{"job":{"name":"new","schedule":"@daily","command":"true"}},{"job":{"name":"a b"}}],"deleted":["ended"]}',
+  },
+  { ask: 'POST /v1/job-checks', body: '{"jobs":[],"settings":{"timezone":"Mars"}}', code: 'job_check_invalid' },
   { ask: 'GET /v1/launches?state=skipped' },
   { ask: 'GET /v1/launches?state=lost' },
   { ask: 'GET /v1/launches?state=queued' },

@@ -32,7 +32,7 @@ const job = (name: string, fields: object = {}): object => ({
 const onAll = { region: 'global' };
 const run = (command: 'apply' | 'diff', ...args: string[]) =>
   api.cli(['jobs', command, '-f', '.', ...args], noTerminal, folder.path);
-const writes = (): string[] => api.requests.filter((request) => !request.startsWith('GET'));
+const writes = (): readonly string[] => api.writes();
 
 describe('carillon jobs apply', () => {
   it('the changes of a job say whether apply has last saved it', async () => {
@@ -313,7 +313,7 @@ describe('carillon jobs apply', () => {
   it('only prints the differences with --dry-run, like `carillon jobs diff`', async () => {
     folder.write('a.json', job('a'));
     const shown =
-      '+ a\n    first run: 1970-01-01T01:00:00Z (UTC)\n1 to create, 0 to change, 0 to delete, 0 unchanged\n';
+      '+ a\n    first run: 2026-11-21T08:05:00Z (UTC)\n1 to create, 0 to change, 0 to delete, 0 unchanged\n';
     expect((await run('diff')).out).toBe(shown);
     expect((await run('apply', '--dry-run')).out).toBe(shown);
     expect(JSON.parse((await run('diff', '--json')).out)).toEqual({
@@ -585,7 +585,8 @@ describe('carillon jobs apply after a failed request', () => {
     api.createApplied(job('extra') as Record<string, unknown>);
     const served = api.harness.api.handle.bind(api.harness.api);
     api.harness.api.handle = (exchange) => {
-      const isBad = Buffer.from(exchange.request.body).toString().includes('"name":"bad"');
+      const { target, body } = exchange.request;
+      const isBad = target.startsWith('/v1/jobs') && Buffer.from(body).toString().includes('"name":"bad"');
       if (isBad)
         exchange.answer({ status: 400, headers: [['Carillon-Error', 'job_invalid; no.']], body: 'Not this one.' });
       else served(exchange);

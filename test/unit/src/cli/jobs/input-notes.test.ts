@@ -40,5 +40,5 @@ it('the announced cycle has no input that was due before the job existed', async
     { name: 'p', schedule: '0 22 * * *', timezone: 'UTC' },
     { name: 'r', after: { jobs: ['o', 'p'], offsets: { p: '-48h' } } },
   );
-  expect(notes).toMatch(/combines o of 1970-01-03.22:00 with p of 1970-01-01.22:00/);
+  expect(notes).toMatch(/combines o of 2026-11-23.22:00 with p of 2026-11-21.22:00/);
 });

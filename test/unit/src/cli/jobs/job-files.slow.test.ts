@@ -538,7 +538,7 @@ login_groups: {Billing Team: ["operator:billing-", viewer], "*": viewer}
     await apply(everything);
     api.requests.length = 0;
     expect((await apply(`{format: carillon/v1, pools: {db: 1}, ${section}}`, '--prune')).error).toContain(message);
-    expect(api.requests.filter((request) => !request.startsWith('GET '))).toEqual([]);
+    expect(api.writes()).toEqual([]);
   });
 
   it('undoes the other settings if the server rejects one', async () => {

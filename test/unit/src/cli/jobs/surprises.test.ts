@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { wallMs } from '../../../../../src/common/units.ts';
 import { HttpApi } from '../../../../support/api/http-api.ts';
 import { cli, noTerminal } from '../../../../support/cli/cli.ts';
 import { imported } from '../../../../support/cli/imports.ts';
@@ -6,7 +7,9 @@ import { imported } from '../../../../support/cli/imports.ts';
 async function start() {
   const api = await HttpApi.start();
   onTestFinished(() => api.close());
-  const machine = { environment: { CARILLON_API: api.url }, nowMs: Date.parse('2027-03-01T10:00:00Z') };
+  const nowMs = wallMs(Date.parse('2027-03-01T10:00:00Z'));
+  api.harness.state.nowMs = nowMs;
+  const machine = { environment: { CARILLON_API: api.url }, nowMs };
   const piped = (input: unknown, ...words: readonly string[]) =>
     cli(words, machine, 0, noTerminal, JSON.stringify(input));
   return { api, piped };

@@ -17,7 +17,7 @@ const rules: JobRules = {
   preview: () => ({ ok: true, dueTimes: [], leftOut: [] }),
   dueTimes: () => [],
   addDueMinutes: () => 0,
-  withCalendar: () => rules,
+  withSettings: () => rules,
   offsetSeconds: () => 0,
 };
 
