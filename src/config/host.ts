@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises';
 import { readFileSync, statSync } from 'node:fs';
 import { homedir, hostname, networkInterfaces } from 'node:os';
 import { textOf } from '../encoding/input-text.ts';
@@ -53,6 +52,7 @@ export function systemConfigHost(): ConfigHost {
       system.hasFileModes && ((statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o004) !== 0,
     addresses: systemAddresses,
     lookUp: async (host) => {
+      const { lookup } = await import('node:dns/promises');
       const found = await lookup(host, { all: true }).catch(() => []);
       return found.map(({ address }) => address);
     },

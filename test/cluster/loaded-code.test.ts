@@ -5,18 +5,18 @@ import { NodeProcess } from '../support/processes/node-process.ts';
 import { repository } from '../support/repository/source-tree.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 
-/** The most kilobytes of the bundle that a thread may load, by its first actor. Each is up to a tenth above the need. */
+/** The most kilobytes of the bundle that a thread may load, by its first actor. Each is up to an eighth above the need. */
 const maxKilobytes = {
-  main: 1_510,
-  transport: 400,
-  membership: 280,
-  log: 530,
-  state: 2_200,
-  notifier: 1_360,
-  scheduler: 1_160,
-  executor: 1_570,
-  processor: 470,
-  api: 3_720,
+  main: 1_420,
+  transport: 370,
+  membership: 240,
+  log: 420,
+  state: 2_050,
+  notifier: 1_250,
+  scheduler: 1_050,
+  executor: 1_450,
+  processor: 460,
+  api: 3_500,
 };
 
 /** Preloaded into each thread. */
@@ -60,7 +60,7 @@ it.each([
   ['the code that applies commands', 'function applyImport(', ['state']],
   // The API applies these to a copy of the state, to predict what a rerun will start.
   ['the code that starts the children of a job', 'function followParent(', ['api', 'state']],
-  ['the code that writes runs', 'RunLedger = class', ['api', 'state']],
+  ['the code that writes runs', 'RunLedger=class', ['api', 'state']],
   ['the YAML parser', 'function parseAllDocuments(', []],
   ['the code that writes backups', 'function exportState(', ['api']],
 ])('%s is only loaded by the threads that run it', (_, declaration, expected) => {

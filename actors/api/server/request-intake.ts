@@ -13,7 +13,7 @@ export const limits = {
   /** Maximum total size of request bodies in memory, in bytes. Beyond that, requests get status 503. */
   bufferedBodyBytes: 512 << 20,
   /**
-   * How much of an oversized request body is read and discarded after the 413 response. Then the connection is closed.
+   * How much of an oversized request body is discarded before the 413 response. A body without a length then loses its connection.
    */
   discardedBodyBytes: 64 << 20,
   /** Like `bufferedBodyBytes`, for inbound requests. They are counted separately, so that they can't block the API. */
@@ -337,10 +337,13 @@ export class RequestIntake {
     }
   }
 
-  /** If the headers announce a body that is far too long, sends an error without reading the body, and returns true. */
+  /**
+   * If the headers announce a body that is far too long, sends an error at once, and returns true. The connection stays open
+   * while the body is discarded. Otherwise, a client that is still sending would get EPIPE instead of the response.
+   */
   refuseDeclared(pending: PendingResponse, line: RequestLine, declaredBytes: number, limitBytes: number): boolean {
     if (declaredBytes <= limits.discardedBodyBytes || declaredBytes <= limitBytes) return false;
-    pending.answer(this.#handler.refuseBody('too_large', limitBytes, line), true);
+    pending.answer(this.#handler.refuseBody('too_large', limitBytes, line));
     return true;
   }
 

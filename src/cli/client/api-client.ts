@@ -5,7 +5,6 @@ import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
-import type { Dispatcher } from 'undici';
 import { parse } from 'yaml';
 import { hasOldRelease } from '../../common/old-releases.ts';
 import { NODE_NAME_FILE } from '../../common/servers.ts';
@@ -22,7 +21,7 @@ import { certificatesIn, SERVED_CERTIFICATE_FILE } from '../../security/tls-file
 import { OWN_TOKEN_FILE, SESSION_COOKIE } from '../../state/access/access.ts';
 import { CliError, type CliHost, exitCodes, messageOf } from '../program/types.ts';
 import type { AnswerTo, ItemIn, ObjectIn } from './answer-types.ts';
-import { Connections } from './connections.ts';
+import { Connections, type HttpResponse } from './connections.ts';
 import { findMeantJob } from './meant-job.ts';
 import { withCommands } from './route-commands.ts';
 
@@ -461,7 +460,7 @@ export class ApiClient {
   readonly #forProxy: string | null;
   #credential: Credential | null;
   readonly #host: ClientHost;
-  readonly #pool: Connections;
+  readonly #connections: Connections;
   readonly #closing = new AbortController();
   #hasAnnouncedRetries = false;
   #answeredAtMs = Number.POSITIVE_INFINITY;
@@ -480,7 +479,7 @@ export class ApiClient {
     this.#credential = credentialFor(this.url, host.config);
     this.#forProxy = api.username + api.password === '' ? null : basicAuthorization(api);
     this.trust = trustOf(this.url, host);
-    this.#pool = new Connections(this.url.origin, { connections, connect: this.trust });
+    this.#connections = new Connections(this.url, connections, this.trust);
   }
 
   /** The headers of each request. */
@@ -575,7 +574,7 @@ export class ApiClient {
     refuseChangedPath(request);
     try {
       const answer = await this.#request({ ...request, timeoutMs: 0 }, signal);
-      if (answer.statusCode >= 300) throw refusalOf(await readWhole(answer), request.about);
+      if (answer.status >= 300) throw refusalOf(await readWhole(answer), request.about);
       for await (const piece of answer.body) yield piece;
     } catch (error) {
       if (signal.aborted) return;
@@ -583,7 +582,7 @@ export class ApiClient {
     }
   }
 
-  async #request(request: ApiRequest, signal?: AbortSignal): Promise<Dispatcher.ResponseData> {
+  async #request(request: ApiRequest, signal?: AbortSignal): Promise<HttpResponse> {
     const source = this.#credential?.source;
     const answer = await this.#dispatch(request, signal);
     const { 'carillon-error': error = '', 'set-cookie': cookie = '' } = answer.headers;
@@ -591,7 +590,7 @@ export class ApiClient {
     if (given !== undefined && request.path !== 'v1/login') this.#keepAccess(given);
     if (source !== 'data directory' || !/^(?:token_unknown|too_many_tries);/.test(String(error))) return answer;
     // The directory belongs to another node on this machine. The server that was asked may need no token yet.
-    await answer.body.dump();
+    await readWhole(answer);
     this.#credential = null;
     return await this.#request(request, signal);
   }
@@ -611,16 +610,15 @@ export class ApiClient {
   async #dispatch(
     { method, path, body, contentType = 'application/json', timeoutMs = answerTimeoutMs }: ApiRequest,
     signal?: AbortSignal,
-  ): Promise<Dispatcher.ResponseData> {
+  ): Promise<HttpResponse> {
     if (performance.now() - this.#answeredAtMs > idleMs) await setTimeout(noticeMs);
-    const answer = await this.#pool.send({
+    const answer = await this.#connections.send({
       method,
       path: `${this.url.pathname}${path}`,
       headers: body === undefined ? this.headers : { ...this.headers, 'content-type': contentType },
-      body: body ?? null,
-      headersTimeout: timeoutMs,
-      bodyTimeout: timeoutMs,
-      ...(signal === undefined ? {} : { signal }),
+      body,
+      timeoutMs,
+      signal,
     });
     this.#answeredAtMs = performance.now();
     return answer;
@@ -628,7 +626,7 @@ export class ApiClient {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#pool.destroy();
+    await this.#connections.close();
   }
 }
 
@@ -636,18 +634,20 @@ export class ApiClient {
 const unescapeHeader = (text: string): string =>
   text.replace(/\\u([0-9a-f]{4})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 16)));
 
-async function readWhole<Body>({ statusCode, headers, body }: Dispatcher.ResponseData): Promise<ApiAnswer<Body>> {
-  const header = (name: string): string => [headers[name]].flat()[0] ?? '';
+async function readWhole<Body>({ status, headers, body }: HttpResponse): Promise<ApiAnswer<Body>> {
+  const header = (name: string): string => headers[name]?.[0] ?? '';
+  const pieces: Uint8Array[] = [];
+  for await (const piece of body) pieces.push(piece);
   return {
-    status: statusCode,
-    text: await body.text(),
+    status,
+    text: Buffer.concat(pieces).toString(),
     error: header('carillon-error'),
     launch: header('carillon-launch'),
     rerun: header('carillon-rerun'),
-    warnings: [headers['carillon-warning'] ?? []].flat().map(unescapeHeader),
+    warnings: (headers['carillon-warning'] ?? []).map(unescapeHeader),
     leaderlessSince: header('carillon-no-leader-since'),
     fullDisk: header('carillon-disk-full'),
-    lacksVersion: header('carillon-version') === '' && (header('x-whom') !== '' || statusCode === 404),
+    lacksVersion: header('carillon-version') === '' && (header('x-whom') !== '' || status === 404),
     total: Number(header('x-total-count')) || 0,
     retryAfterMs: /^\d+$/.test(header('retry-after')) ? Number(header('retry-after')) * 1_000 : null,
   };

@@ -1,4 +1,4 @@
-import { instantOfMs, wallMs } from '../../common/units.ts';
+import { wallMs } from '../../common/units.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { cronTimes, findStepWithoutRange } from '../../importers/crontab/cron-times.ts';
 import { translateSchedule, zonedSchedule, zoneOf } from '../../importers/crontab/line-job.ts';
@@ -6,7 +6,6 @@ import type { CrontabSource } from '../../importers/crontab/machine-crontabs.ts'
 import { cronExtensions } from '../../schedule/cron-extensions.ts';
 import { IntlZones } from '../../schedule/time-zones.ts';
 import { ScheduleRules } from '../../state/jobs/definition/schedule-rules.ts';
-import { jobLimits } from '../../state/jobs/limits.ts';
 import { CliError, type CliHost } from '../program/types.ts';
 import { quantity } from '../show/words.ts';
 
@@ -39,20 +38,12 @@ export function checkTimes(sources: readonly CrontabSource[], host: CliHost): vo
         name: 'a',
         schedule: zonedSchedule(translated.schedule),
         timezone,
-        startsAt: null,
         clockChange: 'once',
       } as const;
       const times: number[] = [];
-      for (let at = from; times.length <= expected.length; at = times.at(-1) ?? until) {
-        const preview = rules.preview(timing, wallMs(from * 1000), {
-          after: instantOfMs(wallMs(at * 1000)),
-          count: jobLimits.previewedDueTimes,
-        });
-        const next = preview.ok
-          ? preview.dueTimes.map(({ instant }) => instant[0]).filter((time) => time <= until)
-          : [];
-        if (next.length === 0) break;
-        times.push(...next);
+      for (const dueMs of rules.dueTimes(timing, wallMs(from * 1000), wallMs(from * 1000))) {
+        if (dueMs > until * 1000 || times.length > expected.length) break;
+        times.push(dueMs / 1000);
       }
       const other = expected.findIndex((time, index) => times[index] !== time);
       const isSame = other < 0 && times.length === expected.length;

@@ -14,6 +14,7 @@ import { storedJobs } from '../jobs/apply/stored-jobs.ts';
 import { plainRules } from '../jobs/apply/value-mistakes.ts';
 import { answersYes } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes } from '../program/types.ts';
+import { wordOf } from '../show/shell-words.ts';
 import { painter } from '../show/table.ts';
 import { quantity } from '../show/words.ts';
 import {
@@ -33,7 +34,7 @@ import { countIn, hostsText, planText } from './fleet-report.ts';
 import { readOwnersFile } from './owner-rules.ts';
 import { type ShareOptions, shareLines } from './shared-lines.ts';
 import { sendTestEmail } from './switch-checks.ts';
-import { isConfirmed, optionsText, serverOptions, wordOf } from './switch-steps.ts';
+import { isConfirmed, optionsText, serverOptions } from './switch-steps.ts';
 
 export interface SwitchOptions extends MoveOptions, ShareOptions {
   readonly withoutEmail?: true;

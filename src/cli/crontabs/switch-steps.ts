@@ -1,6 +1,5 @@
 import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
-import { shellQuoted } from '../../importers/crontab/foreign-bytes.ts';
 import { quietPauseMs } from '../../importers/crontab/quiet-time.ts';
 import { isComputedKey } from '../../state/jobs/definition/defined-part.ts';
 import { type ApiClient, objectIn, objectsIn } from '../client/api-client.ts';
@@ -8,6 +7,7 @@ import { importKeysOf, jobsByOrigin, metadataOf } from '../jobs/apply/scopes.ts'
 import { answersYes } from '../program/shared.ts';
 import { CliError, type CliHost, exitCodes, messageOf, untilInterrupted } from '../program/types.ts';
 import { jobPath } from '../runs/execution-requests.ts';
+import { wordOf } from '../show/shell-words.ts';
 import { quantity } from '../show/words.ts';
 
 /** Signals that end the command when its SSH connection is lost, or when its session ends. */
@@ -16,9 +16,6 @@ const endingSignals = ['SIGHUP', 'SIGTERM'] as const;
 /** Returns the options that have a value, as text for a command that the user can copy. */
 export const optionsText = (options: readonly (readonly [name: string, value: string | null | undefined])[]): string =>
   options.flatMap(([name, value = null]) => (value === null ? [] : ` ${name} ${wordOf(value)}`)).join('');
-
-/** Quotes a text if the shell wouldn't read it as a single word otherwise. */
-export const wordOf = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : shellQuoted(text));
 
 interface ServerOptions {
   readonly api?: string;

@@ -1,7 +1,8 @@
 import { numberOf, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer, AnyExecution } from '../client/answer-types.ts';
-import { type ApiClient, objectIn, objectsOf, refusalOf } from '../client/api-client.ts';
+import { type ApiClient, ConnectionFailedError, objectIn, objectsOf, refusalOf } from '../client/api-client.ts';
+import { pausesOfPolling } from '../client/polling.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
 import {
   executionPath,
@@ -39,7 +40,7 @@ export async function followOutput(
   await untilInterrupted(host, async (signal) => {
     try {
       const id = execution ?? (await runningExecution(client, job, host, signal));
-      const ended = id === null ? null : await new Follower(client, job, id, lineHost, signal).untilEnd();
+      const ended = id === null ? null : await new Follower(client, job, id, lineHost, signal).untilEnd('skip');
       if (id === null || ended === null) throw new CliError([], exitCodes.interrupted);
       if (ended.success === true) return;
       lineHost.endLine();
@@ -74,7 +75,9 @@ export async function printRun(
   const path = `v1/runs/${encodeURIComponent(run)}` as const;
   const followed = new Set<string>();
   let told = '';
+  const atGap = host.terminal.isOutputTty ? 'skip' : 'fill';
   const retries = new Retries(host);
+  const pause = pausesOfPolling(host.clock, signal);
   while (!signal.aborted) {
     try {
       const answer = await client.send({ method: 'GET', path, about: `run ${visible(run)}` });
@@ -87,11 +90,10 @@ export async function printRun(
       if (next !== undefined) {
         followed.add(idOf(next));
         if (namesNodes || attempts.length > 1 || followed.size > 1) host.output.error(`${describeAttempt(next)}\n`);
-        await new Follower(client, textOf(found, 'job'), idOf(next), host, signal).untilEnd();
+        await new Follower(client, textOf(found, 'job'), idOf(next), host, signal).untilEnd(atGap);
         continue;
       }
-      const isWaiting = attempts.some((attempt) => textOf(attempt, 'state') === 'waiting');
-      if (!isWaiting && !['running', 'waiting'].includes(textOf(found, 'state'))) {
+      if (hasEnded(found)) {
         reportWarnings(found, host);
         if (isMessageNext(found, namesNodes)) host.endLine();
         return found;
@@ -99,17 +101,22 @@ export async function printRun(
       const answerText = textOf(found, 'answer');
       if (answerText !== told) host.output.error(`${visible(answerText)}\n`);
       told = answerText;
+      await pause();
     } catch (error) {
       // An ephemeral job is deleted after its success, together with its executions. The next request shows whether the
       // run still exists.
       if (error instanceof CliError && error.exitCode === exitCodes.notFound) continue;
       retries.excuse(error);
       retries.count();
+      await host.clock.pause(retryPauseMs, signal);
     }
-    await host.clock.pause(pollMs, signal);
   }
   return null;
 }
+
+const hasEnded = (run: Answer<'GET /v1/runs/{run}'>): boolean =>
+  !['running', 'waiting'].includes(textOf(run, 'state')) &&
+  !objectsOf(run, 'attempts').some((attempt) => textOf(attempt, 'state') === 'waiting');
 
 /** Whether the caller goes on with the heading of another node, the failure, or the absent nodes. */
 const isMessageNext = ({ state, absence }: Answer<'GET /v1/runs/{run}'>, namesNodes: boolean): boolean =>
@@ -149,6 +156,12 @@ async function runningExecution(
 }
 
 /**
+ * What happens if the server lacks a part of the output. `skip`: it goes on with what the server has. `fill`: it waits for the
+ * end, and gets the rest from the node, so that a file has all of it.
+ */
+type AtGap = 'skip' | 'fill';
+
+/**
  * Reads the output of one execution while it is written. If the connection is lost, this class reconnects, and
  * continues at the same byte.
  */
@@ -166,6 +179,8 @@ class Follower {
   #read = 0;
   #skippedBytes = 0;
   #isLineOpen = false;
+  /** Whether the output after `#read` has to come from the node. */
+  #hasGap = false;
 
   constructor(client: ApiClient, job: string, id: string, host: CliHost, signal: AbortSignal) {
     this.#client = client;
@@ -180,15 +195,16 @@ class Follower {
   }
 
   /** Returns the finished execution. Null if interrupted. */
-  async untilEnd(): Promise<Answer<'GET /v1/jobs/{job}/executions/{execution}'> | null> {
+  async untilEnd(atGap: AtGap): Promise<Answer<'GET /v1/jobs/{job}/executions/{execution}'> | null> {
     // If the first request fails, it isn't repeated, because the usual cause is a wrong address or execution ID.
     await this.#execution();
     while (!this.#signal.aborted) {
       try {
-        await this.#readOn();
+        await this.#readOn(atGap);
         if (this.#signal.aborted) break;
         const execution = await this.#execution();
         if (!isRunning(execution)) {
+          if (this.#hasGap) await this.#fillGap(execution);
           reportHttpStatus(execution, this.#host);
           await this.#reportMissing(execution);
           return execution;
@@ -202,11 +218,16 @@ class Follower {
     return null;
   }
 
-  async #readOn(): Promise<void> {
+  async #readOn(atGap: AtGap): Promise<void> {
+    let isFirst = true;
     const request = { method: 'GET', path: this.#query(this.#read), about: this.#about } as const;
     for await (const piece of this.#client.follow(request, this.#signal)) {
       this.#retries.renew();
       const { skippedBytes, noteBytes } = skippedIn(piece);
+      // If the attempt had ended before the request, the server sends the stored end without a note.
+      if (atGap === 'fill') this.#hasGap ||= skippedBytes > 0 || (isFirst && isCut(await this.#execution()));
+      isFirst = false;
+      if (this.#hasGap) continue;
       this.#read += piece.length - noteBytes + skippedBytes;
       this.#skippedBytes += skippedBytes;
       this.#isLineOpen = piece.at(-1) !== newline;
@@ -220,13 +241,30 @@ class Follower {
     this.#isLineOpen = false;
   }
 
+  async #fillGap(execution: AnyExecution): Promise<void> {
+    const path = executionPath(this.#job, idOf(execution), `/output?full&from=${this.#read}`);
+    try {
+      for await (const piece of this.#client.follow({ method: 'GET', path, about: this.#about }, this.#signal)) {
+        this.#retries.renew();
+        this.#read += piece.length;
+        await this.#printer.print(piece);
+      }
+    } catch (error) {
+      // If the node doesn't have the output, `#reportMissing` says why.
+      if (error instanceof ConnectionFailedError || !(error instanceof CliError)) throw error;
+    }
+    this.#hasGap = false;
+    // The servers have the end, even if the node only has the beginning.
+    await this.#readOn('skip');
+  }
+
   /** Whoever redirects the output to a file must learn that it is incomplete. */
   async #reportMissing(execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): Promise<void> {
-    const isCut = typeof execution.dropped_bytes === 'number';
     // If the execution had ended before the first request, the server has only sent the stored end, without a note.
-    const missing = this.#skippedBytes + (isCut ? Math.max(0, (await this.#writtenBytes(execution)) - this.#read) : 0);
+    const missing =
+      this.#skippedBytes + (isCut(execution) ? Math.max(0, (await this.#writtenBytes(execution)) - this.#read) : 0);
     if (missing === 0) return;
-    const advice = isCut
+    const advice = isCut(execution)
       ? await describeRest(this.#client, this.#job, execution)
       : `To get all of it: carillon logs ${visible(this.#job)} ${visible(idOf(execution))}`;
     this.#host.output.error(`${missing.toLocaleString('en')} bytes of the output are missing. ${advice}\n`);
@@ -242,6 +280,10 @@ class Follower {
     return objectIn(await this.#client.ask({ method: 'GET', path: this.#path, about: this.#about }));
   }
 }
+
+/** Whether the servers only store the end of the output. */
+const isCut = (execution: Answer<'GET /v1/jobs/{job}/executions/{execution}'>): boolean =>
+  typeof execution.dropped_bytes === 'number';
 
 /**
  * If a client reads too slowly, the server skips output and sends a short note in its place. Returns how many bytes

@@ -1,11 +1,11 @@
 import { visible } from '../../encoding/visible-text.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { objectIn } from '../client/api-client.ts';
-import { wordOf } from '../crontabs/switch-steps.ts';
 import { type ApiOptions, showAnswer } from '../program/shared.ts';
 import type { CliHost } from '../program/types.ts';
 import { groupsTable } from '../runs/job-nodes.ts';
 import { unrepeatedText } from '../runs/unrepeated.ts';
+import { wordOf } from '../show/shell-words.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';
 import { problemStateWords } from '../show/words.ts';

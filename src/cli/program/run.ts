@@ -1,6 +1,6 @@
 import { fchmodSync, fstatSync } from 'node:fs';
 import { constants } from 'node:os';
-import { createInterface, type Interface } from 'node:readline';
+import type { Interface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { type Command, CommanderError } from 'commander';
@@ -47,7 +47,8 @@ function systemTerminal(): Terminal {
  * Prints the question on stderr, because another program may read stdout. The terminal itself handles the line editing,
  * so Ctrl-C still ends the process. Ctrl-D counts as an empty answer.
  */
-function askOnStderr(question: string, how?: 'hidden'): Promise<string> {
+async function askOnStderr(question: string, how?: 'hidden'): Promise<string> {
+  const { createInterface } = await import('node:readline');
   const { stdin, stderr } = process;
   const isHidden = how === 'hidden';
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });

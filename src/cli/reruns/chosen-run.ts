@@ -1,11 +1,11 @@
 import { visible } from '../../encoding/visible-text.ts';
 import { runLimits } from '../../state/runs/limits.ts';
 import { type ApiClient, objectIn } from '../client/api-client.ts';
-import { wordOf } from '../crontabs/switch-steps.ts';
 import { CliError } from '../program/types.ts';
 import { dueTimeOf } from '../runs/due-time.ts';
 import { shownParams } from '../runs/params.ts';
 import type { Unrepeated } from '../runs/unrepeated.ts';
+import { wordOf } from '../show/shell-words.ts';
 import { shownTime } from '../show/table.ts';
 
 export const onlyOption = [

@@ -297,14 +297,3 @@ async function onlyActive(client: ApiClient): Promise<string> {
     throw new CliError("several reruns are in progress: 'carillon rerun' lists them; add the ID of one");
   return String(numberOf(one, 'id'));
 }
-
-/** Describes the reruns that are in progress, one on each line. Empty if the server has no reruns, like Dkron. */
-export async function readActiveRerunsText(client: ApiClient): Promise<string> {
-  const answer = await client.send({ method: 'GET', path: 'v1/reruns', about: 'the reruns' });
-  const active = answer.status === 200 ? objectsIn(answer).filter(({ state }) => state === 'running') : [];
-  const lines = active.map(({ id, total, waiting, running, remaining_ms: remainingMs }) => {
-    const progress = [`${total - waiting - running} of ${total} runs have ended`, remainingText(remainingMs)];
-    return `\nRerun ${id} is in progress: ${progress.filter((part) => part !== '').join(', ')}\n`;
-  });
-  return lines.join('');
-}

@@ -5,6 +5,7 @@ import { isInstanceName, nodeOfInstance } from '../../state/jobs/instances/names
 import { runId } from '../../state/runs/runs.ts';
 import type { Answer } from '../client/answer-types.ts';
 import { type ApiClient, objectIn } from '../client/api-client.ts';
+import { pausesOfPolling } from '../client/polling.ts';
 import { printRun } from '../outputs/output-follower.ts';
 import { CliError, type CliHost, exitCodes, untilInterrupted } from '../program/types.ts';
 
@@ -19,8 +20,6 @@ interface Options {
   readonly follow?: true;
   readonly queue?: true;
 }
-
-const pollMs = 1_000;
 
 /** Reports the runs of this rerun. Throws an error if it waits for them, and one doesn't succeed. */
 export async function showNodeRuns(
@@ -52,10 +51,11 @@ async function readRerun(client: ApiClient, id: string, steps: 'all' | 'none' = 
 /** Returns the rerun when it has ended. Null if interrupted. */
 const awaitSteps = (client: ApiClient, id: string, host: CliHost): Promise<Rerun | null> =>
   untilInterrupted(host, async (signal) => {
+    const pause = pausesOfPolling(host.clock, signal);
     while (!signal.aborted) {
       const { ended_at: endedAt } = await readRerun(client, id, 'none');
       if (endedAt !== null) return await readRerun(client, id);
-      await host.clock.pause(pollMs, signal);
+      await pause();
     }
     return null;
   });
@@ -67,6 +67,7 @@ const awaitSteps = (client: ApiClient, id: string, host: CliHost): Promise<Rerun
 const followSteps = (client: ApiClient, id: string, isQueued: boolean, host: CliHost): Promise<Rerun | null> =>
   untilInterrupted(host, async (signal) => {
     const followed = new Set<string>();
+    const pause = pausesOfPolling(host.clock, signal);
     while (!signal.aborted) {
       const rerun = await readRerun(client, id);
       const isNext = ({ state }: Step): boolean =>
@@ -79,7 +80,7 @@ const followSteps = (client: ApiClient, id: string, isQueued: boolean, host: Cli
         await printRun(client, runId(stamp(BigInt(launch))), host, { signal, namesNodes: rerun.total > 1 });
       }
       if (rerun.ended_at !== null && !signal.aborted) return rerun;
-      if (launches.length === 0) await host.clock.pause(pollMs, signal);
+      if (launches.length === 0) await pause();
     }
     return null;
   });

@@ -9,8 +9,8 @@ import {
 import type { Answer } from '../client/answer-types.ts';
 import { type ApiClient, listOf, objectIn } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
-import { wordOf } from '../crontabs/switch-steps.ts';
 import type { CliHost } from '../program/types.ts';
+import { wordOf } from '../show/shell-words.ts';
 import { jobPath } from './execution-requests.ts';
 import { choosePermission, type Permission, type PermissionOptions } from './run-permission.ts';
 

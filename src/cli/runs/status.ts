@@ -10,7 +10,7 @@ import { readPauseEnds } from '../pauses/paused-jobs.ts';
 import { incidentText } from '../problems/incident.ts';
 import { type ApiOptions, addApiOptions, showAnswer } from '../program/shared.ts';
 import { CliError, type CliHost } from '../program/types.ts';
-import { readActiveRerunsText } from '../reruns/rerun.ts';
+import { readActiveRerunsText } from '../reruns/progress.ts';
 import { nextText } from '../schedules/next.ts';
 import { painter, renderTable } from '../show/table.ts';
 import { type TimeFormat, timesIn } from '../show/time-zone.ts';

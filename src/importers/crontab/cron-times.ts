@@ -30,6 +30,7 @@ export function cronTimes(
 ): readonly number[] {
   const fields = (descriptors.get(schedule[0] ?? '') ?? schedule.join(' ')).split(' ');
   const followsClock = /^\*/.test(fields[0] ?? '') || /^\*/.test(fields[1] ?? '');
+  const matches = kind === 'busybox' ? matcherOfBusybox(fields) : matcherOf(fields);
   const times: number[] = [];
   const begin = Math.floor(from / MINUTE) * MINUTE;
   let seen = begin + zone.offsetAt(begin);
@@ -40,7 +41,7 @@ export function cronTimes(
     // are an exception: they always follow the current local time.
     const first = followsClock ? local : seen + MINUTE;
     for (let minute = first; minute <= local; minute += MINUTE) {
-      if (!(kind === 'busybox' ? matchesInBusybox(fields, minute) : matches(fields, minute))) continue;
+      if (!matches(minute)) continue;
       times.push(at);
       break;
     }
@@ -57,18 +58,23 @@ function valuesAt(local: number): readonly [number, number, number, number, numb
   return [Math.floor(secondOfDay / MINUTE) % 60, Math.floor(secondOfDay / 3600), date.day, date.month, weekday(number)];
 }
 
-function matches(
-  [minute = '', hour = '', day = '', month = '', dayOfWeek = '']: readonly string[],
-  local: number,
-): boolean {
-  const [atMinute, atHour, atDay, atMonth, today] = valuesAt(local);
-  if (!has(minute, atMinute, [0, 59]) || !has(hour, atHour, [0, 23])) return false;
-  if (!has(month, atMonth, [1, 12], fieldKinds.month.names)) return false;
-  const isDay = has(day, atDay, [1, 31]);
-  const isWeekday = [today, ...(today === 0 ? [7] : [])].some((value) =>
-    has(dayOfWeek, value, [0, 7], fieldKinds.dayOfWeek.names),
-  );
-  return day.startsWith('*') || dayOfWeek.startsWith('*') ? isDay && isWeekday : isDay || isWeekday;
+/** Returns whether a schedule matches a local time. */
+type Matcher = (local: number) => boolean;
+
+function matcherOf([minute = '', hour = '', day = '', month = '', dayOfWeek = '']: readonly string[]): Matcher {
+  const marked = (field: string, range: readonly [number, number], names?: ReadonlyMap<string, number>) =>
+    Array.from({ length: range[1] + 1 }, (_, value) => has(field, value, range, names));
+  const [minutes, hours, days] = [marked(minute, [0, 59]), marked(hour, [0, 23]), marked(day, [1, 31])];
+  const months = marked(month, [1, 12], fieldKinds.month.names);
+  const weekdays = marked(dayOfWeek, [0, 7], fieldKinds.dayOfWeek.names);
+  const needsBothDays = day.startsWith('*') || dayOfWeek.startsWith('*');
+  return (local) => {
+    const [atMinute, atHour, atDay, atMonth, today] = valuesAt(local);
+    if (!minutes[atMinute] || !hours[atHour] || !months[atMonth]) return false;
+    const isDay = days[atDay] === true;
+    const isWeekday = weekdays[today] === true || (today === 0 && weekdays[7] === true);
+    return needsBothDays ? isDay && isWeekday : isDay || isWeekday;
+  };
 }
 
 function has(
@@ -85,9 +91,8 @@ function has(
   });
 }
 
-/** Like `matches`, for BusyBox's crond. It marks the values of each field in a table, and then looks them up. */
-function matchesInBusybox(fields: readonly string[], local: number): boolean {
-  const [atMinute, atHour, atDay, atMonth, today] = valuesAt(local);
+/** Like `matcherOf`, for BusyBox's crond. It marks the values of each field in a table, and then looks them up. */
+function matcherOfBusybox(fields: readonly string[]): Matcher {
   const [minutes, hours, days, months, weekdays] = [
     tableOf(fields[0], 60),
     tableOf(fields[1], 24),
@@ -96,8 +101,11 @@ function matchesInBusybox(fields: readonly string[], local: number): boolean {
     tableOf(fields[4], 7, fieldKinds.dayOfWeek.names),
   ];
   const [hasDays, hasWeekdays] = [days.includes(false), weekdays.includes(false)];
-  const isDay = (days[atDay] === true && (hasDays || !hasWeekdays)) || (weekdays[today] === true && hasWeekdays);
-  return minutes[atMinute] === true && hours[atHour] === true && months[atMonth - 1] === true && isDay;
+  return (local) => {
+    const [atMinute, atHour, atDay, atMonth, today] = valuesAt(local);
+    const isDay = (days[atDay] === true && (hasDays || !hasWeekdays)) || (weekdays[today] === true && hasWeekdays);
+    return minutes[atMinute] === true && hours[atHour] === true && months[atMonth - 1] === true && isDay;
+  };
 }
 
 /** As in BusyBox, the search for the end of a range continues at the start of the table, and has a limit. */

@@ -1,5 +1,6 @@
 // Bundles the compiled modules of a node into a few files, because reading them separately would take each thread
 // longer than running their code.
+
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
 import { cronFieldsOnly } from './cron-fields-only.mjs';
@@ -7,6 +8,7 @@ import { lazyYaml, writeLazyYaml } from './lazy-yaml.mjs';
 import { listLibraries } from './notices.mjs';
 import { plainExports } from './plain-exports.mjs';
 import { sharedClasses } from './shared-classes.mjs';
+import { statementLines } from './statement-lines.mjs';
 import { unappliedCommands } from './unapplied-commands.mjs';
 
 /** These packages contain binaries, or load files relative to their own path. */
@@ -53,7 +55,8 @@ export const writing = {
   // V8 stores the source text in each thread. If it contains a character that isn't in Latin-1, every character takes
   // two bytes.
   comments: { legal: true, annotation: false, jsdoc: false },
-  minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+  // Whitespace would be a fifth of that text. Names stay, so that stack traces and profiles can be read.
+  minify: { compress: false, mangle: false, codegen: { removeWhitespace: true, asciiOnly: true } },
 };
 
 /**
@@ -103,6 +106,7 @@ async function writeScripts(rolldown, dist, target, entries, chunkFolder) {
       cronFieldsOnly,
       lazyYaml,
       plainExports,
+      statementLines,
       ...(process.versions.node.startsWith('20.') ? [sharedClasses] : []),
     ],
     // On a busy host, Rolldown warns that the plugins are slow, which must not fail the build.
@@ -193,7 +197,7 @@ function writeImportingScript(target, { name, process }, module) {
 function checkAddresses(output, target) {
   for (const { type, isEntry, fileName } of output) {
     if (type !== 'chunk' || isEntry) continue;
-    if (/new URL\([^)]*require\("url"\)/.test(readFileSync(join(target, fileName), 'utf8')))
+    if (/new URL\([^)]*require\(.url.\)/.test(readFileSync(join(target, fileName), 'utf8')))
       throw new Error(`bundling: ${fileName} uses a path relative to its source file, which is in a different folder`);
   }
 }

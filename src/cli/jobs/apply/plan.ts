@@ -434,7 +434,9 @@ export function planWrite(
   rules: JobRules,
   withSecrets = stored,
 ): PlannedWrite | string | null {
-  const sent = Object.fromEntries(Object.entries(job).filter(([key]) => !isComputedKey(key)));
+  const given = Object.entries(job).filter(([key]) => !isComputedKey(key));
+  // The same object has already been decoded.
+  const sent = given.length === Object.keys(job).length ? job : Object.fromEntries(given);
   const decoded = decodeJson(sent);
   if (!decoded.ok) return explain(decoded);
   const after = readFiledDefinition(decoded.value, withSecrets);

@@ -4,8 +4,9 @@ import { type ForeignJobs, ImportError, type ServerDefaults } from '../../../imp
 import { type CronJobDefaults, convertCronJobs, cronJobSource } from '../../../importers/kubernetes/cronjobs.ts';
 import { isManifest, readManifests } from '../../../importers/kubernetes/manifests.ts';
 import { findOwnNodeName } from '../../client/api-client.ts';
-import { optionsText, serverOptions, wordOf } from '../../crontabs/switch-steps.ts';
+import { optionsText, serverOptions } from '../../crontabs/switch-steps.ts';
 import { CliError, type CliHost, InputFileError } from '../../program/types.ts';
+import { wordOf } from '../../show/shell-words.ts';
 import { quantity } from '../../show/words.ts';
 import { standardInput } from '../apply/job-files.ts';
 import { type CronJobSwitchOptions, switchCronJobs } from './cronjob-switch.ts';

@@ -1,8 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
-import type { Dispatcher } from 'undici';
 import { vi } from 'vitest';
 import type { HttpAnswer } from '../../../../actors/api/server/http.ts';
-import { Connections } from '../../../../src/cli/client/connections.ts';
+import { Connections, type HttpRequest, type HttpResponse } from '../../../../src/cli/client/connections.ts';
 import type { CliClock } from '../../../../src/cli/program/types.ts';
 import { assert } from '../../../../src/common/assert.ts';
 import { type CliResult, cli, noTerminal } from '../../../support/cli/cli.ts';
@@ -14,20 +13,15 @@ type RunUntil = (isMet: () => boolean) => Promise<void>;
 
 const environment = { CARILLON_API: 'http://simulated.invalid' };
 
-/** Returns the parts of a response of undici that the command line reads. */
-function responseOf({ status, headers, body }: HttpAnswer): Dispatcher.ResponseData {
-  const bytes = Buffer.from(body);
-  const response = {
-    statusCode: status,
-    headers: Object.fromEntries(headers.map(([name, value]) => [name.toLowerCase(), value])),
-    body: {
-      text: async () => bytes.toString(),
-      async *[Symbol.asyncIterator]() {
-        yield bytes;
-      },
-    },
+function responseOf({ status, headers, body }: HttpAnswer): HttpResponse {
+  async function* pieces() {
+    yield Buffer.from(body);
+  }
+  return {
+    status,
+    headers: Object.fromEntries(headers.map(([name, value]) => [name.toLowerCase(), [value]])),
+    body: pieces(),
   };
-  return response as unknown as Dispatcher.ResponseData;
 }
 
 /**
@@ -90,13 +84,13 @@ export class SimulatedCommand {
     return this.#waitFor<void>((end) => this.#server.simulation.after(durationMs, end));
   }
 
-  async #send({ method, path, body, headers }: Dispatcher.DispatchOptions): Promise<Dispatcher.ResponseData> {
+  async #send({ method, path, body, headers }: HttpRequest): Promise<HttpResponse> {
     const request = {
       method,
       target: path,
       body: body instanceof Uint8Array ? body : Buffer.from(String(body ?? '')),
     };
-    const contentType = String(new Map(Object.entries(headers ?? {})).get('content-type') ?? '');
+    const contentType = headers['content-type'] ?? '';
     const end = await this.#waitFor<HttpEnd>((ended) => this.#server.http.send(request, ended, { contentType }));
     if (end.type !== 'answered') throw new Error(end.type);
     return responseOf(end.answer);

@@ -365,6 +365,16 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
     socket.destroy();
   });
 
+  it('lets a client send all of a body that is far too long, before it reads the response', async () => {
+    const socket = await RawSocket.open(port);
+    const piece = Buffer.alloc(1 << 20, 0x61);
+    const bytes = limits.discardedBodyBytes + piece.length;
+    await socket.write(`POST /body HTTP/1.1\r\nHost: a\r\nContent-Length: ${bytes}\r\n\r\n`);
+    for (let sent = 0; sent < bytes && !socket.closed; sent += piece.length) await socket.write(piece);
+    expect([await socket.outcome(), socket.closed]).toEqual([413, false]);
+    socket.destroy();
+  });
+
   it('rejects a chunked body that does not end', async () => {
     const socket = await RawSocket.open(port);
     await socket.write('POST /body HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n');

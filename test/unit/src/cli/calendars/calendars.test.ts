@@ -96,11 +96,11 @@ it('the CLI and the API warn about a calendar that ends within 60 days', async (
 });
 
 it("carillon jobs apply warns about calendars that end soon or don't exist", async () => {
-  await set('- 1970-01-05\n');
+  await set('- 2026-11-25\n');
   const job = (name: string) =>
     `{name: ${name}, schedule: "0 0 9 * * *", executor: shell, executor_config: {command: date}, calendars: {only: [${name}]}}`;
   const applied = await api.cli(['jobs', 'apply', '-f', '-', '--yes'], undefined, undefined, job('holidays'));
-  expect(applied.error).toContain('Warning: job holidays: the calendar holidays ends on 1970-01-05');
+  expect(applied.error).toContain('Warning: job holidays: the calendar holidays ends on 2026-11-25');
   expect(applied.error).not.toContain('no future run times');
   const unknown = await api.cli(['jobs', 'apply', '-f', '-', '--yes'], undefined, undefined, job('nothing'));
   expect(unknown.error).toContain('the calendar nothing does not exist');
