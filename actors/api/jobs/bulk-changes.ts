@@ -30,7 +30,7 @@ import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { parentsOf } from '../../../src/state/runs/chains/after.ts';
 import { type Caller, jobNotAllowed, local, mayAccessJob } from '../access/authentication.ts';
 import { rankOf } from '../nodes/lost-nodes.ts';
-import { countPlannedRuns } from '../pauses/paused-jobs.ts';
+import { countHeldRuns, countPlannedRuns } from '../pauses/paused-jobs.ts';
 import { limitOfRequester } from '../reruns/passed-pauses.ts';
 import { timeOf } from '../server/answers.ts';
 import type { Call } from '../server/call.ts';
@@ -85,6 +85,10 @@ export const changeSchema = objectOf({
   planned_runs: optional({
     ...count,
     description: 'Only in the response to `disable`: the number of planned runs of the jobs. Omitted if it is 0.',
+  }),
+  waiting_runs: optional({
+    ...count,
+    description: 'The same for their other runs that wait, for example for their hours.',
   }),
 });
 
@@ -287,15 +291,19 @@ function begin(
   const id = uuid().slice(0, 8);
   const progress = { handledTo: '', isComplete: false, changed: 0, refused: 0, refusal: '' };
   const change: BulkChange = { id, ...requested, by, ...progress };
-  const start = (planned: number): Reply<ValueOf<typeof changeSchema>> =>
+  const start = (planned = 0, waiting = 0): Reply<ValueOf<typeof changeSchema>> =>
     propose(writes, { type: 'beginBulkChange', change }, () => ({
       ...changeJson(change),
       planned_runs: planned || undefined,
+      waiting_runs: waiting || undefined,
     }));
-  if (change.action !== 'disable' || change.undoes !== '') return start(0);
+  if (change.action !== 'disable' || change.undoes !== '') return start();
   const selector = change.named === 0 ? change.selector : { ...change.selector, names: change.names.toSorted() };
   const counting = countPlannedRuns(state, { selector, fromMs: by.atMs });
-  return ({ reply }) => runInSlices(counting, after, (planned) => reply(() => start(planned)));
+  return ({ reply }) =>
+    runInSlices(counting, after, (planned) =>
+      runInSlices(countHeldRuns(state, { selector }, 'all'), after, (waiting) => reply(() => start(planned, waiting))),
+    );
 }
 
 interface NamedJobs {

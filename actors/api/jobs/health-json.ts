@@ -1,4 +1,4 @@
-import type { JobName } from '../../../src/common/units.ts';
+import type { JobName, WallMs } from '../../../src/common/units.ts';
 import { compareInstants, wallMs } from '../../../src/common/units.ts';
 import { formatInstant } from '../../../src/encoding/json-time.ts';
 import type { JobRules } from '../../../src/state/jobs/definition/job-rules.ts';
@@ -9,6 +9,7 @@ import { actionsOfKind } from '../../../src/state/runs/actions/actions.ts';
 import { blockingParents } from '../../../src/state/runs/chains/after.ts';
 import { keptOffsets } from '../../../src/state/runs/chains/learned-offsets.ts';
 import { dateOfWork, localTimeOfRun } from '../../../src/state/runs/placeholders/fill-run-dates.ts';
+import { awaitsItsTime } from '../../../src/state/runs/timing/held-work.ts';
 import { periodOf } from '../../../src/state/runs/timing/period.ts';
 import type { UnrepeatedRun } from '../../../src/state/runs/unrepeated/records.ts';
 import { findUnrepeated } from '../../../src/state/runs/unrepeated/unrepeated-reads.ts';
@@ -55,6 +56,7 @@ export function healthJson(
     ...chainJson(services, caller, job),
     ...instances,
     first_due: firstDueOf(rules, job),
+    held_until: heldUntilOf(services, job),
     actions: actionsOfKind({ runsElsewhere: job.heartbeat !== null, schedule, parentJob }),
   };
 }
@@ -95,6 +97,16 @@ export function findUndoneDueRun(
 ): UnrepeatedRun | undefined {
   if (unrepeated === null || unrepeated.dueRecords === 0 || unrepeated.latestMs < highWaterMs) return undefined;
   return findUnrepeated(state, { name, unrepeated }, { forMs: highWaterMs, id: '' });
+}
+
+function heldUntilOf({ state, nowMs }: Pick<Services, 'state' | 'nowMs'>, job: JobRecord): string | undefined {
+  if (job.hours === null || job.openRuns === 0) return undefined;
+  let untilMs: WallMs | undefined;
+  state.scan('work', `${job.name}\0`, (_, work) => {
+    if (awaitsItsTime(work, nowMs())) untilMs = work.dueAtMs;
+    return untilMs === undefined;
+  });
+  return untilMs === undefined ? undefined : timeOf(untilMs);
 }
 
 /** Returns the first due time of a job whose `starts_at` is in the future. */

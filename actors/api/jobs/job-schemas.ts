@@ -108,6 +108,10 @@ export const listedJobSchema = named('ListedJob', {
       ...text,
       description: 'With `health`, for a step of a chain: the date and time of the latest cycle that is not done.',
     }),
+    held_until: optional({
+      ...time,
+      description: 'With `health`: when a run starts that waits for the hours of the job.',
+    }),
     paused_steps: optional({
       ...listOf(text),
       description: 'With `health`: later steps that are paused, but start after a manual run or a backfill.',

@@ -25,6 +25,7 @@ import { jsonOf } from '../server/documentation.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
+import { describeHeldWork } from './held-effects.ts';
 import { submittedJobSchema } from './job-schemas.ts';
 import { decodeBody } from './jobs.ts';
 
@@ -64,7 +65,7 @@ const rehearsalSchema = objectOf({
     description: 'Whether the job would run at least 10 times as often as now, and more than 100 times a day.',
   },
   effects: { ...listOf(text), description: 'The effects of the change, as sentences.' },
-  warnings: { ...listOf(text), description: 'Those of the effects that keep planned runs from starting.' },
+  warnings: { ...listOf(text), description: 'Those of the effects that keep planned or waiting runs from starting.' },
 });
 
 export type Rehearsal = ValueOf<typeof rehearsalSchema>;
@@ -118,7 +119,8 @@ export function* rehearseBoth(
   const anchorMs = stored?.schedule === job.schedule ? stored.anchorMs : nowMs();
   const before = stored === undefined ? null : yield* rehearseOne(services, stored, stored.anchorMs, durationsMs);
   const after = yield* rehearseOne(services, job, anchorMs, durationsMs);
-  const warnings = yield* countInvalidPlans(state, job);
+  const held = stored && describeHeldWork(services, stored, job);
+  const warnings = [...(yield* countInvalidPlans(state, job)), ...(held?.warnings ?? [])];
   const poolSize = job.pool === null ? null : (state.get('pools', job.pool)?.size ?? null);
   return {
     job: job.name,
@@ -130,6 +132,7 @@ export function* rehearseBoth(
     effects: [
       ...describeRehearsal({ before, after, job, poolSize }),
       ...[transitionOf(services, stored, job, anchorMs) ?? []].flat(),
+      ...(held?.effects ?? []),
       ...warnings,
     ],
     warnings,

@@ -19,6 +19,7 @@ import { isSameSetting } from '../../../src/state/jobs/job-changes.ts';
 import { LeftPauses } from '../../../src/state/jobs/left-pauses.ts';
 import { jobLimits } from '../../../src/state/jobs/limits.ts';
 import { OwnerChanges } from '../../../src/state/jobs/owner-change.ts';
+import { readWaitingRuns } from '../../../src/state/runs/turns/waiting-runs.ts';
 import type { Caller } from '../access/authentication.ts';
 import { describeNodesLostBy } from '../nodes/lost-nodes.ts';
 import { listActivePauses } from '../pauses/pause-json.ts';
@@ -79,6 +80,7 @@ const checkSchema = objectOf({
         due_plans: { ...count, description: 'Number of planned runs that are due, or wait for a retry.' },
         later_plans: count,
         waiting_deliveries: count,
+        waiting_runs: { ...count, description: 'Number of other runs that wait, for example for their hours.' },
         not_done: count,
         needs_each_run: { ...flag, description: 'Whether the job has `latest_only: false`.' },
       }),
@@ -170,6 +172,8 @@ const timingSettings = [
   'pool',
   'clockChange',
   'calendars',
+  'expiresAt',
+  'runTimeout',
 ] as const;
 
 function* rehearseChanges(services: Sources, set: JobSet) {
@@ -225,6 +229,7 @@ function* findRemainingWork(
       due_plans: waiting + countOpenPlans(state, job.name),
       later_plans: later,
       waiting_deliveries: job.heldDeliveries,
+      waiting_runs: readWaitingRuns(state, job).length,
       not_done: countUndoneRuns(state, job),
     };
     if (Object.values(work).some((runs) => runs > 0))

@@ -28,11 +28,16 @@ const uncordonNode = route('DELETE /v1/members/:node/cordon', {
   tag: 'members',
   summary: 'Start new jobs on a cordoned node again.',
   access: 'operator of all jobs',
-  answers: { 200: ['The node starts new jobs.', objectOf({ node: text })] },
+  answers: {
+    200: [
+      'The node is no longer cordoned.',
+      objectOf({ node: text, status: { ...text, description: 'It only starts jobs while this is `alive`.' } }),
+    ],
+  },
   errors: ['node_not_found', 'servers_too_old', ...writeCodes],
   handle({ path }, { cluster, writes }: Changing) {
-    const { name: node } = findMember({ cluster }, path.node);
-    return propose(writes, { type: 'setCordon', node, value: null }, () => ({ node }));
+    const { name: node, status } = findMember({ cluster }, path.node);
+    return propose(writes, { type: 'setCordon', node, value: null }, () => ({ node, status }));
   },
 });
 

@@ -80,13 +80,21 @@ export function* countPlannedRuns(
   return count;
 }
 
-/** Counts the runs that people have requested, and that a new pause holds because they are still waiting. */
-export function* countHeldRuns(state: StateReads, { selector }: Pick<SchedulePause, 'selector'>): TimeSliced<number> {
+/** Counts the runs of some jobs that are held. A new pause only holds those that people have `requested`, and skips the others. */
+export function* countHeldRuns(
+  state: StateReads,
+  { selector }: Pick<SchedulePause, 'selector'>,
+  which: 'all' | 'requested',
+): TimeSliced<number> {
   const held = new Set<Stamp>();
   for (const slice of scanInSlices(state, 'work', '', RECORDS_PER_SLICE)) {
     for (const { job: name, runStamp, cause } of slice) {
-      const run = cause === 'schedule' ? undefined : state.get('runs', keyOfRun(name, runStamp));
-      const job = run?.turn !== undefined && ignoresPauses(run) && !hasAnyAttempt(run) ? state.job(name) : undefined;
+      const run =
+        cause === 'schedule' && which === 'requested' ? undefined : state.get('runs', keyOfRun(name, runStamp));
+      const job =
+        run?.turn !== undefined && (which === 'all' || ignoresPauses(run)) && !hasAnyAttempt(run)
+          ? state.job(name)
+          : undefined;
       if (job !== undefined && selectsJob(selector, job)) held.add(runStamp);
     }
     if (slice.length === RECORDS_PER_SLICE) yield;

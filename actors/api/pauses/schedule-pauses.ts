@@ -197,7 +197,7 @@ const pauseSchedules = route('POST /v1/schedule-pauses', {
       const shown = { ...pauseJson(pause, rules), ...countUnstoppable(state, pause) };
       const others = state.list('schedulePauses').filter((other) => other.id !== id);
       runInSlices(countPlannedRuns(state, pause, others), after, (planned) =>
-        runInSlices(countHeldRuns(state, pause), after, (held) =>
+        runInSlices(countHeldRuns(state, pause, 'requested'), after, (held) =>
           answer({ ...shown, planned_runs: planned || undefined, waiting_runs: held || undefined }),
         ),
       );

@@ -50,6 +50,7 @@ import {
   failedPlans,
   isPosition,
   type KeyRange,
+  keysOfJobId,
   plansWithPrefix,
   type UpcomingRef,
   upcomingRefs,
@@ -77,6 +78,7 @@ import { because } from '../../../src/state/runs/reasons/reasons.ts';
 import { dueOutcomes, type PlannedRun } from '../../../src/state/runs/records.ts';
 import { runId } from '../../../src/state/runs/runs.ts';
 import { JOBS_PER_SLICE } from '../../../src/state/runs/storage/active-runs.ts';
+import { firstAllowedMs, openingsOf } from '../../../src/state/runs/timing/may-start.ts';
 import { readLocalTime, zoneOfJob } from '../../../src/state/schedules/local-time.ts';
 import { isListed } from '../access/authentication.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -455,9 +457,12 @@ const cancelPlannedRuns = route('DELETE /v1/jobs/:job/planned-runs', {
   errors: ['job_not_found', 'query_invalid', 'limit_reached', 'servers_too_old', ...writeCodes],
   handle({ path, query }, services: Listing & Pick<Services, 'writes' | 'nowMs'>) {
     const { state, writes } = services;
-    const { name: job } = findJobOrInstance(services, path.job);
     const { prefix = '' } = query;
+    const deletedId = idOfDeleted(state, path.job);
+    const job = deletedId === undefined ? findJobOrInstance(services, path.job).name : jobName(path.job);
     checkPrefix(prefix);
+    if (deletedId !== undefined)
+      return cancelOfDeleted(services, { job, jobId: deletedId }, prefix, readKeyCursor(query.after));
     const pageAfter = (after: string) => plansWithPrefix(state, job, { prefix, after, limit: limits.listedPlans });
     const first = pageAfter(readKeyCursor(query.after));
     const shown = () =>
@@ -477,6 +482,39 @@ const cancelPlannedRuns = route('DELETE /v1/jobs/:job/planned-runs', {
     return propose(writes, command, () => afterCancellation(services, job, prefix, shown));
   },
 });
+
+/** The planned runs of a deleted job return if the deletion is undone. Undefined if the job exists, or can't return. */
+function idOfDeleted(state: Reads['state'], name: string): string | undefined {
+  if (!isJobOrInstanceName(name) || state.get('jobIds', name) !== undefined) return undefined;
+  const job = jobName(name);
+  const ownerId = state.deletedJob(jobOfInstance(job))?.id || undefined;
+  return ownerId && isInstanceName(job) ? instanceName(ownerId, nodeOfInstance(job)) : ownerId;
+}
+
+/** No sweep works on a deleted job, so its keys are cancelled page by page. */
+function cancelOfDeleted(
+  services: Listing & Pick<Services, 'writes'>,
+  { job, jobId }: { readonly job: JobName; readonly jobId: string },
+  prefix: string,
+  cursor: string,
+): Reply<readonly ValueOf<typeof plannedRun>[]> {
+  const { state, writes } = services;
+  const idsAfter = (after: string) => keysOfJobId(state, jobId, { prefix, after, limit: limits.listedPlans });
+  const first = idsAfter(cursor).flatMap((id) => readPlan(state, { jobId, id }) ?? []);
+  const shown = () =>
+    first.map((before) => ({
+      ...changeJson(services, before, readPlan(state, before.plan) ?? before),
+      cursor: before.plan.id,
+    }));
+  const cancelFrom = (after: string): Reply<readonly ValueOf<typeof plannedRun>[]> => {
+    const ids = idsAfter(after);
+    const last = ids.at(-1);
+    return last === undefined
+      ? shown()
+      : propose(writes, { type: 'cancelPlannedRuns', job, ids, jobId }, () => cancelFrom(last));
+  };
+  return cancelFrom(cursor);
+}
 
 const SWEEP_POLL_MS = 50;
 const STALLED_SWEEP_MS = 10_000;
@@ -666,8 +704,7 @@ function planIn({ state }: Reads, path: { readonly job: string; readonly run: st
   if (!isJobOrInstanceName(path.job) || !isRunKey(path.run)) refuse('planned_run_not_found');
   const job = jobName(path.job);
   const ofDeleted = (): PlannedRecord | undefined => {
-    const ownerId = state.deletedJob(jobOfInstance(job))?.id;
-    const jobId = ownerId && isInstanceName(job) ? instanceName(ownerId, nodeOfInstance(job)) : ownerId;
+    const jobId = idOfDeleted(state, job);
     return jobId ? readPlan(state, { jobId, id: path.run }) : undefined;
   };
   return findPlan(state, job, path.run) ?? ofDeleted() ?? refuse('planned_run_not_found');
@@ -732,6 +769,11 @@ function changeJson(services: Reads, before: PlannedRecord | undefined, run: Pla
   return { ...plannedRunJson(services, run, timezone), changed: !isSame };
 }
 
+function firstStartMs({ state, rules }: Reads, name: JobName, dueMs: WallMs): WallMs {
+  const job = state.get('jobs', name);
+  return job === undefined ? dueMs : firstAllowedMs(openingsOf(rules, job), dueMs);
+}
+
 function attemptsJson(services: Reads, run: PlannedRecord, zoned: (atMs: WallMs) => string) {
   const { state } = services;
   const phase = phaseOf(services.state, run);
@@ -742,7 +784,7 @@ function attemptsJson(services: Reads, run: PlannedRecord, zoned: (atMs: WallMs)
     phase,
     attempts: tries?.count,
     last_error: tries?.failure && describeFailure(tries.failure),
-    next_attempt_at: nextMs === undefined ? undefined : zoned(nextMs),
+    next_attempt_at: nextMs === undefined ? undefined : zoned(firstStartMs(services, run.job, nextMs)),
     ended_by: enderOf(run) || undefined,
   };
 }

@@ -98,7 +98,9 @@ export async function requestBulkChange(
     });
     const change = await untilInterrupted(host, (signal) => completion(client, objectIn(answer), host, signal));
     host.output.out(options.json ? `${JSON.stringify(change)}\n` : describe(change));
-    const { planned_runs: planned } = objectIn(answer);
+    const { planned_runs: planned, waiting_runs: waiting } = objectIn(answer);
+    if (waiting !== undefined)
+      host.output.error(`Note: ${quantity(waiting, 'waiting run')} won't start, unless the job is enabled in time\n`);
     if (planned !== undefined)
       host.output.error(
         `Note: ${quantity(planned, 'planned run')} can't start while the job is disabled, and will be listed as not done when due. To make them wait instead: carillon pause JOB --until TIME, and enable the job\n`,

@@ -14,6 +14,8 @@ export function describeDeletedWork(work: RemainingWork): string {
   const lines = [
     planned > 0 &&
       `Warning: without ${name}, its ${quantity(planned, 'planned run')} won't start. To restore the job with them: ${undo}\n`,
+    work.waiting_runs > 0 &&
+      `Warning: without ${name}, its ${quantity(work.waiting_runs, 'waiting run')} won't start. To restore the job with them: ${undo}\n`,
     owed > 0 &&
       `Warning: ${name} still has ${quantity(owed, 'run')} not done. To restore the job with its work: ${undo}\n`,
   ];
@@ -34,6 +36,7 @@ export function describePrunedWork(work: RemainingWork): string {
   const deliveries = waitingDeliveries === 1 ? '1 waiting delivery' : `${waitingDeliveries} waiting deliveries`;
   const lines = [
     waitingDeliveries > 0 && warningOf(deliveries, stop),
+    work.waiting_runs > 0 && warningOf(quantity(work.waiting_runs, 'waiting run'), stop),
     duePlans > 0 && warningOf(`${quantity(duePlans, 'planned run')} due or waiting for a retry`, stop),
     laterPlans > 0 &&
       warningOf(`${quantity(laterPlans, 'planned run')} for later`, `carillon jobs planned ${name} --cancel-all`),

@@ -17,10 +17,14 @@ export function addCordonCommands(program: Command, host: CliHost): void {
       const path = `v1/members/${encodeURIComponent(node)}/cordon`;
       const answer = await client.ask({ method, path, about: `the node ${visible(node)}` });
       const name = visible(node);
-      const { by, since } = objectIn(answer);
+      const { by, since, status = 'alive' } = objectIn(answer);
+      const again =
+        status === 'alive'
+          ? `${name} starts new jobs again`
+          : `${name} is no longer cordoned, but it is not running (${visible(String(status))})`;
       const text =
         method === 'DELETE'
-          ? `${name} starts new jobs again`
+          ? again
           : `${name} starts no new jobs (cordoned by ${visible(String(by))} on ${shownTime(String(since))}). Its running jobs continue. To undo this: carillon nodes uncordon ${name}`;
       host.output.out(json ? `${answer.text}\n` : `${text}\n`);
       if (method === 'POST') host.output.error(await readStrandedText(client, node));

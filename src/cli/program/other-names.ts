@@ -77,8 +77,13 @@ const synonyms: Readonly<Record<string, readonly string[]>> = {
   import: ['jobs', 'import'],
 };
 
+/** Groups that print their list if no command follows, as `nodes` does. */
+const listingGroups: readonly string[] = ['jobs', 'pools', 'tokens'];
+
 export function withSynonym(args: readonly string[]): readonly string[] {
   const [first = '', ...rest] = args;
+  const lacksCommand = (rest[0] ?? '--').startsWith('--') && !rest.includes('--help');
+  if (listingGroups.includes(first) && lacksCommand) return [first, 'list', ...rest];
   return Object.hasOwn(synonyms, first) ? [...(synonyms[first] ?? []), ...rest] : args;
 }
 

@@ -177,7 +177,7 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
   host.output.error(describeClosedJobs(plan, options));
   const id = textOf(plan, 'id');
   const unplanned = options.job?.filter((name) => steps.every(({ job }) => job !== name)) ?? [];
-  await warnOfUnknownJobs(client, unplanned, host);
+  await refuseUnknownJobs(client, unplanned);
   if (steps.length === 0) host.output.error(`There is nothing to repeat\n${await readRetryHints(client, unplanned)}`);
   else if (run === undefined) {
     const count = (plan.further_runs ?? []).reduce((sum, further) => sum + further.runs, steps.length);
@@ -205,11 +205,11 @@ async function planOrRun(client: ApiClient, options: RerunOptions, host: CliHost
 }
 
 /** With a wrong name, an empty plan would suggest that all work is done. */
-async function warnOfUnknownJobs(client: ApiClient, names: readonly string[], host: CliHost): Promise<void> {
+async function refuseUnknownJobs(client: ApiClient, names: readonly string[]): Promise<void> {
   for (const name of names) {
     const about = `job ${visible(name)}`;
     const { status } = await client.send({ method: 'GET', path: jobPath(name, ''), about });
-    if (status === 404) host.output.error(`Warning: ${about} does not exist\n`);
+    if (status === 404) throw new CliError(`${about} does not exist`, exitCodes.notFound);
   }
 }
 

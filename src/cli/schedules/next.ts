@@ -67,6 +67,7 @@ function linesOf({ due, outside }: DueTimes): string {
 
 /** Like `shownNext`, but marks a run that a user has skipped. */
 export function markedNext(job: AnyJob, time: TimeFormat): string {
+  if (job.held_until !== undefined && !isPaused(job)) return time(shownTime(job.held_until));
   const next = time(shownNext(job));
   return next !== '' && job.skips_next === true ? next + skippedMark : next;
 }

@@ -13,6 +13,7 @@ import { continuePlans, reviewPlans } from '../runs/planned/continue-plans.ts';
 import { dropFormerRetries } from '../runs/retries/former-retries.ts';
 import { passTurns } from '../runs/turns/pass-turns.ts';
 import { continueReturnedJobs } from '../runs/unrepeated/undone-deletions.ts';
+import { forgetUnmatchedNodes } from '../runs/unrepeated/unmatched-parts.ts';
 import type { Change } from './changes.ts';
 import { isUpgradingFrom013 } from './command-levels.ts';
 import type { CommandResult, Origin } from './command-results.ts';
@@ -63,6 +64,7 @@ function applyAndNotify(ledger: Ledger, index: LogIndex, command: Command, out: 
     dropFormerRetries(ledger, out, first, wallNsOf(commandMs));
   }
   continueReturnedJobs(ledger, command.type === 'import', out);
+  forgetUnmatchedNodes(ledger, out, first);
   // Waiting work takes the room that the command has made, in an order that must be the same on all servers.
   continueChangedJoins(ledger, commandMs === undefined ? ledger.lastStampNs : wallNsOf(commandMs), out);
   continueReruns(ledger, out);

@@ -3,6 +3,7 @@ import type { StringMap } from '../../common/string-map.ts';
 import {
   idOfStamp,
   type JobName,
+  type NodeName,
   type Stamp,
   stamp,
   type WallMs,
@@ -185,6 +186,8 @@ export class Ledger {
   readonly #jobs = new Map<string, JobRecord>();
   /** The joins that have got other parents during the current command. */
   readonly changedJoins = new Set<JobName>();
+  /** The nodes that have got other tags during the current command. */
+  readonly retaggedNodes: NodeName[] = [];
   readonly turns = new NextTurns(this);
   readonly #work: OverlayTable<UnplacedWork>;
   readonly #remembered: OverlayTable<RememberedResult>;

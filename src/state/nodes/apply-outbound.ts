@@ -66,6 +66,7 @@ export function applySetAgentTags(ledger: Ledger, name: NodeName, tags: StringMa
   const agent = agents.get(name);
   if (agent === undefined) return notRegistered(name);
   agents.put(name, { ...agent, tags, taggedMs: ledger.nowMs });
+  ledger.retaggedNodes.push(name);
   out.push({ type: 'agentChanged', node: name });
   return DONE;
 }
@@ -139,10 +140,16 @@ export function applySessionChanges(
   return DONE;
 }
 
-function noteNewTags({ overlay }: Ledger, name: NodeName, before: AgentSession | undefined, nowMs: WallMs): void {
+function noteNewTags(
+  { overlay, retaggedNodes }: Ledger,
+  name: NodeName,
+  before: AgentSession | undefined,
+  nowMs: WallMs,
+): void {
   const tagsOf = (session: AgentSession | undefined): string =>
     session === undefined || session.end?.how === 'left' ? '' : JSON.stringify(sortedMap(session.report.tags));
   if (tagsOf(before) === tagsOf(overlay.table('agentSessions').get(name))) return;
+  if (before !== undefined) retaggedNodes.push(name);
   const agent = overlay.table('outboundAgents').get(name);
   if (agent !== undefined) overlay.table('outboundAgents').put(name, { ...agent, taggedMs: nowMs });
 }

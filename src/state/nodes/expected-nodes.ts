@@ -17,10 +17,11 @@ export const nodeChanges = record({
 });
 export type NodeChanges = Static<typeof nodeChanges>;
 
-export function putExpectedNode({ overlay }: Ledger, node: ExpectedNode, out: Change[]): void {
+export function putExpectedNode({ overlay, retaggedNodes }: Ledger, node: ExpectedNode, out: Change[]): void {
   const table = overlay.table('expectedNodes');
   // A user may have removed the node while the leader's command was on its way.
   if (node.away !== null && table.get(node.name) === undefined) return;
+  if ((table.get(node.name)?.taggedMs ?? node.taggedMs) !== node.taggedMs) retaggedNodes.push(node.name);
   table.put(node.name, node);
   out.push({ type: 'agentChanged', node: node.name });
 }

@@ -11,7 +11,7 @@ import { hostOf } from '../runs/calls/hosts.ts';
 import type { RowLedger } from '../runs/node-rows/row-ledger.ts';
 import { reasonRows } from '../runs/reasons/reason-rows.ts';
 import type { Reason } from '../runs/reasons/reasons.ts';
-import { isCutShortByHours } from '../runs/reasons/reasons.ts';
+import { because, isCutShortByHours } from '../runs/reasons/reasons.ts';
 import type { ExecutionRecord, Run, RunNote } from '../runs/records.ts';
 import { hasSucceeded, lastAttempts } from '../runs/results/run-results.ts';
 import { visitSeparateAttempts } from '../runs/storage/attempt-reads.ts';
@@ -119,6 +119,18 @@ export function troubleOfFailure(runs: RunLedger, run: Run, filed?: ProblemCause
     ...(isCutShortByHours(reason) && { remark: reason }),
   };
   return { cause, evidence, sinceMs };
+}
+
+/** A time limit is computed before its attempt reaches the node. */
+const CLOSING_SLACK_MS = 5_000;
+
+/** A node only knows how long a limit was. If the end of the job's hours has set it, its length explains nothing. */
+export function withClosing(trouble: Trouble, { closing }: Run): Trouble {
+  const { evidence } = trouble;
+  if (evidence.way?.code !== 'time_limit' || evidence.remark !== undefined || closing === undefined) return trouble;
+  const limitAtMs = evidence.startedMs + Number(evidence.way.value);
+  if (Math.abs(limitAtMs - closing.atMs) > CLOSING_SLACK_MS) return trouble;
+  return { ...trouble, evidence: { ...evidence, remark: because('stopped_by_hours', closing.localTime) } };
 }
 
 export function troubleOfMiss(job: JobRecord, { reason, fromMs, toMs, count }: RunNote): Trouble {

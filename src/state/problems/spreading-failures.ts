@@ -1,6 +1,7 @@
 import type { JobName, NodeName, WallMs } from '../../common/units.ts';
 import { instanceName } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
 import type { Ledger } from '../machine/ledger.ts';
 import { countingNodes, isFailing, limits } from '../runs/node-rows/spread.ts';
 import type { Run } from '../runs/records.ts';
@@ -8,7 +9,7 @@ import { groupOf, kindOf } from './causes.ts';
 import { clearedAt, type ProblemLedger, withEvent } from './problem-ledger.ts';
 import type { JobInProblem } from './problem-reads.ts';
 import { recordTrouble } from './record-trouble.ts';
-import { type Trouble, troubleOfFailure } from './run-troubles.ts';
+import { type Trouble, troubleOfFailure, withClosing } from './run-troubles.ts';
 
 /* A job on many nodes has one problem for all its errors. The rows of its nodes say when that gets worse, and when it ends. */
 
@@ -20,10 +21,12 @@ export const hasFailingNode = ({ nodeRows, problems }: Ledger, job: JobName): bo
   nodeRows.counting(job) > 0 && failureProblemOf(problems, job) !== undefined;
 
 /** Returns the trouble of a failed run, filed under the error that its job has on most nodes. */
-export function troubleOnNodes({ runs, nodeRows }: Ledger, job: JobName, run: Run, isInterim = false): Trouble {
+export function troubleOnNodes(ledger: Ledger, job: JobName, run: Run, isInterim = false): Trouble {
+  const { runs, nodeRows } = ledger;
   const totals = nodeRows.totals(job);
   const cause = totals?.filed?.cause;
-  const trouble = troubleOfFailure(runs, run, cause, job);
+  const plain = troubleOfFailure(runs, run, cause, job);
+  const trouble = isUpgradingFrom013(ledger) ? plain : withClosing(plain, run);
   if (totals === undefined || cause === undefined || kindOf(trouble.cause) !== 'failure') return trouble;
   const { failing, worseMs } = totals;
   const nodes = Math.max(totals.nodes, run.pending + run.succeeded + run.failed);
@@ -90,11 +93,18 @@ export function showRemainingFailure(ledger: Ledger, name: JobName, nowMs: WallM
 
 /** Deletes the rows of nodes that were removed or no longer match. If nothing else fails, the problem ends without a recovery. */
 export function dropRows(ledger: Ledger, name: JobName, nodes: readonly NodeName[], nowMs: WallMs): void {
-  const { nodeRows, problems } = ledger;
+  const { nodeRows } = ledger;
   const dropped = nodes.filter((node) => nodeRows.delete(name, node));
   reviewRows(ledger, name, nowMs);
-  if (dropped.length > 0) showRemainingFailure(ledger, name, nowMs);
-  const known = dropped.length > 0 ? failureProblemOf(problems, name) : undefined;
+  if (dropped.length === 0) return;
+  showRemainingFailure(ledger, name, nowMs);
+  endFailureProblem(ledger, name, nowMs);
+}
+
+/** Does nothing while the job or one of its nodes still fails. */
+export function endFailureProblem(ledger: Ledger, name: JobName, nowMs: WallMs): void {
+  const { nodeRows, problems } = ledger;
+  const known = failureProblemOf(problems, name);
   const job = ledger.job(name);
   if (known === undefined || nodeRows.counting(name) > 0 || (job?.failure != null && job.perNode !== true)) return;
   problems.relieve(known.problem.id, { ...known.affected, awaits: null }, clearedAt(nowMs));

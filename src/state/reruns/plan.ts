@@ -1,7 +1,15 @@
 import { assert, assertNever } from '../../common/assert.ts';
 import { oncePerKey } from '../../common/caches.ts';
 import type { TimeSliced } from '../../common/time-slices.ts';
-import { type JobName, jobName, type NodeName, type WallMs, wallMs, wallMsOfInstant } from '../../common/units.ts';
+import {
+  instantOfMs,
+  type JobName,
+  jobName,
+  type NodeName,
+  type WallMs,
+  wallMs,
+  wallMsOfInstant,
+} from '../../common/units.ts';
 import { formatInstant } from '../../encoding/json-time.ts';
 import { byWhom } from '../access/access.ts';
 import { jobOfInstance } from '../jobs/instances/names.ts';
@@ -28,7 +36,7 @@ import { keyOfRun, type RunRef } from '../runs/records.ts';
 import { mayBeHeld } from '../runs/timing/held-work.ts';
 import { needsEachNode } from '../runs/unrepeated/each-node.ts';
 import { findLaterWork, latestForEachNode } from '../runs/unrepeated/later-work.ts';
-import { findOutdatedReason } from '../runs/unrepeated/latest-only.ts';
+import { findOutdatedReason, mayBeChosen } from '../runs/unrepeated/latest-only.ts';
 import { findManualSuccess } from '../runs/unrepeated/manual-success.ts';
 import type { UnrepeatedRun } from '../runs/unrepeated/records.ts';
 import { findUndonePlan } from '../runs/unrepeated/undone-plans.ts';
@@ -286,6 +294,9 @@ function describeVerdict(verdict: Omission): string {
   }
 }
 
+const describeChoice = (job: JobName, atMs: WallMs): string =>
+  `is older than a delivery that has succeeded. If its work is still needed: carillon rerun --job ${job} --only ${formatInstant(instantOfMs(atMs))}`;
+
 /** Collects the runs of a plan before they are ordered. */
 class PlanDraft {
   readonly leftOut = new LeftOutList();
@@ -394,7 +405,9 @@ class PlanDraft {
         why: `is partly done, and would run a second time. To repeat it: carillon rerun ${job.name}`,
       };
     const outdated = findOutdatedReason(job, run);
-    if (outdated !== null) return { type: 'refused', reason: outdated };
+    if (outdated !== null && !mayBeChosen(job, run)) return { type: 'refused', reason: outdated };
+    if (outdated !== null && this.#selection !== 'chosen')
+      return { type: 'settled', why: describeChoice(job.name, scheduledAtMs) };
     if (this.#isOvertaken(job, run)) return { type: 'refused', reason: because('overtaken') };
     const blockers = (run.blockedBy ?? []).filter((parent) => parentsOf(job).includes(parent.job));
     const settledParents = blockers.filter((parent) => !this.#isStillOwed(parent));

@@ -6,7 +6,7 @@ import { deleteExecutionsFields } from '../jobs/command-fields.ts';
 import { applyContinueFinalDeletion } from '../jobs/final-deletions.ts';
 import { nameJobs } from '../machine/audited-jobs.ts';
 import { job } from '../machine/command-fields.ts';
-import { oldestLevel } from '../machine/command-levels.ts';
+import { oldestLevel, release014Level } from '../machine/command-levels.ts';
 import { DONE } from '../machine/command-results.ts';
 import { command } from '../machine/command-row.ts';
 import { applyStop, applyStopRun } from './actions/apply-stop.ts';
@@ -235,7 +235,9 @@ export const runCommands = {
   }),
   cancelPlannedRuns: command({
     code: 212,
-    fields: record({ job: text<JobName>(), ids: listOf(text()) }),
+    /** `jobId` is set if the job is deleted. */
+    fields: record({ job: text<JobName>(), ids: listOf(text()), jobId: later(text()) }),
+    level: ({ jobId }) => (jobId === undefined ? oldestLevel : release014Level),
     purpose: 'deletion',
     audit: ({ job: name }) => ({ action: 'planned_run_cancelled', about: name }),
     isRoutine: () => true,

@@ -1,10 +1,10 @@
-import { epoch, instantOfMs, jobName, wallMs, wallNsOf } from '../../../src/common/units.ts';
+import { epoch, instantOfMs, jobName, nodeName, wallMs, wallNsOf } from '../../../src/common/units.ts';
 import { withoutResults } from '../../../src/state/jobs/job-changes.ts';
 import { oldestLevel } from '../../../src/state/machine/command-levels.ts';
 import type { CommandResult } from '../../../src/state/machine/command-results.ts';
 import type { Command } from '../../../src/state/machine/commands.ts';
 import { encodeEntry } from '../../../src/state/machine/log-entries.ts';
-import type { FinishItem } from '../../../src/state/runs/command-fields.ts';
+import type { FinishItem, LaunchItem } from '../../../src/state/runs/command-fields.ts';
 import { backupBytes, restoreBytes } from '../../support/state/backups.ts';
 import { withEndings } from '../../support/state/endings.ts';
 import { registering } from '../../support/state/outbound.ts';
@@ -15,6 +15,7 @@ import type { Entries } from './replica.ts';
 /* Short logs for the compatibility branches that random commands don't reach. */
 
 const a = jobName('a');
+const n1 = nodeName('n1');
 
 /** A state with the rules of the previous release, which writes its commands into a log. */
 class Script extends StateHarness {
@@ -37,6 +38,15 @@ class Script extends StateHarness {
 
   pass(durationMs: number): void {
     this.nowMs = wallMs(this.nowMs + durationMs);
+  }
+
+  /** Launches a daily due time. */
+  due(name: string, fields: Partial<LaunchItem> = {}): void {
+    const { nowMs, nowNs } = this;
+    const { scheduleRevision } = this.job(name);
+    const times = { scheduledAtMs: wallMs(nowMs + 1), next: instantOfMs(wallMs(nowMs + 86_400_000)) };
+    const item = { name: jobName(name), scheduleRevision, ...times, targets: [{ node: NODE, epoch: epoch(1) }] };
+    this.apply({ type: 'launch', nowNs, items: [{ ...item, ...fields }] });
   }
 
   end(name: string, outcome: FinishItem['outcome']): void {
@@ -91,15 +101,7 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
   'a step for any node uses the date of its cycle'(script) {
     script.setJob(a, { tags: anyNode });
     script.setJob('b', { ...dated, parentJob: a, tags: anyNode });
-    const { nowMs, nowNs } = script;
-    const { scheduleRevision } = script.job(a);
-    const due = {
-      name: a,
-      scheduleRevision,
-      scheduledAtMs: wallMs(nowMs + 1),
-      next: instantOfMs(wallMs(nowMs + 86_400_000)),
-    };
-    script.apply({ type: 'launch', nowNs, items: [{ ...due, targets: [{ node: NODE, epoch: epoch(1) }] }] });
+    script.due(a);
     script.end(a, 'success');
     script.assignAll(['n1']);
     script.end('b', 'failed');
@@ -113,6 +115,36 @@ const scripts: Readonly<Record<string, (script: Script) => void>> = {
     for (const attempt of lost) script.finish(attempt, 'success');
     script.apply({ type: 'deleteExecutions', name: a });
     script.end(a, 'failed');
+  },
+  'a due time that waits for the hours is skipped'(script) {
+    script.setJob(a, { hours: '22:00-05:00' });
+    script.due(a, { targets: [], isOutsideHours: true });
+    script.apply({ type: 'skipNextRun', name: a, isSkipped: true });
+  },
+  'a join has a parent with hours'(script) {
+    script.setJob(a);
+    script.setJob('b', { hours: '22:00-05:00' });
+    script.setJob('c', { schedule: '', after: { jobs: ['a', 'b'], when: 'all', on: 'success', within: '12h' } });
+    for (const name of ['a', 'b']) script.due(name);
+    for (const name of ['a', 'b']) script.end(name, 'success');
+  },
+  'two steps follow a run that lacks a node'(script) {
+    script.setJob(a, { tags: { role: 'web' } });
+    script.setJob('b', { parentJob: a, tags: anyNode });
+    script.setJob('c', { parentJob: jobName('b'), tags: anyNode });
+    script.due(a, { deadNodes: { count: 1, first: n1, names: [n1] } });
+    for (const name of ['a', 'b', 'c']) {
+      script.assignAll();
+      script.end(name, 'success');
+    }
+  },
+  'a node on which a job has failed is removed'(script) {
+    script.setJob(a, { tags: { role: 'web' } });
+    script.launch(a, 1_000, ['n0', n1]);
+    script.pass(2_000);
+    for (const attempt of script.running(a)) script.finish(attempt, attempt.node === n1 ? 'failed' : 'success');
+    script.setJob(a, { tags: { role: 'web' }, retries: 1 });
+    script.apply({ type: 'releaseNode', node: n1, nowMs: script.nowMs });
   },
   'a deletion is undone during a run'(script) {
     script.setJob(a);

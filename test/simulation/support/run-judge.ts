@@ -135,7 +135,12 @@ class RunJudge {
     this.#failing.clear();
   }
 
-  #takeCommand({ command, result }: Applied): void {
+  #takeCommand({ command, result, changes }: Applied): void {
+    // Cancelling a planned run stops it on the nodes where it hasn't begun.
+    if (command.type === 'cancelPlannedRun')
+      for (const change of changes)
+        if (change.type === 'launchEnded' && change.planKey === command.id)
+          this.#runs.get(change.runStamp)?.stops.add('request');
     if (command.type === 'stopRun' && result.type === 'done') this.#runs.get(command.runStamp)?.stops.add('request');
     if (command.type === 'deleteExecutions')
       for (const run of this.#runs.values()) run.hasLostHistory ||= run.job === command.name;

@@ -15,6 +15,8 @@ export const unreachedBranches: Readonly<Record<string, string>> = {
     'Decides which pause is proposed.',
   "actors/api/runs/permission.ts: if (isUpgradingFrom013(state)) reject('anyway', 'until all servers are upgraded, send only one of queue and anyway');":
     'Refuses a request before anything is proposed.',
+  'actors/api/pauses/schedule-pauses.ts: const held = isUpgradingFrom013(services.state) ? undefined : findHeldDueTime(services.state.openWork(first.name));':
+    'Decides what a response says.',
   'actors/scheduler/default-zone.ts: if (this.#current === null || (lacksRules && !isUpgradingFrom013(this.#reader))) return this.#takeOwnZone(atMs);':
     'The leader decides whether it proposes its settings for times.',
   'src/state/backups/backup.ts: const omitsDkronsRules = hasPreviousFormat === true || isUpgradingFrom013(snapshot);':

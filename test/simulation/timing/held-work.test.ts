@@ -69,7 +69,7 @@ describe('a pause that begins after the request', () => {
     ])
       await cluster.must(line);
     await jumpTo(at('17:00'));
-    const { text } = await cluster.must('pause --all --until 23:00');
+    const { text } = await cluster.must('pause --until 23:00');
     await jumpTo(at('22:01'));
     expect(await waiting()).toEqual(expect.arrayContaining(['a pause', 'b pause', 'c pause', 'd pause']));
     await jumpTo(at('23:01'));
@@ -86,7 +86,7 @@ describe('a pause that begins after the request', () => {
     cluster.script = () => ({ runMs: 30_000 });
     await cluster.must(`jobs backfill work --all --from ${timeText(0)} --run`);
     await cluster.runFor(5_000);
-    await cluster.must('pause --all --until 00:07');
+    await cluster.must('pause --until 00:07');
     await cluster.runTo(at('00:09'));
     expect(starts().slice(3)).toEqual(['00:04 for 00:01', '00:07 for 00:02', '00:07 for 00:03']);
   });

@@ -18,6 +18,7 @@ export const shownKeys: ReadonlySet<string> = new Set([
   'undone_for',
   'attention',
   'runs_not_done',
+  'held_until',
   'paused_steps',
   'runs_after_pause',
   'keeps_offsets',

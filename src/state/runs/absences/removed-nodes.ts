@@ -15,7 +15,7 @@ import { applySetCordon } from '../../nodes/apply-cordon.ts';
 import { deleteExpectedNode } from '../../nodes/expected-nodes.ts';
 import { isShortLivedNode } from '../../nodes/targets.ts';
 import { applyNodeFinding, endMissesOf, reportRemovedAgent } from '../../problems/apply-findings.ts';
-import { dropRows } from '../../problems/spreading-failures.ts';
+import { dropRows, endFailureProblem } from '../../problems/spreading-failures.ts';
 import { settleRun } from '../entrance/enter-run.ts';
 import { because } from '../reasons/reasons.ts';
 import { settlePartsOfNode } from '../unrepeated/settle-work.ts';
@@ -28,6 +28,7 @@ export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: 
   const parts = ledger.partsByNode.of(node);
   for (const part of parts) withdrawPart(ledger, part, because('node_removed', node), nowNs, out);
   for (const part of parts) settleRun(ledger, part, nowNs, out);
+  const failing = new Set(ledger.nodeRows.jobsOn(node).filter((job) => ledger.job(job)?.failure != null));
   for (const job of ledger.nodeRows.jobsOn(node)) dropRows(ledger, job, [node], wallMsOf(nowNs));
   ledger.nodeRows.forgetIdleOn(node);
   applyNodeFinding(ledger, { node, tags: null, end: 'removed' }, wallMsOf(nowNs));
@@ -37,6 +38,7 @@ export function releaseNode(ledger: Ledger, node: NodeName, nowNs: WallNs, out: 
   });
   for (const job of settlePartsOfNode(ledger, node, listing))
     if (ledger.job(job)?.unrepeated === null) endMissesOf(ledger, job, wallMsOf(nowNs));
+  for (const job of failing) if (ledger.job(job)?.failure === null) endFailureProblem(ledger, job, wallMsOf(nowNs));
 }
 
 /** Removes a node that won't return by itself. Nobody has asked for that, so people are told, unless it is short-lived. */

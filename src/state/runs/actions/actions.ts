@@ -3,7 +3,7 @@ import type { JobRecord } from '../../jobs/records.ts';
 import { purposeOf } from '../launch/purposes.ts';
 import type { Run } from '../records.ts';
 import { isRunningAgain } from '../results/run-results.ts';
-import { findOutdatedReason } from '../unrepeated/latest-only.ts';
+import { findOutdatedReason, mayBeChosen } from '../unrepeated/latest-only.ts';
 import type { UnrepeatedRun } from '../unrepeated/records.ts';
 
 /* What users can do with a job or a run, so that pages and commands needn't know the kinds of jobs. */
@@ -31,7 +31,10 @@ const actionsOfJob = ({ heartbeat, schedule, parentJob }: JobRecord): readonly J
   actionsOfKind({ runsElsewhere: heartbeat !== null, schedule, parentJob });
 
 function mayRerun(job: JobRecord, work: Parameters<typeof findOutdatedReason>[1] | null): boolean {
-  return actionsOfJob(job).includes('rerun') && (work === null || findOutdatedReason(job, work) === null);
+  return (
+    actionsOfJob(job).includes('rerun') &&
+    (work === null || findOutdatedReason(job, work) === null || mayBeChosen(job, work))
+  );
 }
 
 export const actionsOfListed = (job: JobRecord, listed: UnrepeatedRun): readonly RunAction[] =>

@@ -1,9 +1,9 @@
 import type { StringMap } from '../../../common/string-map.ts';
 import { sortedMap } from '../../../encoding/json-writer.ts';
 import { paramsOf, resolveParams } from '../../jobs/params.ts';
-import type { JobRecord } from '../../jobs/records.ts';
+import type { JobParameter, JobRecord } from '../../jobs/records.ts';
 import type { Ledger } from '../../machine/ledger.ts';
-import { sourceOf } from '../launch/purposes.ts';
+import { isBelated, sourceOf } from '../launch/purposes.ts';
 import { owed } from '../reasons/reason-rows.ts';
 import { because, type Reason } from '../reasons/reasons.ts';
 import type { GivenParams, Run, RunInput } from '../records.ts';
@@ -53,19 +53,26 @@ export function withGivenParams(job: JobRecord, run: NewRun): NewRun {
 type Checked = { readonly ok: true; readonly input?: RunInput } | { readonly ok: false; readonly reason: Reason };
 
 /** Adds the defaults to an input. If the job doesn't allow one of its values, the work is not done. */
-export function completeInput(ledger: Ledger, job: JobRecord, input: RunInput | undefined): Checked {
-  if (input === undefined && job.params === null) return { ok: true };
-  const resolved = resolveParams(paramsOf(ledger.withVariables(job)), input?.params ?? {});
+export const completeInput = (ledger: Ledger, job: JobRecord, input: RunInput | undefined): Checked =>
+  withDefaults(paramsOf(ledger.withVariables(job)), input);
+
+function withDefaults(declared: readonly JobParameter[], input: RunInput | undefined): Checked {
+  if (input === undefined && declared.length === 0) return { ok: true };
+  const resolved = resolveParams(declared, input?.params ?? {});
   return resolved.ok
     ? { ok: true, input: { ...input, params: sortedMap(resolved.values) } }
     : { ok: false, reason: owed(because('invalid_parameter', ...resolved.problem)) };
 }
 
-/** Returns the input of a waiting run under the current definition of its job. Only what it was given must still be valid. */
-export function currentInput(ledger: Ledger, job: JobRecord, { cause, purpose, input }: Run): Checked {
-  if (input === undefined) return completeInput(ledger, job, input);
-  const given = purpose?.given?.params ?? (cause === 'manual' ? input.params : {});
-  const isRepeated = cause === 'manual' && purpose?.type !== 'first';
-  const params = only(input.params, (name) => Object.hasOwn(given, name) || (isRepeated && declares(job, name)));
-  return completeInput(ledger, job, { ...input, params });
+/** Returns the input of a waiting run under the current definition of its job. */
+export const currentInput = (ledger: Ledger, job: JobRecord, run: Run): Checked =>
+  checkWaitingInput(paramsOf(ledger.withVariables(job)), run);
+
+/** Only what a run was given must still be valid. A repetition also keeps the defaults that the original run had. */
+export function checkWaitingInput(declared: readonly JobParameter[], { cause, purpose, input }: Run): Checked {
+  const given = purpose?.given?.params ?? (cause === 'manual' && !isBelated(purpose) ? input?.params : undefined) ?? {};
+  const isKept = (name: string): boolean =>
+    Object.hasOwn(given, name) ||
+    (cause === 'manual' && isBelated(purpose) && declared.some((one) => one.name === name));
+  return withDefaults(declared, input && { ...input, params: only(input.params, isKept) });
 }

@@ -23,7 +23,7 @@ import { lastSuccessMsOf } from '../results/last-success.ts';
 import { originsWith, timeRules } from '../timing/origins.ts';
 import { findPeriodReason, hasExpired } from '../timing/period.ts';
 import { candidateOf, Line } from '../turns/line.ts';
-import { findOutdatedReason } from '../unrepeated/latest-only.ts';
+import { findOutdatedReason, mayBeChosen } from '../unrepeated/latest-only.ts';
 import { findUnrepeated, isOutstanding } from '../unrepeated/unrepeated-reads.ts';
 import { overloadOf, queueFull } from '../waiting/capacity.ts';
 import { countActiveRuns, findHeldRuns, wouldOverlap } from '../waiting/hold-work.ts';
@@ -336,6 +336,7 @@ function checkNeeded(ledger: Ledger, job: JobRecord, { origin, run }: StartReque
   // The sender may have delivered it again since the rerun was planned.
   const state = origin.type === 'rerun' ? deliveryOf(ledger, job.name, input)?.state : undefined;
   if (state === 'open' || state === 'held') return meanwhile;
+  if (origin.type === 'rerun' && run.turn !== undefined && mayBeChosen(job, run)) return null;
   return isBelated(purpose) ? stoppedBy(findOutdatedReason(job, { purpose, input })) : null;
 }
 

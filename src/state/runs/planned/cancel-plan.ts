@@ -40,11 +40,13 @@ export function applyCancelPlannedRun(
 
 export function applyCancelPlannedRuns(
   ledger: Ledger,
-  { job, ids }: { readonly job: JobName; readonly ids: readonly string[] },
+  { job, ids, jobId }: { readonly job: JobName; readonly ids: readonly string[]; readonly jobId?: string | undefined },
   out: Change[],
 ): CommandResult {
   for (const id of ids) {
-    const plan = planOfKey(ledger.runs.reads, job, id);
+    const plan =
+      (jobId === undefined ? undefined : readOwn(ledger.runs.reads, { jobId, id })) ??
+      planOfKey(ledger.runs.reads, job, id);
     if (plan !== undefined) cancelInAnyState(ledger, plan, ledger.requester, out);
   }
   return DONE;

@@ -187,8 +187,10 @@ export interface KeyRange {
 }
 
 /** Returns the first keys of a job that begin with `prefix` and follow `after`, whatever their state is. */
-export function keysWithPrefix(state: Reads, job: JobName, { prefix, after, limit }: KeyRange): readonly string[] {
-  const jobId = state.get('jobIds', job) ?? '';
+export const keysWithPrefix = (state: Reads, job: JobName, range: KeyRange): readonly string[] =>
+  keysOfJobId(state, state.get('jobIds', job) ?? '', range);
+
+export function keysOfJobId(state: Reads, jobId: string, { prefix, after, limit }: KeyRange): readonly string[] {
   const idsIn = (table: 'runs' | 'planIndex', list: string): readonly string[] => {
     const ids: string[] = [];
     const from = list + (after < prefix ? prefix : `${after}\0`);

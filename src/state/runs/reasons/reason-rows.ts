@@ -605,6 +605,13 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     subject: 'run',
     text: (time = '') => `not retried: its hours ${time === '' ? 'have ended' : `end at ${time}`}`,
   },
+  stopped_by_hours: {
+    class: 'remark',
+    problem: 'obstacle',
+    notification: 'not_run',
+    subject: 'run',
+    text: (time) => `its hours ended at ${time}`,
+  },
   time_passed: {
     class: 'obstacle',
     problem: 'obstacle',

@@ -122,6 +122,8 @@ export const reasonCodes = [
   'not_retried',
   'queue_expired',
   'time_passed',
+  /** The local time at which the hours have ended. */
+  'stopped_by_hours',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 

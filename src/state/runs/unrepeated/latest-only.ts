@@ -35,6 +35,10 @@ interface SomeWork {
   readonly input?: RunInput | undefined;
 }
 
+/** A delivery for `web` isn't done because one for `api` has succeeded. But its value may also be an older commit, so a person decides. */
+export const mayBeChosen = (job: Pick<JobRecord, 'latestOnly'>, { input }: Pick<SomeWork, 'input'>): boolean =>
+  job.latestOnly === null && Object.keys(input?.params ?? {}).length > 0;
+
 /**
  * Returns why a delivery, or a cycle that it has begun, must not be repeated. That could deploy an old commit over a new
  * one, unless the job says that each delivery counts.

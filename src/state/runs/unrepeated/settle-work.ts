@@ -1,5 +1,6 @@
 import { type JobName, type NodeName, type WallMs, wallMs } from '../../../common/units.ts';
 import type { JobRecord } from '../../jobs/records.ts';
+import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
 import { awaySinceMsOf } from '../../nodes/absence.ts';
 import { childrenOf } from '../chains/after.ts';
@@ -156,12 +157,13 @@ export function settlePartsOfNode(ledger: Ledger, node: NodeName, listing: reado
   return relieved;
 }
 
-/** Takes removed nodes out of some listed runs of a job. Returns whether they had parts that no other node can do. */
+/** Takes nodes that no longer count out of some listed runs of a job. Returns whether they had parts that no other node can do. */
 export function forgetNodes(
   ledger: Ledger,
   name: JobName,
   runs: readonly UnrepeatedRun[],
   removed: readonly NodeName[],
+  why: 'node_removed' | 'node_unmatched' = 'node_removed',
 ): boolean {
   const isRemoved = (node: NodeName): boolean => removed.includes(node);
   for (const { onlyNode, ...listed } of runs)
@@ -170,8 +172,18 @@ export function forgetNodes(
   const parts = runs.filter(({ nodes }) => nodes?.some(isRemoved));
   if (parts.length === 0 || job === undefined || !needsEachNode(ledger, job)) return false;
   const complete = narrow(ledger, parts, ({ nodes }) => nodes?.filter((node) => !isRemoved(node)));
-  settle(ledger, name, complete, because('node_removed', removed.join(', ')));
+  settle(ledger, name, complete, because(why, removed.join(', ')));
+  endFailureOfNodes(ledger, name, complete);
   return true;
+}
+
+/** If the latest failure was only one of nodes that no longer count, the job has succeeded on all that do. */
+function endFailureOfNodes(ledger: Ledger, name: JobName, settled: readonly UnrepeatedRun[]): void {
+  const job = ledger.job(name);
+  const isLatest = ({ state, purpose }: UnrepeatedRun): boolean =>
+    state === 'partially_failed' && purpose.forMs === job?.failure?.forMs;
+  if (job !== undefined && settled.some(isLatest) && !isUpgradingFrom013(ledger))
+    ledger.changeProgress(job, { status: 'success', failure: null, failuresInRow: 0 });
 }
 
 /** Called when a job gets `latest_only: true`. Its last success then settles what it would have settled before. */

@@ -70,6 +70,7 @@ function decisionOf(reason: Reason): Decision['kind'] | null {
     case 'repeated_meanwhile':
     case 'marked_done':
     case 'node_removed':
+    case 'node_unmatched':
       return null;
     default:
       return classOf(reason) === 'overlap' ? null : 'skipped';

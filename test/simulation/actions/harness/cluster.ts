@@ -80,6 +80,9 @@ function adapt(table: SimulationTable): SimulationTable {
   return { ...table, children };
 }
 
+const timedOutAfter = (limitMs: number) =>
+  ({ success: false, error: 'signal: killed', way: { code: 'time_limit', value: String(limitMs) } }) as const;
+
 function withShortLivedAgent(table: SimulationTable): SimulationTable {
   const children = table.children.map((row) => {
     if (row.id !== 'membership') return row;
@@ -331,12 +334,12 @@ export class Cluster {
 
   #begin(node: string, request: ExecutionRequest) {
     const start = startOf(request, node, this.nowMs);
-    const { runMs = 300, fails = false, output = '', values } = this.script(start);
+    const { runMs = 300, fails = false, output = '', values, timesOut } = this.script(start);
     this.starts.push(start);
     const ends = { exit: fails ? 'failure' : 'success', signal: 'stopped', crash: 'vanished' } as const;
     return {
       config: { run_ms: String(runMs), exit_code: fails ? '1' : '0', output },
-      ...(values && { result: { values } }),
+      result: { ...(values && { values }), ...(timesOut && timedOutAfter(runMs)) },
       ended: (how: keyof typeof ends): void => {
         start.end = ends[how];
         start.endMs = this.nowMs;

@@ -35,6 +35,8 @@ export interface Outcome {
   readonly runMs?: number;
   readonly fails?: boolean;
   readonly output?: string;
+  /** Whether it ends as if its node had stopped it at its time limit. */
+  readonly timesOut?: boolean;
   /** What it writes to `$CARILLON_VALUES`. */
   readonly values?: Readonly<Record<string, string>>;
 }

@@ -168,11 +168,13 @@ describe('a join', () => {
   it('is not blocked by the default of within if a branch takes 13 hours', () => {
     const world = diamond();
     world.behaviour = (job) => ({ minutes: job === 'b' ? 13 * 60 : 1 });
-    expect(of('d', world.until('2027-03-02T22:00Z'))).toEqual(['d 03-01 23:00 b=03-01 23:00 c=03-01 23:00']);
+    expect(of('d', world.until('2027-03-02T22:00Z'))).toEqual([
+      'd 03-01 23:00 a=03-01 23:00 b=03-01 23:00 c=03-01 23:00',
+    ]);
   });
 
   it.each([
-    [['c'], ['d 03-01 23:00 c=03-01 23:00'], []],
+    [['c'], ['d 03-01 23:00 a=03-01 23:00 c=03-01 23:00'], []],
     [['c', 'e'], [], ['d 03-01 blocked']],
     [['c', 'b', 'e'], [], ['d 03-01 blocked']],
   ])('that gets the parents %j while one is running then runs, or is listed', (parents, runs, listed) => {
@@ -199,7 +201,7 @@ describe('a step that a person stops', () => {
     expect(world.state.reader.list('problems')).toEqual([]);
     world.behaviour = () => undefined;
     world.rerun({ step: { job: 'b', for: '2027-03-01' } });
-    expect([of('c', world.pass(10)), world.notDone()]).toEqual([['c 03-01 23:00 b=03-01 23:00'], []]);
+    expect([of('c', world.pass(10)), world.notDone()]).toEqual([['c 03-01 23:00 a=03-01 23:00 b=03-01 23:00'], []]);
   });
 });
 
@@ -216,11 +218,11 @@ describe('a rerun of a step for a date', () => {
         'a 03-02 23:00',
         'b 03-02 23:00 a=03-02 23:00 again',
         'c 03-02 23:00 a=03-02 23:00 again',
-        'd 03-02 23:00 b=03-02 23:00 again c=03-02 23:00 again',
+        'd 03-02 23:00 a=03-02 23:00 again b=03-02 23:00 again c=03-02 23:00 again',
       ],
     ],
-    ['b', ['b 03-02 23:00 a=03-02 23:00', 'd 03-02 23:00 b=03-02 23:00 again c=03-02 23:00']],
-    ['d', ['d 03-02 23:00 b=03-02 23:00 c=03-02 23:00']],
+    ['b', ['b 03-02 23:00 a=03-02 23:00', 'd 03-02 23:00 a=03-02 23:00 b=03-02 23:00 again c=03-02 23:00']],
+    ['d', ['d 03-02 23:00 a=03-02 23:00 b=03-02 23:00 c=03-02 23:00']],
   ])('repeats %s and each later step once, even after retention has deleted their inputs', (job, runs) => {
     const world = diamond();
     for (const name of ['a', 'b', 'c', 'd']) world.save(name, { retention: { count: 1 } });
@@ -253,7 +255,7 @@ describe('a rerun of a step for a date', () => {
     expect(redo(world, 'a').left_out).toMatchObject([{ job: 'c' }]);
     expect(world.pass(10).slice(1)).toEqual([
       'b 03-02 23:00 a=03-02 23:00 again',
-      'd 03-02 23:00 b=03-02 23:00 again c=03-02 23:00',
+      'd 03-02 23:00 a=03-02 23:00 b=03-02 23:00 again c=03-02 23:00',
     ]);
   });
 
@@ -283,7 +285,7 @@ describe('marking a step as done', () => {
       200,
       { for: '2027-03-01 23:00:00', next: [{ job: 'd' }] },
     ]);
-    expect([world.pass(10), world.notDone()]).toEqual([['d 03-01 23:00 b=by hand c=03-01 23:00'], []]);
+    expect([world.pass(10), world.notDone()]).toEqual([['d 03-01 23:00 a=03-01 23:00 b=by hand c=03-01 23:00'], []]);
     expect([world.state.job('b').status, world.state.reader.list('problems').at(-1)?.resolvedMs]).toEqual([
       'success',
       expect.any(Number),
@@ -300,7 +302,7 @@ describe('marking a step as done', () => {
     });
     world.until('2027-03-02T09:00Z');
     done(world, 'b', '2027-03-01');
-    expect(world.pass(10)).toEqual(['c 03-01 23:00']);
+    expect(world.pass(10)).toEqual(['c 03-01 23:00 a=03-01 23:00']);
     world.resume(pause.id);
     expect(world.pass(10)).toEqual([]);
   });
@@ -313,7 +315,11 @@ describe('marking a step as done', () => {
     expect(done(world, 'b', '2027-03-01')[1].message).toContain('is running');
     for (const attempt of world.state.running('b')) world.state.finish(attempt, 'failed');
     expect(done(world, 'b', '2027-03-01')[0]).toBe(200);
-    expect([world.pass(10), world.notDone(), world.state.reader.list('problems')]).toEqual([['c 03-01 23:00'], [], []]);
+    expect([world.pass(10), world.notDone(), world.state.reader.list('problems')]).toEqual([
+      ['c 03-01 23:00 a=03-01 23:00'],
+      [],
+      [],
+    ]);
   });
 
   it('is not followed by a second run of the children if a lost attempt reports its success', () => {
@@ -321,7 +327,7 @@ describe('marking a step as done', () => {
     world.until('2027-03-01T23:01:30Z');
     for (const attempt of world.state.running('b')) world.state.finish(attempt, 'lost');
     done(world, 'b', '2027-03-01');
-    expect([world.pass(10), world.notDone()]).toEqual([['c 03-01 23:00'], []]);
+    expect([world.pass(10), world.notDone()]).toEqual([['c 03-01 23:00 a=03-01 23:00'], []]);
   });
 
   it('is refused before the step is due, or its parent is done', () => {

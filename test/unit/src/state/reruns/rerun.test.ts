@@ -27,10 +27,19 @@ class Repair extends StateHarness {
     for (const [name, fields] of Object.entries(jobs)) this.setJob(name, fields);
   }
 
-  begin(steps: readonly PlannedStep[], atOnce = 1) {
+  begin(steps: readonly PlannedStep[], atOnce = 1, cyclesAtOnce = 1) {
     const request = { fromMs: T0, toMs: T0, causes: ['failed'], selector: everyJob, skipsRecovered: false } as const;
     const nowNs = wallNsOf(this.nowMs);
-    const result = this.apply({ type: 'startRerun', nowNs, plan: 'x', who: 'ann', request, atOnce, steps });
+    const result = this.apply({
+      type: 'startRerun',
+      nowNs,
+      plan: 'x',
+      who: 'ann',
+      request,
+      atOnce,
+      cyclesAtOnce,
+      steps,
+    });
     this.assignAll();
     return result;
   }
@@ -83,10 +92,12 @@ describe('a rerun of several nights', () => {
       this.apply({ type: 'launch', nowNs: wallNsOf(scheduledAtMs), items: [item] });
     }
 
+    /** Lets the cycles overlap, so that their results could be mixed up. */
     repair(...steps: readonly PlannedStep[]): void {
       this.nowMs = wallMs(T0 + 9 * HOUR);
       this.begin(
         orderSteps(steps, (name) => this.reader.job(name)),
+        5,
         5,
       );
     }

@@ -140,8 +140,8 @@ const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readon
   // The others are opened, and wait for the hours when they need a node.
   hours: ['S N S S S S r S S S . . S S', { job: { hours: '22:00-05:00' }, opensAt: '22:00' }],
   order: ['S N S S w S S S S S . . S S', { progress: { heldDeliveries: 1 } }],
-  forbid: ['k N N k N w Q Q S w . . w S', { job: { concurrency: 'forbid' }, before: running(1) }],
-  manualTurn: ['k N N k N w Q Q S w . . w S', { job: { concurrency: 'forbid' }, before: running(1) }],
+  forbid: ['k N N Q N w Q Q S w . . w S', { job: { concurrency: 'forbid' }, before: running(1) }],
+  manualTurn: ['k N N Q N w Q Q S w . . w S', { job: { concurrency: 'forbid' }, before: running(1) }],
   turn: ['Q N Q Q Q w Q Q S w . . w S', { job: { concurrency: 'queue' }, before: running(1) }],
   cycle: ['S N S S S w S S S w . . S S', { before: backfilling }],
   parameters: [
@@ -152,7 +152,7 @@ const obstacles: Readonly<Record<Exclude<RuleName, 'calendars'> | 'none', readon
   openRuns: ['N N N N N N r r N r . . . S', { progress: { openRuns: runLimits.openRunsPerJob } }],
   heartbeat: ['w N . . . . r r N r S S . S', { job: { heartbeat } }],
   replace: ['Q N Q Q Q w Q Q S w . . w S', { job: { concurrency: 'replace' }, before: running(1) }],
-  queue: ['k N Q k Q w Q Q S w . . w S', { job: { concurrency: 'queue' }, before: running(2) }],
+  queue: ['k N Q Q Q w Q Q S w . . w S', { job: { concurrency: 'queue' }, before: running(2) }],
   capacity: [
     'N N S S S S r S S S . . S S',
     { job: { maxExecutions: 1 }, progress: { executionsWaiting: runLimits.queuedExecutionsPerJob } },

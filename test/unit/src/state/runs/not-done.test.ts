@@ -106,8 +106,10 @@ describe('a child that is still running when its parent succeeds', () => {
     }
     expect([world.drain('deploy').length, world.notDone('deploy')]).toEqual([runs, listed]);
     expect(world.notDone('announce')).toEqual(listed.map(() => 'blocked'));
+    expect(world.drain('announce')).toHaveLength(runs);
     world.rerun('deploy');
-    expect([world.drain('deploy').length, world.drain('announce').length]).toEqual([listed.length, 4]);
+    const cycles = listed.map(() => [world.drain('deploy').length, world.drain('announce').length]);
+    expect(cycles).toEqual(listed.map(() => [1, 1]));
   });
 
   it('with queue runs the last cycle', () => {

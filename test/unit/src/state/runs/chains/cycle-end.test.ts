@@ -155,9 +155,9 @@ it('a join runs again if the step is repaired for which a manual run has stood i
   world.pass(10);
   world.behaviour = () => undefined;
   world.ask('POST', '/v1/jobs/b/run');
-  expect(of('d', world.pass(10))).toEqual(['d 03-01 00:00 b=03-01 00:10 c=03-01 00:00']);
+  expect(of('d', world.pass(10))).toEqual(['d 03-01 00:00 a=03-01 00:00 b=03-01 00:10 c=03-01 00:00']);
   world.rerun({ not_repeated: true });
-  expect(of('d', world.pass(10))).toEqual(['d 03-01 00:00 b=03-01 00:00 c=03-01 00:00']);
+  expect(of('d', world.pass(10))).toEqual(['d 03-01 00:00 a=03-01 00:00 b=03-01 00:00 c=03-01 00:00']);
   expect([world.notDone(), world.state.job('d').waitsFor]).toEqual([[], null]);
 });
 

@@ -1,0 +1,119 @@
+import { describe, expect, it } from 'vitest';
+import { onlyInFull } from '../../support/sample.ts';
+import { msOfTime, timeText } from '../actions/harness/starts.ts';
+import { URL_SECRET } from '../actions/table/stage.ts';
+import { at, scene, slow } from './scene.ts';
+
+const full = { ...slow, ...onlyInFull };
+const hours = '22:00-05:00';
+
+describe('commands name the held work that they affect', () => {
+  const job = { name: 'work', schedule: '0 9 * * *', command: 'true', hours, params: ['n'] };
+  const diff = ['apply', '-', '--yes'];
+
+  it.each([
+    [diff, { ...job, schedule: '@manually' }, 'the run that was due at 09:00 is waiting, and still starts'],
+    [diff, { ...job, params: ['name'] }, `1 waiting run won't start: there is no parameter "n"`],
+    [diff, { ...job, expires_at: timeText(at('20:00')) }, "2 waiting runs won't start, because the job expires"],
+    [[...diff, '--prune'], { ...job, name: 'other' }, '--prune deletes work with 2 waiting runs'],
+    [['jobs', 'disable', 'work'], {}, "2 waiting runs won't start"],
+    [['jobs', 'list'], {}, '22:00'],
+  ])('%j with %j', full, async (words, file, expected) => {
+    const { cluster, jumpTo } = await scene();
+    await cluster.apply(job);
+    await jumpTo(at('09:01'));
+    await cluster.must('run work --queue --detach --param n=ben');
+    await cluster.runFor(1_000);
+    expect((await cluster.cli(words, JSON.stringify(file))).text.replace(hours, '')).toContain(expected);
+  });
+});
+
+it('if the hours end an attempt, an edit of them says so, and so does the alert', slow, async () => {
+  const { cluster, save, alerts } = await scene();
+  const job = { schedule: '1 0 * * *', run_timeout: 'end_of_hours' };
+  await save({ ...job, hours: '00:00-00:02' });
+  cluster.script = ({ timeout }) => ({ runMs: Number.parseInt(timeout, 10) * 1_000, timesOut: true });
+  await cluster.runTo(at('00:01:30'));
+  expect((await save({ ...job, hours: '00:00-00:30' })).text).toContain('is still stopped at 00:02');
+  await cluster.runTo(at('00:04'));
+  expect(alerts().join()).toContain('its hours ended at 00:02');
+});
+
+it('the retry of a reminder is announced for the next opening', slow, async () => {
+  const { cluster, save } = await scene();
+  await save({ hours: '00:00-00:02', retries: 1, retry: { interval: '10m' } });
+  cluster.script = () => ({ fails: true });
+  await cluster.ask('PUT', '/v1/jobs/work/planned-runs/ann?create', { at: timeText(at('00:01')) });
+  await cluster.runTo(at('00:01:30'));
+  const plan = await cluster.ask<{ next_attempt_at: string }>('GET', '/v1/jobs/work/planned-runs/ann');
+  expect(msOfTime(plan.next_attempt_at)).toBe(at('00:00', 1));
+});
+
+it('reminders of a deleted job can be cancelled by their prefix, and stay cancelled after an undo', slow, async () => {
+  const { cluster, save } = await scene();
+  await save({});
+  for (const key of ['ann-1', 'ann-2', 'ben-1'])
+    await cluster.ask('PUT', `/v1/jobs/work/planned-runs/${key}?create`, { at: timeText(at('00:01')) });
+  await cluster.must('jobs delete work');
+  const cancelled = await cluster.ask('DELETE', '/v1/jobs/work/planned-runs?prefix=ann-');
+  await cluster.must('jobs undo work');
+  await cluster.runTo(at('00:02'));
+  expect(cancelled).toMatchObject([
+    { id: 'ann-1', state: 'cancelled' },
+    { id: 'ann-2', state: 'cancelled' },
+  ]);
+  expect(cluster.starts.map(({ key }) => key)).toEqual(['ben-1']);
+});
+
+it(
+  'a failed delivery can be repeated after one with other values has succeeded, if a person chooses it',
+  slow,
+  async () => {
+    const { cluster, save, notDone } = await scene();
+    await save({ schedule: undefined, trigger: { from: 'url', params: { p: 'p' } } });
+    await cluster.ask('POST', '/v1/jobs/work/url', { uuid: URL_SECRET });
+    cluster.script = ({ params }) => ({ fails: params.p === 'web' && cluster.starts.length === 0 });
+    for (const p of ['web', 'api']) {
+      await cluster.ask('POST', `/hooks/${URL_SECRET}`, { p });
+      await cluster.runFor(5_000);
+    }
+    const [, advice = ''] =
+      /carillon (rerun --job work --only \S+)/.exec((await cluster.must('rerun --not-done')).text) ?? [];
+    await cluster.must(`${advice} --run`);
+    await cluster.runFor(5_000);
+    expect([cluster.starts.map(({ params }) => params.p), await notDone()]).toEqual([['web', 'api', 'web'], []]);
+  },
+);
+
+describe('a node on which a job has failed counts for nothing', () => {
+  const job = { name: 'work', schedule: '1 0 * * *', command: 'true', tags: { kind: 'agent' } };
+
+  it.each([
+    ['is removed', ['nodes', 'remove', 'o2', '--yes'], {}],
+    ['gets other tags', ['nodes', 'tag', 'o2', 'kind=spare'], {}],
+    ['is excluded', ['apply', '-', '--yes'], { ...job, tags: { kind: 'agent', node: 'except o2' } }],
+  ])('if it %s', full, async (_, words, file) => {
+    const { cluster, notDone } = await scene(2);
+    await cluster.apply(job);
+    cluster.script = ({ node }) => ({ fails: node === 'o2' });
+    await cluster.runTo(at('00:02'));
+    expect(await notDone()).toEqual(['work partially_failed']);
+    await cluster.must(words, JSON.stringify(file));
+    await cluster.runTo(at('00:04'));
+    const { exitCode, text } = await cluster.cli('status');
+    expect([await notDone(), exitCode], text).toEqual([[], 0]);
+    expect(await cluster.ask('GET', '/v1/jobs/work')).toMatchObject({ status: 'success' });
+  });
+});
+
+it('commands say what is true, and list by default', slow, async () => {
+  const { cluster, save } = await scene(1);
+  await save({});
+  await cluster.must('nodes cordon o1');
+  cluster.stopHost('o1');
+  await cluster.runTo(at('00:01'));
+  expect((await cluster.must('nodes uncordon o1')).text).toContain('no longer cordoned, but it is not running');
+  expect((await cluster.cli('rerun no-such-job --run')).exitCode).toBe(2);
+  for (const group of ['jobs', 'pools', 'tokens'])
+    expect((await cluster.must(group)).text).toBe((await cluster.must(`${group} list`)).text);
+});
