@@ -20,6 +20,8 @@ export interface Start {
   readonly params: Readonly<Record<string, string>>;
   /** The outputs of its parents, and the body of its webhook. */
   readonly inputs: readonly string[];
+  /** The IDs of the attempts that it follows. */
+  readonly parentIds: readonly string[];
   /** The nodes whose parts its parents lack. */
   readonly missingNodes: readonly string[];
   /** What earlier steps have passed on. */
@@ -70,6 +72,7 @@ export function startOf(request: ExecutionRequest, node: string, startMs: number
     key: run?.key ?? '',
     params: request.params ?? {},
     inputs: [...parents.map(({ output }) => output), ...bodies],
+    parentIds: parents.flatMap(({ executions }) => executions),
     missingNodes: parents.flatMap(({ missingNodes = [] }) => missingNodes),
     values: Object.assign({}, ...parents.map(({ values }) => values)),
     scheduledMs: request.scheduledAtMs - MIDNIGHT_MS,

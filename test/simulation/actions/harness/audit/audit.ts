@@ -1,5 +1,6 @@
 import type { Cluster } from '../cluster.ts';
 import { timeText } from '../starts.ts';
+import { CycleRules, faultsOfWaiting } from './cycle-rules.ts';
 import { needsAllAgents } from './definitions.ts';
 import { DueWork } from './due-work.ts';
 import { faultsOfHours } from './hours-rules.ts';
@@ -47,6 +48,9 @@ export class Audit {
       for (const fault of faults) this.#note(`${shown.name} ${fault}`);
     }
     for (const job of jobs) for (const fault of faultsOfHours(cluster, views, job)) this.#note(`${job.name} ${fault}`);
+    const cycles = new CycleRules(cluster);
+    for (const job of jobs) for (const fault of cycles.faults(job)) this.#note(`${job.name} ${fault}`);
+    for (const fault of faultsOfWaiting(views, this.#work.definitions)) this.#note(fault);
     for (const fault of faultsOfTotals(views)) this.#note(fault);
     // The other views need many requests, so the jobs take turns. A prime step reaches the jobs of each twin soon.
     this.#checks += 1;

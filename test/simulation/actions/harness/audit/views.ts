@@ -26,6 +26,7 @@ export interface Views {
   readonly listed: readonly NotDone[];
   /** The jobs with an attempt that is on a node, or waits for a named reason. */
   readonly active: ReadonlySet<string>;
+  readonly attempts: readonly OpenAttempt[];
   readonly waiting: readonly OpenAttempt[];
 }
 
@@ -41,5 +42,5 @@ export async function readViews(cluster: Cluster, withNodes: readonly string[]):
   const nodes = new Map<string, NodeTable>();
   for (const job of withNodes) nodes.set(job, await cluster.ask('GET', `/v1/jobs/${job}/nodes`));
   const waiting = attempts.filter(({ waits_for: cause }) => cause !== undefined);
-  return { jobs, nodes, listed, waiting, active: new Set(attempts.map(({ job_name: job }) => jobOf(job))) };
+  return { jobs, nodes, listed, attempts, waiting, active: new Set(attempts.map(({ job_name: job }) => jobOf(job))) };
 }
