@@ -24,7 +24,7 @@ const acts: Readonly<Record<string, (cluster: Cluster) => Promise<unknown>>> = {
   queue: (cluster) => cluster.cli('run work --queue --detach --yes'),
   customer: (cluster) => cluster.cli('run work --detach --yes --param customer=acme'),
   trial: (cluster) => cluster.cli('run work --detach --yes --command echo'),
-  pause: (cluster) => cluster.cli('pause work --for 5m'),
+  pause: (cluster) => cluster.cli('pause work --until 5m'),
   skip: (cluster) => cluster.cli('jobs skip work'),
   stop: (cluster) => cluster.cli('stop work --all'),
   rerun: (cluster) => cluster.cli('rerun --not-done --run'),

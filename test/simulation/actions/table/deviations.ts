@@ -1,7 +1,7 @@
 import type { ActionName } from './actions.ts';
 import type { Cell } from './cells.ts';
 import type { KindName } from './kinds.ts';
-import type { Fate, PartState, Phase } from './terms.ts';
+import type { Fate, PartState, Phase, Situation } from './terms.ts';
 
 /** Cells that differ from the expectation of their action, because the manual says so. */
 export interface Deviation {
@@ -9,6 +9,7 @@ export interface Deviation {
   readonly kinds: readonly KindName[];
   /** By default, all phases. */
   readonly phases?: readonly Phase[];
+  readonly situation?: Situation;
   /** What becomes of the parts in these states instead. */
   readonly fates?: Readonly<Partial<Record<PartState, Fate>>>;
   readonly isRefused?: true;
@@ -27,6 +28,11 @@ const manualRuns = [
   'a manual run on all nodes',
   'a manual run with per_node',
 ] as const;
+
+const heldByLaterPause = {
+  page: 'reference/pauses.md',
+  quote: 'and is queued, or waits for its hours or its turn | It waits for the end of the pause',
+};
 
 /** The first one that names the state of a part applies. */
 export const deviations: readonly Deviation[] = [
@@ -110,6 +116,20 @@ export const deviations: readonly Deviation[] = [
     fates: { upcoming: 'done', waiting: 'done', running: 'done' },
     page: 'api/jobs.md',
     quote: 'the job runs elsewhere: at each due time, Carillon expects a ping instead of starting something',
+  },
+  {
+    actions: pauses,
+    kinds: ['a queued run', 'a queued run without a node'],
+    fates: { waiting: 'held' },
+    ...heldByLaterPause,
+  },
+  { actions: pauses, kinds: manualRuns, situation: 'waits for its hours', fates: { waiting: 'held' }, ...heldByLaterPause },
+  {
+    actions: pauses,
+    kinds: ['a backfill'],
+    phases: ['waiting', 'running', 'sleeping'],
+    fates: { waiting: 'held', 'later step': 'held' },
+    ...heldByLaterPause,
   },
   {
     actions: pauses,
@@ -248,7 +268,7 @@ export const deviations: readonly Deviation[] = [
   },
 ];
 
-export const deviationsOf = ({ action, kind, phase }: Cell): readonly Deviation[] =>
+export const deviationsOf = ({ action, kind, phase, situation }: Cell): readonly Deviation[] =>
   deviations.filter(
-    (one) => one.actions.includes(action) && one.kinds.includes(kind) && (one.phases?.includes(phase) ?? true),
+    (one) => one.actions.includes(action) && one.kinds.includes(kind) && (one.phases?.includes(phase) ?? true) && (one.situation ?? situation) === situation,
   );
