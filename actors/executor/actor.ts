@@ -487,7 +487,8 @@ class ExecutorActor implements Actor<ExecutorCommand> {
       this.#handles.set(start.id, this.#beginKept(keepers, start, work));
       return;
     }
-    const events = this.#eventsOf(start.id);
+    // No guard can stop a call, so its end needn't cost a look at the disk.
+    const events = this.#eventsOf(start.id, start.executor !== 'http');
     const isOutside = executors.get(start.executor)?.release !== undefined;
     const followed = this.#archive?.follow(start, isOutside, events) ?? events;
     this.#handles.set(start.id, startWork(executors, work, followed));
@@ -504,12 +505,12 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     });
   }
 
-  #eventsOf(id: ExecutionId): Required<ExecutionEvents> {
+  #eventsOf(id: ExecutionId, isGuarded = true): Required<ExecutionEvents> {
     return {
       started: (process) => this.#enter({ type: 'processStarted', id, process }),
       progress: (progress) => this.#enter({ type: 'progress', id, progress }),
       output: (chunk) => this.#enter({ type: 'output', id, chunk }),
-      ended: (result) => this.#end({ type: 'ended', id, result }),
+      ended: (result) => this.#end({ type: 'ended', id, result }, isGuarded),
     };
   }
 
@@ -537,10 +538,10 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     this.#context.enter(() => this.#step(input));
   }
 
-  #end(input: EndInput): void {
+  #end(input: EndInput, isGuarded = true): void {
     this.#context.enter(() => {
       this.#handles.delete(input.id);
-      const isStoppedByGuard = input.type === 'ended' && this.#ports.stopNotes?.has(input.id) === true;
+      const isStoppedByGuard = isGuarded && input.type === 'ended' && this.#ports.stopNotes?.has(input.id) === true;
       this.#step(isStoppedByGuard ? { ...input, isStoppedByGuard } : input);
     });
   }

@@ -70,6 +70,7 @@ const names = [
   'threads',
   'lists',
   'morning',
+  'features',
   'launches',
   'keeper',
   'planned',

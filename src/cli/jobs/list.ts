@@ -2,10 +2,9 @@ import { type Command, Option } from 'commander';
 import { oncePerKey } from '../../common/caches.ts';
 import { isJsonObject, numberOf, textOf } from '../../encoding/json-object.ts';
 import { jobSortFields } from '../../state/machine/reads.ts';
-import { nodeTag } from '../../state/nodes/targets.ts';
 import { verdictClasses, verdictStates } from '../../state/runs/verdict/verdict-states.ts';
 import type { AnyJob } from '../client/answer-types.ts';
-import { type ApiClient, codeOf, listOf, objectsIn, withApi } from '../client/api-client.ts';
+import { listOf, objectsIn, withApi } from '../client/api-client.ts';
 import { timeFormatFor } from '../client/time-zones.ts';
 import { type PauseEnds, readPauseEnds } from '../pauses/paused-jobs.ts';
 import {
@@ -70,10 +69,10 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
   if (options.status !== undefined) query.set('status', options.status === 'succeeded' ? 'success' : options.status);
   if (options.notDone) query.set('not_repeated', 'true');
   if (options.owner !== undefined) query.set('owner', options.owner);
+  if (options.host !== undefined) query.set('node', options.host);
   for (const [key, value] of options.tag ?? []) query.set(`tags[${key}]`, value);
   for (const [key, value] of options.selector ?? []) query.set(`metadata[${key}]`, value);
   await withApi(options.api, host, async (client) => {
-    if (options.host !== undefined) query.set(await nodeParameter(client), options.host);
     const answer = await client.ask({ method: 'GET', path: `v1/jobs?${query}`, about: 'list of jobs' });
     const jobs = objectsIn(answer);
     if (options.json) host.output.out(`${answer.text}\n`);
@@ -97,12 +96,6 @@ async function listJobs(options: ListOptions, host: CliHost): Promise<void> {
       );
     }
   });
-}
-
-/** A server without the route for the work of a node would ignore the parameter `node`, and list all jobs. */
-async function nodeParameter(client: ApiClient): Promise<string> {
-  const answer = await client.send({ method: 'GET', path: 'v1/members/-/work', about: 'the nodes' });
-  return answer.status === 404 && codeOf(answer) !== 'node_not_found' ? `tags[${nodeTag}]` : 'node';
 }
 
 const jobColumns: readonly Column[] = [

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { visible } from '../../../encoding/visible-text.ts';
+import { listed as listNames } from '../../../state/jobs/checks/job-set.ts';
 import { renamedFromKey } from '../../../state/jobs/spelling/short-keys.ts';
 import { type ApiClient, codeOf, sentenceOf, withApi } from '../../client/api-client.ts';
 import { eachAtOnce } from '../../client/each-at-once.ts';
@@ -60,7 +61,6 @@ interface ApplyOptions extends DiffOptions {
  */
 const linesBeforeQuestion = 60;
 const maxRefusals = 20;
-const maxListedNames = 20;
 
 export function addApplyCommand(parent: Command, host: CliHost): void {
   const apply = parent
@@ -247,10 +247,7 @@ function checkThatItCanAsk(isPiped: boolean, { terminal }: CliHost): void {
   if (terminal.ask === null) throw new CliError(`can't ask for confirmation without a terminal: ${advice}`);
 }
 
-const listed = (names: readonly string[]): string => {
-  const more = names.length - maxListedNames;
-  return `${names.slice(0, maxListedNames).map(visible).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-};
+const listed = (names: readonly string[]): string => visible(listNames(names));
 
 /**
  * Prints notes about jobs of imported crontabs: those that are missing from the files, those that stay enabled or
