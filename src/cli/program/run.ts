@@ -2,7 +2,7 @@ import { fchmodSync, fstatSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Interface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { type Command, CommanderError } from 'commander';
 import { type ConfigHost, systemConfigHost } from '../../config/host.ts';
 import { ConfigError } from '../../config/values.ts';
@@ -169,6 +169,8 @@ export async function runCli(options: CliOptions): Promise<number> {
   // longer if the reader of a pipe is slow.
   const unwritten = [process.stdout, process.stderr].filter(({ writableLength }) => writableLength > 0);
   await Promise.all(unwritten.map((stream) => new Promise((done) => stream.write('', done))));
+  // A write to a file fails at once, but its error is only reported later.
+  await setImmediate();
   return exitCode;
 }
 
