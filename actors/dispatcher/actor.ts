@@ -349,7 +349,7 @@ class DispatcherActor implements Actor<DispatcherCommand> {
         this.#core.finished(now, message, out);
         break;
       case 'processed':
-        this.#core.processed(now, message.id, message.output);
+        this.#core.processed(now, message.id, message.output, message.failedProcessor);
         break;
       default:
         assertNever(message);

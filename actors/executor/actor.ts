@@ -504,7 +504,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     });
   }
 
-  #eventsOf(id: ExecutionId): Required<ExecutionEvents> {
+  #eventsOf(id: ExecutionId): Required<Omit<ExecutionEvents, 'foundPasswords'>> {
     return {
       started: (process) => this.#enter({ type: 'processStarted', id, process }),
       progress: (progress) => this.#enter({ type: 'progress', id, progress }),

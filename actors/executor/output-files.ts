@@ -3,7 +3,7 @@ import { type ExecutionId, jobName } from '../../src/common/units.ts';
 import { type OutputOrder, type RecordedEvents, recordOutput } from '../../src/executors/output-recorder.ts';
 import { type OutputQuota, WholeOutputs } from '../../src/executors/whole-outputs.ts';
 import type { Logger } from '../../src/runtime/types.ts';
-import { type ExecutionEvents, processorNames } from '../../src/state/jobs/executors.ts';
+import { type ExecutionEvents, isPluginProcessor } from '../../src/state/jobs/executors.ts';
 import type { ExecutionStart } from '../../src/state/machine/changes.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { closingLine } from '../../src/state/outputs/outputs.ts';
@@ -20,8 +20,6 @@ export interface OutputFilesOptions {
 }
 
 type Start = Pick<ExecutionStart, 'id' | 'job' | 'processors'>;
-
-const builtInProcessors: ReadonlySet<string> = new Set(processorNames);
 
 /** The outputs that a node has in files: those that wait for their upload, and those that are too long for the servers. */
 export class OutputFiles {
@@ -58,7 +56,7 @@ export class OutputFiles {
     const { quota, storedBytes } = this.#options;
     const settings = processors?.s3;
     // A plugin may remove passwords from an output, but it only receives the end.
-    const isKept = quota.maxBytes > 0 && Object.keys(processors ?? {}).every((name) => builtInProcessors.has(name));
+    const isKept = quota.maxBytes > 0 && !Object.keys(processors ?? {}).some(isPluginProcessor);
     this.#running.set(id, null);
     return {
       uploadPath: settings === undefined ? null : this.#uploads.begin({ job, id, settings, isOutside }),

@@ -1,12 +1,14 @@
 import { assert } from '../../src/common/assert.ts';
-import { monoMs, type NodeName, type WallNs } from '../../src/common/units.ts';
+import { monoMs, type NodeName, type WallNs, wallMsOf } from '../../src/common/units.ts';
 import { compareBytewise } from '../../src/encoding/bytes.ts';
 import { type Actor, type ActorDefinition, type Context, type Logger, localRef } from '../../src/runtime/types.ts';
+import { isPluginProcessor } from '../../src/state/jobs/executors.ts';
 import { outputLimits } from '../../src/state/outputs/limits.ts';
 import { isLogProcessor } from '../../src/state/outputs/outputs.ts';
+import { pluginFailureGauge, withheldOutput } from '../../src/state/outputs/withheld-output.ts';
 import type { NotifierCommand } from '../notifier/protocol.ts';
 import type { ProcessorRun } from '../tracer/protocol.ts';
-import type { ProcessorCommand, ProcessorMessage } from './protocol.ts';
+import type { ProcessorCommand, ProcessorEvent, ProcessorMessage } from './protocol.ts';
 import type { NotifyChat } from './sending.ts';
 import type { Processor } from './types.ts';
 
@@ -18,6 +20,8 @@ export const limits = {
   maxOutputsInProcessing: 64,
   maxPendingOutputs: 4_096,
   maxPendingOutputBytes: 1 << 30,
+  /** A plugin counts as failing for at least this long, so that the leader's search for problems notices it. */
+  minPluginFailureMs: 60_000,
 } as const;
 
 export interface ProcessorConfig {
@@ -44,12 +48,19 @@ interface Processors {
   readonly close: (done: () => void) => void;
 }
 
+interface Withheld {
+  readonly failedProcessor: string;
+  readonly output: Uint8Array;
+}
+
 /** The output of one execution while the job's processors handle it. */
 interface Pipeline {
   readonly command: ProcessorCommand;
   /** Names of the processors that have not been called yet. */
   readonly names: string[];
   output: Uint8Array;
+  /** The first plugin that has failed, and the output that it should have processed. */
+  withheld: Withheld | null;
   /** The current call of a processor. Late responses to earlier calls are ignored. */
   called: { readonly name: string; readonly startedAtNs: WallNs } | null;
 }
@@ -60,8 +71,8 @@ interface Pipeline {
  * one returned.
  *
  * A processor must never delay or lose the result of a job. So if a processor fails, takes too long or doesn't exist,
- * the output stays unchanged and the next processor is called. If too many outputs are waiting, further ones are stored
- * without being processed.
+ * the next processor is called. If too many outputs are waiting, further ones are stored without being processed. A plugin
+ * may have to remove passwords, so an output that it hasn't processed is withheld from later processors and from viewers.
  */
 class ProcessorActor implements Actor<ProcessorMessage> {
   readonly #context: Context<ProcessorMessage>;
@@ -69,6 +80,7 @@ class ProcessorActor implements Actor<ProcessorMessage> {
   readonly #processors: Processors;
   readonly #active = new Map<string, Pipeline>();
   readonly #waiting: ProcessorCommand[] = [];
+  readonly #failedAtMs = new Map<string, number>();
   #waitingBytes = 0;
   #lastKey = 0;
   #whenIdle: (() => void) | null = null;
@@ -100,7 +112,9 @@ class ProcessorActor implements Actor<ProcessorMessage> {
           job: command.job,
         },
       );
-      this.#answer(command, command.output);
+      const failedProcessor = Object.keys(command.processors).find(isPluginProcessor);
+      if (failedProcessor !== undefined) this.#notePluginFailure(failedProcessor);
+      this.#answer(command, { output: command.output, ...(failedProcessor && { failedProcessor }) });
     }
   }
 
@@ -108,10 +122,9 @@ class ProcessorActor implements Actor<ProcessorMessage> {
   timer(key: string): void {
     const pipeline = this.#active.get(key);
     if (pipeline === undefined) return;
-    this.#context.log.error('a processor did not respond in time, so the output is stored without its changes', {
-      job: pipeline.command.job,
-    });
+    this.#context.log.error('a processor did not respond in time', { job: pipeline.command.job });
     this.#trace(pipeline, 'no response');
+    if (pipeline.called !== null) this.#fail(pipeline.called.name, pipeline);
     this.#advance(key, pipeline);
   }
 
@@ -138,7 +151,7 @@ class ProcessorActor implements Actor<ProcessorMessage> {
     this.#lastKey += 1;
     const key = String(this.#lastKey);
     const names = Object.keys(command.processors).sort(compareBytewise);
-    const pipeline: Pipeline = { command, names, output: command.output, called: null };
+    const pipeline: Pipeline = { command, names, output: command.output, withheld: null, called: null };
     this.#active.set(key, pipeline);
     this.#advance(key, pipeline);
   }
@@ -146,10 +159,11 @@ class ProcessorActor implements Actor<ProcessorMessage> {
   #advance(key: string, pipeline: Pipeline): void {
     for (let name = pipeline.names.shift(); name !== undefined; name = pipeline.names.shift()) {
       if (this.#call(name, key, pipeline)) return;
+      this.#fail(name, pipeline);
     }
     this.#context.disarm(key);
     this.#active.delete(key);
-    this.#answer(pipeline.command, pipeline.output);
+    this.#answer(pipeline.command, pipeline.withheld ?? { output: pipeline.output });
     this.#finishStop();
   }
 
@@ -180,22 +194,38 @@ class ProcessorActor implements Actor<ProcessorMessage> {
       processor.process(execution, config, (output) => {
         this.#context.enter(() => {
           if (!this.#active.has(key) || pipeline.called !== call) return;
-          if (output !== given) pipeline.output = output;
-          this.#trace(pipeline, null);
+          if (output === null) this.#fail(name, pipeline);
+          else this.#noteSuccess(name);
+          if (output !== null && output !== given) pipeline.output = output;
+          this.#trace(pipeline, output === null ? 'failed' : null);
           this.#advance(key, pipeline);
         });
       });
       return true;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.#context.log.error('a processor failed, so the output is stored without its changes', {
-        processor: name,
-        job,
-        reason,
-      });
+      this.#context.log.error('a processor failed', { processor: name, job, reason });
       this.#trace(pipeline, reason);
       return false;
     }
+  }
+
+  #fail(name: string, pipeline: Pipeline): void {
+    if (!isPluginProcessor(name)) return;
+    this.#notePluginFailure(name);
+    pipeline.withheld ??= { failedProcessor: name, output: pipeline.output };
+    pipeline.output = withheldOutput(name);
+  }
+
+  #notePluginFailure(name: string): void {
+    this.#failedAtMs.set(name, this.#context.monoNow());
+    this.#context.gauge(pluginFailureGauge(name), Math.floor(wallMsOf(this.#context.wallNowNs()) / 1_000));
+  }
+
+  #noteSuccess(name: string): void {
+    const sinceFailureMs = this.#context.monoNow() - (this.#failedAtMs.get(name) ?? Number.NEGATIVE_INFINITY);
+    if (isPluginProcessor(name) && sinceFailureMs >= limits.minPluginFailureMs)
+      this.#context.gauge(pluginFailureGauge(name), 0);
   }
 
   #partFor(processor: string, output: Uint8Array): Uint8Array {
@@ -219,8 +249,8 @@ class ProcessorActor implements Actor<ProcessorMessage> {
     });
   }
 
-  #answer(command: ProcessorCommand, output: Uint8Array): void {
-    this.#context.send(command.answerTo, { type: 'processed', id: command.id, output });
+  #answer(command: ProcessorCommand, result: Omit<ProcessorEvent, 'type' | 'id'>): void {
+    this.#context.send(command.answerTo, { type: 'processed', id: command.id, ...result });
   }
 
   #finishStop(): void {

@@ -25,16 +25,16 @@ function outputOf(output: Uint8Array): StringMap {
 
 /**
  * Creates a processor that calls a plugin. The output that the plugin returns replaces the job's output. If the plugin
- * returns none or fails, the job's output stays unchanged.
+ * returns none, the job's output stays unchanged.
  */
 export function createPluginProcessor({ name, settings, log, load }: PluginProcessorOptions): Processor {
   let runner: Promise<PluginRunner> | null = null;
   const logFailure = (job: string, reason: string): void =>
-    log.error('a processor failed, so the output is stored without its changes', { processor: name, job, reason });
+    log.error('a processor failed', { processor: name, job, reason });
   const call = async (
     execution: ProcessedExecution,
     config: StringMap,
-    done: (output: Uint8Array) => void,
+    done: (output: Uint8Array | null) => void,
   ): Promise<void> => {
     runner ??= load();
     const { job, node, runStamp, attempt, scheduledAtMs, success, output } = execution;
@@ -54,8 +54,12 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
       config: own,
     };
     const ended = (result: Parameters<Parameters<PluginRunner['run']>[1]['ended']>[0]): void => {
-      if (!result.success) logFailure(job, result.error);
-      done(result.success && result.hasOutput ? result.output : output);
+      if (result.success) {
+        done(result.hasOutput ? result.output : output);
+        return;
+      }
+      logFailure(job, result.error);
+      done(null);
     };
     // The ID of the execution already identifies the processes of the job itself, so the plugin's processes need a
     // different one.
@@ -68,7 +72,7 @@ export function createPluginProcessor({ name, settings, log, load }: PluginProce
     process: (execution, config, done) => {
       call(execution, config, done).catch((error: unknown) => {
         logFailure(execution.job, error instanceof Error ? error.message : String(error));
-        done(execution.output);
+        done(null);
       });
     },
   };

@@ -38,11 +38,12 @@ export type ProcessorCommand = ProcessedExecution & {
 };
 
 /**
- * The response to `process`, which is sent exactly once. `output` is the output to store. Processors that have failed
- * leave it unchanged.
+ * The response to `process`, which is sent exactly once. `output` is the output to store.
  */
 export type ProcessorEvent = {
   readonly type: 'processed';
   readonly id: ExecutionId;
   readonly output: Uint8Array;
+  /** The plugin that has failed or is missing. `output` is then what it should have got. */
+  readonly failedProcessor?: string;
 };

@@ -3,12 +3,12 @@ import { parseGoBool } from '../../src/encoding/go-text.ts';
 import type { Logger } from '../../src/runtime/types.ts';
 import type { MailSettings, ProcessedExecution } from './protocol.ts';
 
-/** An output processor such as `log` or `email`. It calls `done` once with the output to store, and never throws. */
+/** An output processor such as `log` or `email`. It calls `done` once with the output to store, or with null if it has failed. */
 export interface Processor {
   useMailSettings?(settings: MailSettings): void;
   /** Default: `outputLimits.processorMs`. */
   readonly timeoutMs?: number;
-  process(execution: ProcessedExecution, config: StringMap, done: (output: Uint8Array) => void): void;
+  process(execution: ProcessedExecution, config: StringMap, done: (output: Uint8Array | null) => void): void;
 }
 
 /**

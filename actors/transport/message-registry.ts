@@ -357,7 +357,7 @@ export const messageRows: readonly MessageRow[] = [
     finishedAtNs: long(),
     droppedBytes: optional(count()),
   }),
-  toDispatcher(51, 'processed', { id: text(), output: bytes }),
+  toDispatcher(51, 'processed', { id: text(), output: bytes, failedProcessor: optional(text()) }),
 
   messagesTo<NotifierCommand>('notifier')(
     67,

@@ -84,6 +84,10 @@ const titles: { readonly [Code in CauseCode]: (values: CauseValues<Code>, cause:
     `A keeper on ${node}${nodes === '1' ? '' : ` and other nodes (${nodes} in total)`} doesn't respond, so its jobs can't end or be stopped. Resume its process ${pid} with kill -CONT, or kill it and lose these jobs`,
   risky_folder: ({ folder, node, nodes }) =>
     `A job that cleans up can delete the data of ${node}${nodes === '1' ? '' : ` and other nodes (${nodes} in total)`}, because jobs start in ${folder}. Restart the node with another --job-dir and move the files of jobs there, or move its --data-dir. To keep both, set --job-dir to this folder`,
+  failed_processor: ({ processor, server }) =>
+    `The processor ${processor} has failed, so only admins can read the outputs that it should have processed. The log of ${server} has the error`,
+  operator_on_server: ({ operator, job, server, command }) =>
+    `The operator ${operator} has saved jobs that can read the keys on the server ${server}, such as ${job}. Move them to an agent, or allow them: ${command}`,
   unsaved_key: () =>
     'Nobody has saved the key of the secrets. Without it, a backup restores no secret, channel or outbound agent. Download it under Settings, Backups, or run: carillon secrets key -o secrets.key',
   disk_filling: ({ free, node, outputs, largestJobs = '', etcdSnapshot }) => {

@@ -59,6 +59,7 @@ export const metricHelp: ReadonlyMap<string, string> = new Map(
     raft_voters: 'Servers that vote in elections.',
     runtime_actor_failures: 'Failures of parts of this node (actors).',
     runtime_actors_down: 'Actors that have failed and are not running again yet.',
+    processor_plugin_failed_at: 'Unix time of the last failure of a processor plugin. 0 if it has worked since.',
     runtime_dead_letters: 'Messages that could not be delivered to an actor.',
     runtime_metric_table_full: 'Values of metrics for which the table of metrics had no capacity.',
     scheduler_clock_jumps: 'Jumps of the system clock that the scheduler has detected.',

@@ -37,7 +37,7 @@ describe('a job with an env_file', { timeout: 120_000 }, () => {
     expect(out + error).not.toMatch(/used|bar/);
   });
 
-  it('has its password in the output and the values, but not in alerts or the error line', async () => {
+  it('has its password in the values, but not in the output, in alerts or in the error line', async () => {
     await node.request({ method: 'PUT', path: '/v1/secrets/token', body: '{"value": "a stored secret"}' });
     await dkron.create({
       name: 'tells',
@@ -49,7 +49,7 @@ describe('a job with an env_file', { timeout: 120_000 }, () => {
     });
     await dkron.run('tells', '?wait');
     expect(await dkron.executions('tells')).toMatchObject([
-      { output: 'exit status 3\nERROR: sesame or ***\n', values: { word: 'sesame' } },
+      { output: 'exit status 3\nERROR: *** or ***\n', values: { word: 'sesame' } },
     ]);
     const chat = await receivers.request('/chat');
     const mail = await receivers.mail('ops@example.com');

@@ -74,12 +74,17 @@ describe('an operator with a prefix', { timeout: 60_000 }, () => {
   it.each([
     ['a command', {}],
     ['a container', { executor: 'container', executor_config: { image: 'alpine' } }],
+    ['an executor plugin', { executor: 'mine' }],
+    ['a processor plugin', { tags: { node: 'a1' }, processors: { mine: {} } }],
+    ['a job that a webhook starts', { trigger: { from: 'url' } }],
+    ['a job with an instance for each node', { tags: { server: 'true' }, per_node: true }],
+    ['a rollout', { tags: { server: 'true' }, rollout: { at_once: 1 } }],
     ['a request with a file', { ...request, executor_config: { ...request.executor_config, tlsRootCAsFile: '/x' } }],
     ['the processor files', { tags: { node: 'a1' }, processors: { files: { log_dir: '/tmp' } } }],
   ])("can't save %s for a server, and learns both ways out", async (_, more) => {
     const { status, text } = await save(operator, shell('team-refused', 's1', more));
     expect(status).toBe(403);
-    expect(text).toContain('add a host');
+    expect(text).toContain('only select nodes such as a1');
     expect(text).toContain('carillon nodes allow s1 team-');
   });
 
@@ -134,6 +139,39 @@ describe('an operator with a prefix', { timeout: 60_000 }, () => {
     await expect.poll(() => attempts('team-step'), { timeout: 30_000 }).toEqual(['s1 failed']);
   });
 
+  it("can't call the API as somebody else with a request from the server", async () => {
+    const url = `${server.url}/v1/tokens`;
+    await save(operator, shell('team-call', 's1', { ...request, executor_config: { method: 'GET', url } }));
+    const { out, error } = await carillon(operator, 'run', 'team-call');
+    expect(out + error).toContain('401');
+  });
+
+  it('starts nothing with a webhook, a rerun or a backfill on a node that no longer accepts the job', async () => {
+    await carillon(admin, 'nodes', 'allow', 's1', 'team-');
+    const failing = { executor_config: { command: 'false' } };
+    expect((await save(operator, shell('team-hook', 's1', { ...failing, trigger: { from: 'url' } }))).status).toBe(201);
+    expect((await save(operator, shell('team-daily', 's1', { ...failing, schedule: '@yearly' }))).status).toBe(201);
+    for (const name of ['team-hook', 'team-daily']) await send(operator, 'POST', `/v1/jobs/${name}/run?wait=true`);
+    await carillon(admin, 'nodes', 'allow', 's1', '--reset');
+
+    const hook = new URL((await carillon(operator, 'jobs', 'url', 'team-hook')).out.trim());
+    await server.request({ method: 'POST', path: hook.pathname, body: '{}' });
+    await carillon(operator, 'rerun', 'team-daily', '--not-done', '--run');
+    await send(operator, 'POST', '/v1/jobs/team-daily/backfill', { due_times: [{ time: '2020-01-01T00:00:00Z' }] });
+    for (const name of ['team-hook', 'team-daily']) {
+      expect((await carillon(operator, 'why', name)).out).toContain('s1 accepts only HTTP and broker jobs');
+      expect(await attempts(name)).toEqual(['s1 failed']);
+      await send(admin, 'DELETE', `/v1/jobs/${name}`);
+    }
+  });
+
+  it('has a job disabled in a backup for the previous release only if it would run on further nodes there', async () => {
+    const folder = new TemporaryFolder();
+    onTestFinished(() => folder.remove());
+    const { error } = await carillon(admin, 'backup', '--previous-format', '-o', join(folder.path, 'backup'));
+    expect(error.match(/\S+(?= \(saved_by_operator: true\))/g)?.toSorted()).toEqual(['team-any', 'team-step']);
+  });
+
   it('applies nothing until the one command that apply names has been run', async () => {
     const folder = new TemporaryFolder();
     onTestFinished(() => folder.remove());
@@ -152,4 +190,43 @@ describe('an operator with a prefix', { timeout: 60_000 }, () => {
     expect((await carillon(operator, 'run', 'team-second')).error).toContain('s1 accepts only HTTP and broker jobs');
     expect((await carillon(operator, 'why', 'team-second')).out).toContain('s1 accepts only HTTP and broker jobs');
   });
+
+  it('reaches no server that joins later, and no reserved node that gets the tags of the job', async () => {
+    const [, first, reserved] = nodes;
+    if (first === undefined || reserved === undefined) throw new Error('there are no agents');
+    const tagged = async (node: NodeProcess): Promise<void> => {
+      const members = async (): Promise<readonly { Name: string; Status: number; Tags: object }[]> =>
+        JSON.parse((await send(admin, 'GET', '/v1/members')).text);
+      const expected = { Name: node.name, Status: 1, Tags: expect.objectContaining({ fleet: 'db' }) };
+      await expect.poll(members, { timeout: 60_000 }).toContainEqual(expect.objectContaining(expected));
+    };
+    const retag = async (node: NodeProcess): Promise<void> => {
+      await node.stop();
+      await node.boot(['--tag=fleet=db']);
+      await tagged(node);
+    };
+    await retag(first);
+    const kinds = { 'team-all': {}, 'team-each': { per_node: true }, 'team-rollout': { rollout: { at_once: 1 } } };
+    for (const [name, more] of Object.entries(kinds))
+      expect((await save(operator, shell(name, '', { tags: { fleet: 'db' }, ...more }))).status).toBe(201);
+
+    const flags = [
+      fewThreads,
+      checksTokens,
+      '--tag=fleet=db',
+      `--retry-join=${server.gossipAddress}`,
+      '--bootstrap-expect=0',
+    ];
+    const later = await NodeProcess.start({ name: 's2', flags });
+    nodes = [...nodes, later];
+    await Promise.all([tagged(later), retag(reserved)]);
+    for (const name of Object.keys(kinds)) {
+      expect((await carillon(operator, 'run', name)).exitCode, name).toBe(0);
+      expect(await attempts(name), name).toEqual(['a1 succeeded']);
+    }
+    // An admin's job shows that these nodes would have run it.
+    await save(admin, shell('admins-all', '', { tags: { fleet: 'db' } }));
+    await carillon(admin, 'run', 'admins-all');
+    expect((await attempts('admins-all')).toSorted()).toEqual(['a1 succeeded', 'a2 succeeded', 's2 succeeded']);
+  }, 240_000);
 });

@@ -1,7 +1,7 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, it } from 'vitest';
-import { fewThreads, withNode } from '../support/processes/node-process.ts';
+import { expect, it, onTestFinished } from 'vitest';
+import { checksTokens, fewThreads, withNode } from '../support/processes/node-process.ts';
 import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -60,6 +60,43 @@ it('the output of a job passes through processors that send it, and through cust
     await receivers.close();
     folder.remove();
   }
+});
+
+it('if a plugin that removes passwords fails, there is a problem, and only admins get the output', {
+  timeout: 90_000,
+}, async () => {
+  const folder = new TemporaryFolder();
+  onTestFinished(() => folder.remove());
+  folder.write('redact.py', '#!/bin/sh\nexit 1\n');
+  chmodSync(path.join(folder.path, 'redact.py'), 0o755);
+  folder.write('shorten.mjs', example('js'));
+  folder.write('carillon.yaml', example('yaml').replaceAll('/etc/carillon', folder.path));
+  await withNode({ flags: [fewThreads, checksTokens, `--config=${folder.path}/carillon.yaml`] }, async (node) => {
+    const send = async (method: string, target: string, body?: object) =>
+      (await node.requestAsOwner({ method, path: `/v1/${target}`, ...(body && { body: JSON.stringify(body) }) })).text;
+    await send('PUT', 'settings', { tokens: 'everywhere' });
+    await node.ownToken();
+    const command = 'echo "ERROR: the word is hunter$((1 + 1))"; exit 3';
+    await send('POST', 'jobs', { name: 'report', schedule: '@manually', command, processors: { redact: {} } });
+    await send('POST', 'jobs/report/run?wait');
+    await expect.poll(() => send('GET', 'problems'), { timeout: 45_000 }).toContain('The processor redact has failed');
+
+    const [{ id }] = JSON.parse(await send('GET', 'jobs/report/executions'));
+    const attempt = `jobs/report/executions/${id}`;
+    const outputs = ['jobs/report/executions', attempt, `${attempt}/output`, `${attempt}/output?follow`];
+    for (const target of outputs) expect(await send('GET', target), target).toContain('hunter2');
+    const { token } = JSON.parse(await send('POST', 'tokens', { name: 'ann', role: 'operator' }));
+    const others = [`${attempt}/lines`, 'problems', 'jobs?runs=1', 'executions', 'executions/matches?q=hunter'];
+    for (const target of [...outputs, ...others]) {
+      const { status, text } = await node.request({
+        method: 'GET',
+        path: `/v1/${target}`,
+        headers: { 'x-dkron-token': token },
+      });
+      expect([status, text], target).toEqual([200, expect.not.stringContaining('hunter2')]);
+      if (outputs.includes(target)) expect(text).toContain('only admins can read this output');
+    }
+  });
 });
 
 it('uploads that S3 refuses are a problem until one succeeds', { timeout: 150_000 }, async () => {

@@ -9,7 +9,7 @@ import { timeOf } from '../server/answers.ts';
 import { route } from '../server/route.ts';
 import { refuseJob, type Services } from '../server/services.ts';
 import { jobSchema } from './job-schemas.ts';
-import { checkSecretsWanted, secretsParameter } from './shown-secrets.ts';
+import { checkSecretsWanted, hideFrom, secretsParameter } from './shown-secrets.ts';
 
 export const limits = {
   /** For this number of days after its deletion, `apply` brings a pruned job back. */
@@ -54,7 +54,7 @@ const getDeletedJob = route('GET /v1/deleted-jobs/:job', {
     checkSecretsWanted(caller, wantsSecrets);
     const deleted = isJobName(path.job) ? state.deletedJob(jobName(path.job)) : undefined;
     const job = readVersion((deleted ?? refuseJob(path.job)).former);
-    return () => call.json(200, versionJson(wantsSecrets ? job : secrets.hide(job)));
+    return () => call.json(200, versionJson(wantsSecrets ? job : hideFrom(secrets, caller, job)));
   },
 });
 

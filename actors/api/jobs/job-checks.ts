@@ -1,6 +1,7 @@
 import type { JobDraft } from '../../../src/state/jobs/definition/job-json.ts';
 import { refusalsOfSave } from '../../../src/state/jobs/definition/job-refusals.ts';
 import { findJobError, isJobName, type JobError } from '../../../src/state/jobs/definition/job-rules.ts';
+import { unstatedSecretRefusals } from '../../../src/state/jobs/definition/placeholder-modes.ts';
 import { unknownKeyRefusals } from '../../../src/state/jobs/definition/unknown-keys.ts';
 import type { SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { inShortSpelling } from '../../../src/state/jobs/spelling/short-keys.ts';
@@ -48,13 +49,18 @@ export function refuseDraft(
 interface Sent {
   readonly unknownKeys: readonly string[];
   readonly isShort?: true;
+  /** Whether the client itself has set `placeholders`. */
+  readonly statesMode?: boolean;
 }
 
 /** Refuses a valid job with a setting that wouldn't do what its author means. Returns null if it has none. */
-export function refuseMistakes(services: Checking, job: SubmittedJob, { unknownKeys, isShort }: Sent): Failure | null {
+export function refuseMistakes(services: Checking, job: SubmittedJob, sent: Sent): Failure | null {
+  const { unknownKeys, isShort, statesMode = false } = sent;
+  const readStored = () => services.state.job(job.name);
   const refusal = [
     ...unknownKeyRefusals(unknownKeys, job.executor),
-    ...refusalsOfSave(job, () => services.state.job(job.name), warningContext(services, undefined)),
+    ...refusalsOfSave(job, readStored, warningContext(services, undefined)),
+    ...unstatedSecretRefusals(job, statesMode, readStored),
   ].find(({ isAcceptedByDkron }) => isShort || !isAcceptedByDkron);
   if (refusal === undefined) return null;
   const text = isShort ? inShortSpelling(refusal.text) : refusal.text;

@@ -8,7 +8,7 @@ import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { childrenOf } from '../../../src/state/runs/chains/after.ts';
 import { findReferencedSecrets } from '../../../src/state/secrets/stored-secrets.ts';
 import { isListed } from '../access/authentication.ts';
-import { type Placing, refuseLostNodes } from '../nodes/lost-nodes.ts';
+import { type NodeSources, refuseLostNodes } from '../nodes/lost-nodes.ts';
 import { listActivePauses } from '../pauses/pause-json.ts';
 import { timeOf } from '../server/answers.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -46,7 +46,7 @@ const renameJob = route('POST /v1/jobs/:job/rename', {
     ],
   },
   errors: ['job_not_found', 'job_exists', 'backfill_running', 'servers_too_old', ...writeCodes],
-  handle({ path, body: { name }, caller }, services: Placing & Pick<Services, 'writes' | 'nowMs' | 'rules'>) {
+  handle({ path, body: { name }, caller }, services: NodeSources & Pick<Services, 'writes' | 'nowMs' | 'rules'>) {
     const job = findJob(services, path.job);
     const error = nameError(name);
     if (error !== null) reject('name', error);

@@ -1,12 +1,14 @@
 import { jobName } from '../../../src/common/units.ts';
 import { listOf, objectOf, text } from '../../../src/encoding/json-schema.ts';
+import { jobJson } from '../../../src/state/jobs/definition/job-json.ts';
 import { definitionChecksum } from '../../../src/state/jobs/job-changes.ts';
 import type { JobRecord } from '../../../src/state/jobs/records.ts';
 import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
-import { findJob, type Services, shownJob } from '../server/services.ts';
+import { findJob, type Services } from '../server/services.ts';
 import { findChanges, settingsJson } from './job-changes.ts';
 import { jobSchema } from './job-schemas.ts';
+import { hideFrom } from './shown-secrets.ts';
 
 type Versions = Pick<Services, 'state' | 'secrets'>;
 
@@ -58,12 +60,12 @@ const getJobVersion = route('GET /v1/jobs/:job/version', {
     ],
   },
   errors: ['job_not_found'],
-  handle({ path, query }, services: Versions) {
+  handle({ path, query, caller }, services: Versions) {
     const job = findJob(services, path.job);
     return {
       version: versionOf(services, job),
       hidden_changes: query.since === undefined ? [] : findHiddenChanges(services, job, query.since),
-      job: JSON.parse(shownJob(services, job)),
+      job: JSON.parse(jobJson(hideFrom(services.secrets, caller, job))),
     };
   },
 });

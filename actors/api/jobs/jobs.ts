@@ -30,6 +30,7 @@ import {
 } from '../../../src/state/jobs/definition/placeholder-modes.ts';
 import { type Remark, remarks } from '../../../src/state/jobs/definition/remarks.ts';
 import { describeIgnoredKeys } from '../../../src/state/jobs/definition/unknown-keys.ts';
+import { placeholderModeKey } from '../../../src/state/jobs/executor-keys.ts';
 import type { JobRecord, SubmittedJob } from '../../../src/state/jobs/records.ts';
 import { type JobQuery, type JobSortField, jobSortFields } from '../../../src/state/machine/reads.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
@@ -69,7 +70,7 @@ import { listWarnings, warningContext } from './job-warnings.ts';
 import { jobListLimits } from './limits.ts';
 import { viewOfInstances } from './nodes/instance-views.ts';
 import { jobsWithUndoneInstances } from './nodes/undone-instances.ts';
-import { checkSecretsWanted, secretsParameter } from './shown-secrets.ts';
+import { checkSecretsWanted, hideFrom, mayChangeJob, secretsParameter } from './shown-secrets.ts';
 
 const limits = {
   /** Maximum number of latest executions per job in a list of jobs. */
@@ -297,17 +298,12 @@ class JobTexts {
 
   #textOf(name: JobName, isInList: boolean, store: (text: JobText) => void): JobText | undefined {
     const wantsSecrets = this.#wantsSecrets;
-    const { jobJsonCache, secrets, state } = this.#services;
-    let text = wantsSecrets ? undefined : jobJsonCache.get(name);
+    const { state } = this.#services;
+    let text = this.#cachedText(name);
     const job = text === undefined ? state.job(name) : undefined;
     if (text === undefined) {
       if (job === undefined) return undefined;
-      const view = viewOfInstances(this.#services, job, isInList);
-      const shown = view?.job ?? job;
-      const json = jobJson(wantsSecrets ? shown : secrets.hide(shown));
-      text = { json: view === undefined ? json : withProperties(json, view.keys), id: state.get('jobIds', name) };
-      // A job of an earlier release gets its ID later, without another change. A view also changes without its job.
-      if (!wantsSecrets && text.id !== undefined && view === undefined) store(text);
+      text = this.#writeText(job, isInList, store);
     }
     this.#hideSecrets ||= !wantsSecrets && text.json.includes(HIDDEN) && this.#hasSecrets(name);
     if (this.#wantsApplied)
@@ -320,11 +316,33 @@ class JobTexts {
     return { ...text, json: withProperties(text.json, { ...health, ...pause, ...runs }) };
   }
 
+  #cachedText(name: JobName): JobText | undefined {
+    const text = this.#wantsSecrets ? undefined : this.#services.jobJsonCache.get(name);
+    return text?.isForViewers === true || mayChangeJob(this.#caller, name) ? text : undefined;
+  }
+
+  #writeText(job: JobRecord, isInList: boolean, store: (text: JobText) => void): JobText {
+    const { secrets, state } = this.#services;
+    const view = viewOfInstances(this.#services, job, isInList);
+    const whole = view?.job ?? job;
+    const shown = this.#wantsSecrets ? whole : hideFrom(secrets, this.#caller, whole);
+    const json = jobJson(shown);
+    const text = {
+      json: view === undefined ? json : withProperties(json, view.keys),
+      id: state.get('jobIds', job.name),
+    };
+    // A job of an earlier release gets its ID later, without another change. A view also changes without its job.
+    if (this.#wantsSecrets || text.id === undefined || view !== undefined) return text;
+    if (mayChangeJob(this.#caller, job.name)) store(text);
+    else if (shown === whole) store({ ...text, isForViewers: true });
+    return text;
+  }
+
   /** Whether the job has secrets. Its JSON can also contain `***` for other reasons, so that isn't sufficient. */
   #hasSecrets(name: JobName): boolean {
     const { secrets, state } = this.#services;
     const job = state.job(name);
-    return job !== undefined && secrets.hide(job) !== job;
+    return job !== undefined && hideFrom(secrets, this.#caller, job) !== job;
   }
 }
 
@@ -444,7 +462,10 @@ const saving = {
         : withCopiedSecrets(services, caller, draft, query.secrets_from);
     if (!whole.ok) throw new Refusal(whole.failure);
     const { job } = whole.value;
-    checkOutcome(refuseMistakes(services, job, decoded) ?? refuseSaveThatLosesNodes(services, caller, job));
+    const statesMode = sent.executorConfig?.[placeholderModeKey] !== undefined;
+    checkOutcome(
+      refuseMistakes(services, job, { ...decoded, statesMode }) ?? refuseSaveThatLosesNodes(services, caller, job),
+    );
     const save = (hasMailServer?: boolean): Reply<never> => {
       const ofSpelling = (decoded.warnings ?? []).map((text) => ({ field: '', text }));
       const found = [...ofSpelling, ...findWarnings(services, job, { unknownKeys, hasMailServer })];

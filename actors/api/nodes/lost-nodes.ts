@@ -5,7 +5,7 @@ import type { JobDefinition } from '../../../src/state/jobs/records.ts';
 import { withSaver } from '../../../src/state/jobs/saved-by.ts';
 import { isUpgradingFrom013 } from '../../../src/state/machine/command-levels.ts';
 import { accepts, demandOf, kindOfJob } from '../../../src/state/nodes/allow-lists.ts';
-import { describeLostNodes, findLostNodes } from '../../../src/state/nodes/lost-nodes.ts';
+import { describeLostNodes, findLostNodes, type NodeContext } from '../../../src/state/nodes/lost-nodes.ts';
 import { selectorOf } from '../../../src/state/nodes/node-selector.ts';
 import { neededTags, tagsWithName, withOverrides } from '../../../src/state/nodes/targets.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
@@ -18,7 +18,7 @@ import { type ClusterMember, isExpected } from './cluster-view.ts';
 
 /* The selector keeps the work of operators off the nodes that don't accept it. The API refuses such work at once. */
 
-export type Placing = Pick<Services, 'cluster' | 'state'>;
+export type NodeSources = Pick<Services, 'cluster' | 'state'>;
 
 /** The part of a requester that says whether the nodes' lists apply to their work. */
 export const rankOf = ({ state }: Pick<Services, 'state'>, caller: Caller | null): Pick<Requester, 'isOperator'> =>
@@ -28,27 +28,38 @@ const expectedNodesOf = oncePerObject((members: readonly ClusterMember[]) =>
   members.filter(isExpected).map(({ name, tags }) => tagsWithName(name, tags)),
 );
 
+export const nodeContextOf = (services: NodeSources): NodeContext => ({
+  nodes: expectedNodesOf(services.cluster.regionMembers()),
+  untagged: untaggedRule(services),
+  job: (name) => services.state.job(jobName(name)),
+});
+
 /** Refuses a definition with which a job would lose a node. `job` already says who has saved it. */
 export function refuseLostNodes(
-  services: Placing,
+  services: NodeSources,
   caller: Caller | null,
   job: JobDefinition,
   stored: JobDefinition | undefined,
 ): Failure | null {
   if (job.savedByOperator !== true) return null;
-  const lost = findLostNodes(job, stored, {
-    nodes: expectedNodesOf(services.cluster.regionMembers()),
-    untagged: untaggedRule(services),
-    job: (name) => services.state.job(jobName(name)),
-  });
+  const context = nodeContextOf(services);
+  const lost = findLostNodes(job, stored, context);
   if (lost.length === 0) return null;
   const prefix =
     caller === null || caller.role === 'admin' || !job.name.startsWith(caller.jobs) ? job.name : caller.jobs;
-  return { code: 'not_allowed', message: `job ${job.name}: ${describeLostNodes(lost, prefix)}`, field: 'tags' };
+  return {
+    code: 'not_allowed',
+    message: `job ${job.name}: ${describeLostNodes(lost, prefix, context.nodes)}`,
+    field: 'tags',
+  };
 }
 
 /** Like `refuseLostNodes`, for a definition that the caller wants to save. */
-export function refuseSaveThatLosesNodes(services: Placing, caller: Caller | null, job: JobDefinition): Failure | null {
+export function refuseSaveThatLosesNodes(
+  services: NodeSources,
+  caller: Caller | null,
+  job: JobDefinition,
+): Failure | null {
   const rank = rankOf(services, caller);
   if (rank.isOperator !== true) return null;
   const stored = services.state.job(job.name);
@@ -57,7 +68,7 @@ export function refuseSaveThatLosesNodes(services: Placing, caller: Caller | nul
 
 /** Marks the input with which an operator changes what a job runs, or where. Refuses it if a node doesn't accept that. */
 export function checkOperatorInput(
-  services: Placing,
+  services: NodeSources,
   caller: Caller | null,
   job: JobDefinition,
   input: RunInput,
@@ -73,5 +84,6 @@ export function checkOperatorInput(
   const own = tagsWithName(chosen.name, chosen.tags);
   if (!isTrialRun({ input }) && selectorOf(neededTags(job)).matches(own)) return input;
   if (accepts(own, demandOf(kindOfJob(job), job.name))) return marked;
-  return refuse('not_allowed', `job ${job.name}: ${describeLostNodes([own], caller?.jobs ?? '')}`);
+  const { nodes } = nodeContextOf(services);
+  return refuse('not_allowed', `job ${job.name}: ${describeLostNodes([own], caller?.jobs ?? '', nodes)}`);
 }

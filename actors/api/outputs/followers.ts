@@ -7,11 +7,13 @@ import type { ExecutionRecord } from '../../../src/state/runs/records.ts';
 import { hasSucceeded } from '../../../src/state/runs/results/run-results.ts';
 import type { DispatcherCommand, OutputEvent } from '../../dispatcher/protocol.ts';
 import type { LeadershipEvent } from '../../log/protocol.ts';
+import type { Caller } from '../access/authentication.ts';
 import type { ApiCommand } from '../protocol.ts';
 import { ExecutionWatchers } from '../runs/execution-watchers.ts';
 import type { Clock } from '../server/clock.ts';
 import type { EventHub } from '../server/events/event-hub.ts';
 import type { AnswerStream } from '../server/http.ts';
+import { outputFor } from './output-reader.ts';
 import { OutputSnapshots } from './output-snapshots.ts';
 
 export const limits = {
@@ -362,6 +364,7 @@ export function storedOutput(
   state: StateReads,
   job: JobName,
   id: ExecutionId,
+  caller: Caller | null = null,
 ): (StoredOutput & { readonly execution: ExecutionRecord }) | null {
   const execution = state.execution(job, id);
   if (execution === undefined || execution.state.result === 'running') return null;
@@ -369,7 +372,7 @@ export function storedOutput(
   const times = { marks: marksOf(execution), endedAtMs: wallMsOf(finishedAtNs) };
   return {
     execution,
-    output: state.output(execution),
+    output: outputFor(state, caller, execution),
     droppedBytes,
     hasErrorLine: !hasSucceeded(execution),
     ...times,

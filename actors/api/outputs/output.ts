@@ -9,6 +9,7 @@ import { refuse } from '../server/refusals.ts';
 import { route } from '../server/route.ts';
 import type { Services } from '../server/services.ts';
 import { OutputFollower, storedOutput } from './followers.ts';
+import { outputFor } from './output-reader.ts';
 import { findWholeOutput, limits, type OutputFile, sendWholeOutput, wholeOutputRoute } from './whole-outputs.ts';
 
 const partialHead: AnswerHead = { ...outputHead, headers: [...outputHead.headers, ['Carillon-Incomplete', 'true']] };
@@ -51,7 +52,7 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     'overloaded',
   ],
   handle(
-    { path, query, call },
+    { path, query, caller, call },
     services: Pick<Services, 'state' | 'outputs' | 'whenConsistent' | 'after' | 'requests' | 'running' | 'nowMs'>,
   ) {
     const { state, outputs } = services;
@@ -87,7 +88,7 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
         );
       };
     }
-    const stored = state.output(execution);
+    const stored = outputFor(state, caller, execution);
     if (stored === damagedOutput) refuse('output_damaged');
     if (!isFollowed && !isTimed) {
       const { headers, ...answer } = bytesAnswer(isFull ? stored.subarray(from) : stored);
@@ -96,7 +97,8 @@ const getOutput = route('GET /v1/jobs/:job/executions/:execution/output', {
     }
     const options = { from, isTimed };
     if (execution.state.result !== 'running')
-      return () => new OutputFollower(call.stream(outputHead), options).ended(() => storedOutput(state, job, id));
+      return () =>
+        new OutputFollower(call.stream(outputHead), options).ended(() => storedOutput(state, job, id, caller));
     if (outputs.isFull) refuse('overloaded', 'Too many clients are following the output of jobs: try again later.');
     // The execution may have ended already. This makes a follower apply its result now.
     services.whenConsistent(() => undefined);

@@ -38,6 +38,7 @@ import { formatDuration } from '../../../src/state/schedules/local-time.ts';
 import { endedRefusals } from '../inbound/refused-deliveries.ts';
 import type { ClusterRequests } from '../nodes/cluster-requests.ts';
 import type { ClusterMember } from '../nodes/cluster-view.ts';
+import { nodeContextOf } from '../nodes/lost-nodes.ts';
 import { RefusingNodes } from '../nodes/refusing-nodes.ts';
 import { findGoneHosts } from '../nodes/short-lived-hosts.ts';
 import { usualDurations } from '../runs/execution-texts.ts';
@@ -49,7 +50,9 @@ import { EndDates } from './end-dates.ts';
 import { ETCD_KEY, findEtcdCause } from './etcd-watch.ts';
 import { FullDisk } from './full-disk.ts';
 import type { OpenProblems, ProblemWithJobs } from './open-problems.ts';
+import { OperatorWatch } from './operator-watch.ts';
 import { PlanWatch } from './plan-watch.ts';
+import { findPluginChanges } from './plugin-watch.ts';
 import { findRefusingHosts } from './refusing-hosts.ts';
 import { isStopping } from './stopping-servers.ts';
 import { VerdictWatch } from './verdict-watch.ts';
@@ -111,6 +114,7 @@ export class ProblemWatch {
   readonly #endDates: EndDates;
   readonly #refusing: RefusingNodes;
   readonly #plans = new PlanWatch();
+  readonly #operators: OperatorWatch;
   readonly #verdicts: VerdictWatch;
   #isSearching = false;
   #secondsAsLeader = 0;
@@ -126,6 +130,7 @@ export class ProblemWatch {
     this.#fullDisk = new FullDisk(sources);
     this.#endDates = new EndDates(sources.state);
     this.#refusing = new RefusingNodes(sources);
+    this.#operators = new OperatorWatch(sources.state);
     this.#verdicts = new VerdictWatch(sources);
   }
 
@@ -228,9 +233,19 @@ export class ProblemWatch {
     const known = reportedCause(stored, 'other_cluster');
     this.#refusing.findCause(known ?? null, (cause) =>
       this.#checkDisk(stored, (disk) =>
-        this.#checkHosts(stored, (hosts) => done([...changedReport(known, cause), ...disk, ...hosts])),
+        this.#checkHosts(stored, (hosts) =>
+          this.#checkOperators(stored, (ofOperators) =>
+            done([...changedReport(known, cause), ...disk, ...hosts, ...ofOperators]),
+          ),
+        ),
       ),
     );
+  }
+
+  #checkOperators(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
+    const { nowMs, after } = this.#sources;
+    const open = stored.map(({ problem }) => problem);
+    runInSlices(this.#operators.findChanges(open, nodeContextOf(this.#sources), nowMs()), after, done);
   }
 
   #checkHosts(stored: readonly ProblemWithJobs[], done: (findings: readonly ReportFinding[]) => void): void {
@@ -390,17 +405,19 @@ function changedZones({ state, metrics, node }: Sources, stored: readonly Proble
 }
 
 function changedRisks(
-  { state, secretKeys }: Sources,
+  { state, secretKeys, metrics, node, nowMs }: Sources,
   stored: readonly ProblemWithJobs[],
   members: readonly ClusterMember[],
 ): readonly ReportFinding[] {
   const found = findTagged(members, riskyFolderTag);
   const cause = found && causeOf('risky_folder', { folder: found.value, node: found.node, nodes: found.nodes }, '');
+  const open = stored.map(({ problem }) => problem);
   const saved = state.single('savedKeys') ?? [];
   const isUnsaved = secretKeys.areOwn && secretKeys.ids.some((id) => !saved.includes(id));
   return [
     ...changedReport(reportedCause(stored, 'risky_folder'), cause ?? null),
     ...changedReport(reportedCause(stored, 'unsaved_key'), isUnsaved ? causeOf('unsaved_key') : null),
+    ...findPluginChanges(metrics.readGauges(), open, node.name, nowMs()),
   ];
 }
 

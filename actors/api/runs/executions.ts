@@ -34,6 +34,7 @@ import { stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
 import type { Caller } from '../access/authentication.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
+import { outputFor } from '../outputs/output-reader.ts';
 import { noteRepetitionsOf } from '../reruns/repetitions.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -116,7 +117,7 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
   },
   answers: { 200: ['The attempts, newest first.', listOf(listedExecutionSchema)] },
   emptyErrors: ['job_not_found'],
-  handle({ path, query }, services: Pick<Services, 'state' | 'rules' | 'after'>) {
+  handle({ path, query, caller }, services: Pick<Services, 'state' | 'rules' | 'after'>) {
     const { state, rules } = services;
     const name = jobName(path.job);
     // The running executions of a deleted job are still listed.
@@ -135,7 +136,7 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
       for (const execution of executions.slice(skipped)) {
         const bytes = Math.min(execution.outputBytes, limit, leftBytes);
         leftBytes -= bytes;
-        const output = bytes === 0 ? NO_OUTPUT : state.output(execution);
+        const output = bytes === 0 ? NO_OUTPUT : outputFor(state, caller, execution);
         // If the client reads slowly, the output may have been deleted in the meantime. Such an execution is left out.
         if (bytes > 0 && output.length === 0) continue;
         const run = query.run ? runOf(services, execution) : null;
@@ -176,12 +177,13 @@ const getExecution = route('GET /v1/jobs/:job/executions/:execution', {
   query: withRun,
   answers: { 200: ['The attempt.', executionSchema] },
   emptyErrors: ['job_not_found', 'execution_not_found'],
-  handle({ path, query }, services: Pick<Services, 'state' | 'rules'>) {
+  handle({ path, query, caller }, services: Pick<Services, 'state' | 'rules'>) {
     const execution = findExecution(services, path);
     if (execution.wiped) refuseExecution(path);
     const processors = services.state.job(execution.job)?.processors;
     const run = query.run ? runOf(services, execution) : null;
-    return executionJson(datesFrom(services)(execution), services.state.output(execution), processors, run);
+    const output = outputFor(services.state, caller, execution);
+    return executionJson(datesFrom(services)(execution), output, processors, run);
   },
 });
 

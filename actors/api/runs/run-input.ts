@@ -15,6 +15,8 @@ import { isWithinInputLimit } from '../../../src/state/jobs/params.ts';
 import { findInexactNumber } from '../../../src/state/jobs/spelling/usual-forms.ts';
 import { isRunKey } from '../../../src/state/runs/launch/run-keys.ts';
 import type { RunInput } from '../../../src/state/runs/records.ts';
+import { hidden } from '../../../src/state/secrets/job-secrets.ts';
+import { HIDDEN, hasHiddenPassword } from '../../../src/state/secrets/masked-command.ts';
 import type { Call } from '../server/call.ts';
 import { refuse, reject } from '../server/refusals.ts';
 import { anywayFlag, queueFlag } from './permission.ts';
@@ -60,10 +62,13 @@ export const runInput = named(
   }),
 );
 
-/** Checks the size of the input. Undefined if it is empty. */
+/** Checks the input. Undefined if it is empty. */
 export function checkInput(input: RunInput): RunInput | undefined {
   const { params, ...overrides } = input;
   if (Object.keys(params).length + Object.keys(overrides).length === 0) return undefined;
+  for (const key of ['command', 'env'] as const)
+    if (hasHiddenPassword(input[key]?.replaceAll(',', ' ') ?? ''))
+      reject(key, `${key} contains ${HIDDEN} in place of a password: enter the password itself`);
   return isWithinInputLimit(input)
     ? input
     : reject('params', 'the parameters and other options of a run can have at most 32 KiB');
@@ -72,11 +77,11 @@ export function checkInput(input: RunInput): RunInput | undefined {
 /** Returns the input for a run with only these parameters. Undefined if there are none. */
 export const inputOf = (params: StringMap = {}): RunInput | undefined => checkInput({ params });
 
-/** Returns the input of a run in the format of a request, so that clients can send it again. */
+/** Returns the input of a run in the format of a request, without passwords. */
 export const inputJson = ({ params, command, env, node }: RunInput): ValueOf<typeof runInput> => ({
   params: sortedMap(params),
-  command,
-  env,
+  command: command && hidden(command, 'commands'),
+  env: env && hidden(env, 'variables'),
   node,
 });
 

@@ -48,7 +48,14 @@ import type { TakeOverNodes } from '../take-over.ts';
 import { Batcher, finishBytes, PendingProposals, reassignBytes, splitIntoChunks } from './batching.ts';
 import { checkedChunk, checkedProgress, checkedResult } from './checked-results.ts';
 import { EndlessLeases } from './endless-leases.ts';
-import { annotationOf, createFinishItem, lossOf, withDeadKeeper, withOutputSoFar } from './finish-items.ts';
+import {
+  annotationOf,
+  createFinishItem,
+  lossOf,
+  withDeadKeeper,
+  withFailedProcessor,
+  withOutputSoFar,
+} from './finish-items.ts';
 import { Handovers } from './handovers.ts';
 import { HostHolds } from './host-holds.ts';
 import { KeptSlots } from './kept-slots.ts';
@@ -579,10 +586,11 @@ export class DispatcherCore {
   }
 
   /** Called when the job's processors have returned the output to store for this execution. */
-  processed(now: Now, id: ExecutionId, output: Uint8Array): void {
+  processed(now: Now, id: ExecutionId, output: Uint8Array, failedProcessor?: string): void {
     const execution = this.#executions.get(id);
     if (execution === undefined || execution.ended === null) return;
-    const item = createFinishItem(execution, execution.ended, output, now, this.#chooser, this.#storedBytes);
+    const plain = createFinishItem(execution, execution.ended, output, now, this.#chooser, this.#storedBytes);
+    const item = failedProcessor === undefined ? plain : withFailedProcessor(plain, execution.ended, failedProcessor);
     const { job, node } = execution.start;
     const { worker, isStopping } = this.#nodes.of(node);
     const isUrgent = isUrgentResult(execution.start, item, {

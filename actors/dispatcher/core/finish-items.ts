@@ -70,6 +70,12 @@ export function createFinishItem(
   };
 }
 
+/** Marks an output that a plugin should have processed. The ending must not quote it either. */
+export function withFailedProcessor(item: FinishItem, finished: FinishedWork, failedProcessor: string): FinishItem {
+  const ending = endingAfterProcessors(item.job, finished, new Uint8Array(0));
+  return { ...item, ...detailsOf({ ending, failedProcessor }) };
+}
+
 /** A processor may have removed lines that must not be stored, so the ending only quotes what is left. */
 function endingAfterProcessors(job: string, { ending, success }: FinishedWork, output: Uint8Array): Ending | undefined {
   if (ending === undefined || success) return ending;

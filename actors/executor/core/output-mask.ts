@@ -2,7 +2,6 @@ import type { StringMap } from '../../../src/common/string-map.ts';
 import { escapedForms } from '../../../src/encoding/escaped-forms.ts';
 import type { ExecutionEvents, ExecutionHandle } from '../../../src/state/jobs/executors.ts';
 import { encodeText } from '../../../src/state/outputs/outputs.ts';
-import { relocatePasswords } from '../../../src/state/outputs/printed-passwords.ts';
 import { secretLimits } from '../../../src/state/secrets/limits.ts';
 import { HIDDEN } from '../../../src/state/secrets/masked-command.ts';
 import type { Written } from './live-output.ts';
@@ -205,34 +204,37 @@ const maskedValues = (mask: OutputMask, values: StringMap): StringMap =>
  */
 export class MaskedRun {
   readonly events: ExecutionEvents;
-  readonly #mask: OutputMask;
+  #mask: OutputMask;
   /** Number of bytes by which masking has shortened the output so far. */
   #savedBytes = 0;
 
-  constructor(mask: OutputMask, events: ExecutionEvents) {
-    this.#mask = mask;
-    const stream = new MaskedStream(mask);
+  /** `passwords` are only recognised by their names. So they stay in values, where a wrong guess would reach other jobs. */
+  constructor(secrets: readonly string[], passwords: readonly string[], events: ExecutionEvents) {
+    this.#mask = new OutputMask([...secrets, ...passwords]);
+    let stream = new MaskedStream(this.#mask);
     const pass = (masked: Uint8Array, givenBytes: number): void => {
       this.#savedBytes += givenBytes - masked.length;
       if (masked.length > 0) events.output(masked);
     };
     this.events = {
       started: (process) => events.started?.(process),
-      progress: (progress) => events.progress?.({ ...progress, waitingFor: mask.text(progress.waitingFor) }),
+      progress: (progress) => events.progress?.({ ...progress, waitingFor: this.#mask.text(progress.waitingFor) }),
+      foundPasswords: (further) => {
+        this.#mask = new OutputMask([...secrets, ...passwords, ...further]);
+        stream = new MaskedStream(this.#mask);
+      },
       output: (chunk) => pass(stream.write(chunk), chunk.length),
       ended: (result) => {
         pass(stream.end(), 0);
         const { error, values, measured } = result;
-        const written = this.#written(result, true);
         events.ended({
           ...result,
-          ...written,
-          ...(result.printedPasswords && { printedPasswords: relocatePasswords(result, written.output) ?? [] }),
-          error: mask.text(error),
-          ...(values === undefined ? {} : { values: maskedValues(mask, values) }),
+          ...this.#written(result, true),
+          error: this.#mask.text(error),
+          ...(values === undefined ? {} : { values: maskedValues(new OutputMask(secrets), values) }),
           ...(measured?.exchange === undefined
             ? {}
-            : { measured: { ...measured, exchange: mask.text(measured.exchange) } }),
+            : { measured: { ...measured, exchange: this.#mask.text(measured.exchange) } }),
         });
       },
     };

@@ -1,5 +1,6 @@
 import { assert } from '../../../src/common/assert.ts';
 import { withMeaningOfExitCode } from '../../../src/executors/exit-codes.ts';
+import { passwordsInSettings, passwordsInVariables } from '../../../src/executors/job-passwords.ts';
 import { type OutputOrder, recordOutput } from '../../../src/executors/output-recorder.ts';
 import type {
   ExecutionEvents,
@@ -7,7 +8,7 @@ import type {
   ExecutionRequest,
   Executor,
 } from '../../../src/state/jobs/executors.ts';
-import { MaskedRun, OutputMask } from '../core/output-mask.ts';
+import { MaskedRun } from '../core/output-mask.ts';
 
 /** Everything that is needed to run an attempt, in the node or in a keeper. */
 export interface Work {
@@ -32,7 +33,11 @@ export function startWork(
     ...recorded,
     ended: (result) => recorded.ended(withMeaningOfExitCode(result, request.config)),
   };
-  if (secrets.length === 0) return executor.start(request, judged);
-  const masked = new MaskedRun(new OutputMask(secrets), judged);
+  const passwords = [
+    ...passwordsInSettings(name, request.config),
+    ...passwordsInVariables(Object.entries(request.variables ?? {})),
+  ];
+  if (secrets.length + passwords.length === 0 && !request.config.env_file) return executor.start(request, judged);
+  const masked = new MaskedRun(secrets, passwords, judged);
   return masked.handle(executor.start(request, masked.events));
 }

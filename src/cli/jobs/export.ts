@@ -3,10 +3,9 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { resolvePath } from '../../config/file.ts';
-import { isJsonObject, type JsonObject, textOf } from '../../encoding/json-object.ts';
+import { type JsonObject, textOf } from '../../encoding/json-object.ts';
 import { visible } from '../../encoding/visible-text.ts';
 import { yamlOf } from '../../encoding/yaml-writer.ts';
-import { readEnvironment } from '../../state/jobs/definition/environment-config.ts';
 import {
   fileFormat,
   formatKey,
@@ -16,17 +15,13 @@ import {
 } from '../../state/jobs/definition/file-format.ts';
 import { jobFileSchemaText } from '../../state/jobs/definition/file-schema.ts';
 import { withStatedTags } from '../../state/jobs/spelling/implied-tags.ts';
-import {
-  findPasswords,
-  findPasswordsInVariable,
-  HIDDEN,
-  type PasswordPlace,
-} from '../../state/secrets/masked-command.ts';
+import { HIDDEN } from '../../state/secrets/masked-command.ts';
 import { type ApiClient, objectIn, objectsIn, withApi } from '../client/api-client.ts';
 import { type ApiOptions, addApiOptions, nonEmpty } from '../program/shared.ts';
 import { CliError, type CliHost, messageOf } from '../program/types.ts';
 import type { Setting } from './apply/file-settings.ts';
 import { withService } from './apply/file-settings.ts';
+import { withoutPasswords } from './apply/hidden-passwords.ts';
 import { contentOfText } from './apply/job-files.ts';
 import { jobYaml } from './apply/job-yaml.ts';
 import { withoutSecrets } from './apply/settings-plan.ts';
@@ -91,7 +86,8 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
         `${visible(ofSettings.file)} isn't a valid file with only settings, so it isn't overwritten. 'carillon jobs check' shows errors in it`,
       );
     const placement = await readPlacement(client);
-    const files = wanted.map((job) => fileOf(directory, withStatedTags(job, placement), options));
+    const shown = secrets ? wanted : wanted.map(withoutPasswords);
+    const files = shown.map((job) => fileOf(directory, withStatedTags(job, placement), options));
     const foreign = files.filter(({ isForeign }) => isForeign).map(({ file }) => visible(file));
     if (foreign.length > 0)
       throw new CliError(
@@ -117,11 +113,6 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
       host.output.error(
         `Note: the default recipients were not exported. To include the settings of the cluster, make sure that ${settingsFile} has the lines '${formatKey}: ${fileFormat}' and 'cluster: {}', and export again\n`,
       );
-    const exposed = secrets ? [] : wanted.filter(hasReadablePassword).map((job) => visible(textOf(job, 'name')));
-    if (exposed.length > 0)
-      host.output.error(
-        `Warning: the command or env of these jobs seems to contain a password, which is now in their files: ${exposed.join(', ')}. Before you commit them, move the passwords to secrets, and use env_secrets\n`,
-      );
     if (left.length > 0)
       host.output.error(`These files belong to no job: ${left.slice(0, 20).map(visible).join(', ')}\n`);
   });
@@ -130,19 +121,6 @@ async function exportJobs(folder: string, options: ExportOptions, host: CliHost)
 async function hasDefaultRecipients(client: ApiClient): Promise<boolean> {
   const answer = await client.send({ method: 'GET', path: 'v1/settings', about: 'settings' });
   return answer.status === 200 && (objectIn(answer).default_recipients ?? []).length > 0;
-}
-
-/** The server doesn't hide passwords in the settings that are passed to a program. */
-function hasReadablePassword({ executor_config: config }: JsonObject): boolean {
-  if (!isJsonObject(config)) return false;
-  const isReadable = (text: string, places: readonly PasswordPlace[]): boolean =>
-    places.some(({ start, end }) => text.slice(start, end) !== HIDDEN && !text.startsWith('${', start));
-  const command = textOf(config, 'command');
-  const variables = [...readEnvironment({ env: textOf(config, 'env'), env_json: textOf(config, 'env_json') })];
-  return (
-    isReadable(command, findPasswords(command)) ||
-    variables.some(([name, value]) => isReadable(value, findPasswordsInVariable(name, value)))
-  );
 }
 
 interface JobFile {

@@ -16,9 +16,10 @@ import type {
 import { nodeLimits } from '../../state/nodes/limits.ts';
 import type { ReadValues } from '../../state/runs/chains/after.ts';
 import { StoreFiles } from '../../store/store-files.ts';
+import { passwordsInVariables } from '../job-passwords.ts';
 import { scriptFileName } from '../script-file.ts';
 import { type EnvFileText, readEnvFile } from './env-file.ts';
-import { withEnvFileDetails } from './env-file-details.ts';
+import { withEnvFileWarning } from './env-file-details.ts';
 import { BODY_VARIABLE, inheritedEnvironment, jobVariables, VALUES_VARIABLE } from './environment.ts';
 import { type ExecutionTools, findOrphan, MemoryWatch, ShellExecution, TreeKiller } from './execution.ts';
 import { envFilePathOf, findOtherAccount, prepareJob, withFullDirectory, withReadableDirectory } from './job.ts';
@@ -281,6 +282,7 @@ class ShellExecutor implements Executor {
     const prepared = prepareJob(request, this.#inherited, this.#tools.nodeKey, envFileText);
     if (!prepared.ok) return refuse(prepared.error, events, prepared.shellCode);
     const { plan, script: text, interpreter, envFile } = prepared.job;
+    if (envFile.variables.size > 0) events.foundPasswords?.(passwordsInVariables(envFile.variables));
     const bytes = request.webhookBody;
     const body = bytes && this.#files.write([{ name: 'body', bytes, mode: 0o600 }], plan.account);
     if (typeof body === 'string') return refuse(`the body of the webhook can't be stored in a file: ${body}`, events);
@@ -308,7 +310,7 @@ class ShellExecutor implements Executor {
           this.#running.delete(execution);
           body?.remove();
           script?.remove();
-          const detailed = withEnvFileDetails(result, envFile);
+          const detailed = withEnvFileWarning(result, envFile);
           events.ended(withValues(detailed, values?.take() ?? null));
           this.#closeIfIdle();
         },

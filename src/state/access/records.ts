@@ -1,4 +1,4 @@
-import type { WallMs } from '../../common/units.ts';
+import type { JobName, WallMs } from '../../common/units.ts';
 import {
   amount,
   bytes,
@@ -62,6 +62,14 @@ export const requester = record({
   isOperator: later(constant(true)),
 });
 export type Requester = Static<typeof requester>;
+
+/** The jobs with programs that operators had saved when the cluster was upgraded to 0.14. They count as an admin's. */
+export const operatorsAtUpgrade = record({
+  atMs: amount<WallMs>(),
+  /** `prefix`: that of the jobs which the operator may save. */
+  operators: listOf(record({ name: text(), prefix: text(), jobs: listOf(text<JobName>()) })),
+});
+export type OperatorsAtUpgrade = Static<typeof operatorsAtUpgrade>;
 
 /** One entry of the audit log. */
 export interface AuditRecord extends Requester {

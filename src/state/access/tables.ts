@@ -1,6 +1,14 @@
 import { flag, listOf, oneOf, text } from '../../encoding/shapes.ts';
 import { derivedData, field, fields, inBackups, notInBackups, single, table } from '../machine/table-row.ts';
-import { accessToken, auditRange, auditShape, loginGroup, loginSession, tokenRules } from './records.ts';
+import {
+  accessToken,
+  auditRange,
+  auditShape,
+  loginGroup,
+  loginSession,
+  operatorsAtUpgrade,
+  tokenRules,
+} from './records.ts';
 
 export const accessTables = {
   tokens: table(13, field(accessToken), inBackups),
@@ -21,5 +29,6 @@ export const accessSingles = {
   /** Truncated hashes of revoked tokens, oldest first. */
   revoked: single(field(listOf(text())), inBackups),
   loginGroups: single(field(listOf(loginGroup)), inBackups),
+  operatorsAtUpgrade: single(field(operatorsAtUpgrade), notInBackups('it only serves a review after the upgrade')),
   audit: single(fields(auditRange), derivedData),
 } as const;

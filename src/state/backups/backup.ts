@@ -18,7 +18,6 @@ import { type PreviousExecution, type PreviousNote, previousNote } from '../conv
 import { noNode } from '../inbound/records.ts';
 import { type AppliedJob, isJustApplied } from '../jobs/applied-records.ts';
 import { decodeJob, encodeJob } from '../jobs/job-codec.ts';
-import { jobForPreviousRelease } from '../jobs/newer-features.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { isUpgradingFrom013, release014Level } from '../machine/command-levels.ts';
 import type { Backup, BackupOrigin } from '../machine/reads.ts';
@@ -44,7 +43,7 @@ import { type BackedUpWork, backedUpWork } from '../runs/unrepeated/saved-record
 import { type SecretRecord, secretRecord } from '../secrets/records.ts';
 import type { ImportSource } from './command-fields.ts';
 import { deliveriesOf, workOf } from './export-work.ts';
-import { runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
+import { jobDowngrader, runForPreviousRelease, workForPreviousRelease } from './previous-format.ts';
 import {
   type BackedUpAudit,
   type BackedUpChanges,
@@ -459,6 +458,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
   for (const node of isPrevious ? [] : snapshot.list('expectedNodes').filter(isLastingAgent))
     yield writer.frame(frameKinds.outbound, outboundRecord.write({ type: 'gossiping', node }, '') as readonly Plain[]);
   const attachmentsOf = attachmentsIn(snapshot);
+  const downgrade = isPrevious ? jobDowngrader(snapshot) : undefined;
   for (const stored of parentsFirst(snapshot)) {
     if (stored === null) {
       yield null;
@@ -467,7 +467,7 @@ function* framesOf(snapshot: StoredTables, origin: BackupOrigin): Generator<Uint
     const days = snapshot.list('jobDays', `${stored.name}\0`).flat();
     yield writer.frame(
       frameKinds.job,
-      jobFields(encodeJob(isPrevious ? jobForPreviousRelease(stored) : stored), {
+      jobFields(encodeJob(downgrade?.(stored) ?? stored), {
         ...attachmentsOf(stored.name),
         days,
         health: healthOf(snapshot, stored, origin.createdAtMs),

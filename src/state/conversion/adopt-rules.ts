@@ -10,6 +10,7 @@ import { reviewCycles } from '../runs/chains/changed-joins.ts';
 import { storeLearnedOffsets } from '../runs/chains/learned-offsets.ts';
 import { copyResultsInSteps } from '../runs/planned/plan-holds.ts';
 import { excuseWork } from '../runs/verdict/decisions.ts';
+import { recordFormerOperators } from './former-operators.ts';
 import { convertParentEnds } from './previous-parent-ends.ts';
 import { upgradePause, upgradeStoredJobs } from './upgrade-jobs.ts';
 import { moveToOwnZones, upgradeTimeRules } from './upgrade-times.ts';
@@ -44,6 +45,7 @@ export function adoptRules(
   if (reaches(release014Level)) {
     upgradeTimeRules(ledger, index, out);
     upgradeStoredJobs(ledger, out);
+    recordFormerOperators(ledger);
     for (const pause of ledger.pauses.all) ledger.pauses.put(upgradePause(pause));
     if (atUpgrade !== undefined) moveToOwnZones(ledger, atUpgrade, index, out);
   }

@@ -94,6 +94,8 @@ export interface ExecutionEvents {
   started?(process: ProcessIdentity | null): void;
   /** For executions that run outside of the nodes, and calls that wait for a connection. Called with each change. */
   progress?(progress: OutsideProgress): void;
+  /** Called before the first output, with the passwords that only the executor knows, such as those in `env_file`. */
+  foundPasswords?(passwords: readonly string[]): void;
   output(chunk: Uint8Array): void;
   ended(result: ExecutionResult): void;
 }
@@ -190,3 +192,5 @@ export const processorNames = [
 ] as const;
 
 export type ProcessorName = (typeof processorNames)[number];
+
+export const isPluginProcessor = (name: string): boolean => !processorNames.some((builtIn) => builtIn === name);

@@ -173,9 +173,13 @@ export class JobChangeLedger {
    * Returns the ID of the bulk change that last changed the job. Empty if the last change wasn't part of a bulk change.
    */
   latestBulkChange(job: JobName): string {
-    let latest = '';
+    return this.latest(job)?.bulkChange ?? '';
+  }
+
+  latest(job: JobName): JobChangeRecord | undefined {
+    let latest: JobChangeRecord | undefined;
     this.#changes.visit(`${job}\0`, (_, change) => {
-      latest = change.bulkChange;
+      latest = change;
       return true;
     });
     return latest;

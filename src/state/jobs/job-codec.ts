@@ -15,6 +15,7 @@ import { type ClockChangeRule, clockChangeRules } from '../../schedule/zone-tabl
 import { encodeFieldsAfter, field, fields, type RecordCodec } from '../machine/table-row.ts';
 import { kubernetesTag } from '../nodes/targets.ts';
 import { failureWays, failureWaysOf, reportingProcessors } from '../notifications/job-recipients.ts';
+import { maskPasswords } from '../secrets/masked-command.ts';
 import { runsOutsideNodes } from './executors.ts';
 import { type FieldType, jobRecordOf, namedFields, type Part, settingNames, storedFields } from './job-fields.ts';
 import { type ListedJob, metadataPair, timingText } from './listed-job.ts';
@@ -393,8 +394,11 @@ function readCommand(cursor: PlainCursor): { readonly command: string; readonly 
   return { command, executorConfig };
 }
 
+/** Whoever could search for a password could find it out letter by letter. Twice the length includes one that is cut. */
 export const searchedCommand = (command: string): string =>
-  command.slice(0, limits.searchedCommandCharacters).toLowerCase();
+  maskPasswords(command.slice(0, 2 * limits.searchedCommandCharacters))
+    .slice(0, limits.searchedCommandCharacters)
+    .toLowerCase();
 
 /** Caches decoded metadata, because many jobs have the same metadata. */
 const knownPairs = new Map<string, string>();

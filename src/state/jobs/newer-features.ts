@@ -36,12 +36,16 @@ export const hasNewerFeatures = (job: JobDefinition): boolean =>
 /** The key of `metadata` that keeps the removed settings, where people can also read them in the previous release. */
 export const removedSettingsKey = 'removed_for_downgrade';
 
-/** Without its newer features, a job would run at other times or in other places. So it is disabled. */
-export function jobForPreviousRelease<Job extends JobDefinition>(stored: Job): Job {
+/**
+ * Without its newer features, a job would run at other times or in other places. So it is disabled. `isKeptOffNodes`:
+ * whether it selects nodes that don't accept it from an operator.
+ */
+export function jobForPreviousRelease<Job extends JobDefinition>(stored: Job, isKeptOffNodes: boolean): Job {
   const job = { ...stored, savedByOperator: null, executorConfig: settingsFor013(stored) };
   const used = newerFeatures.filter((feature) => feature.settingOf(job) !== null);
-  if (used.length === 0) return job;
-  const removed = used.map((feature) => feature.settingOf(job)).join('\n');
+  if (used.length === 0 && !isKeptOffNodes) return job;
+  const settings = used.map((feature) => feature.settingOf(job));
+  const removed = [...settings, ...(isKeptOffNodes ? ['saved_by_operator: true'] : [])].join('\n');
   const older = { ...job, disabled: true, metadata: { ...job.metadata, [removedSettingsKey]: removed } };
   for (const feature of used) Object.assign(older, feature.replacement(older));
   return older;

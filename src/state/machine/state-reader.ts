@@ -23,6 +23,7 @@ import { decodeListedJob, nextSecondOf } from '../jobs/job-codec.ts';
 import type { ListedJob } from '../jobs/listed-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { plainOutput } from '../outputs/compressed-outputs.ts';
+import { withheldOutput } from '../outputs/withheld-output.ts';
 import type { PausedJob } from '../pauses/records.ts';
 import { latestEntries } from '../runs/history/timeline.ts';
 import { runLimits } from '../runs/limits.ts';
@@ -444,12 +445,17 @@ export class StateReader extends StoredTables {
 
   /** Returns the stored output. Empty if there is none. */
   output(execution: ExecutionRecord): Uint8Array {
+    const { failedProcessor } = execution;
+    return failedProcessor === undefined ? this.outputForAdmins(execution) : withheldOutput(failedProcessor);
+  }
+
+  outputForAdmins(execution: ExecutionRecord): Uint8Array {
     return execution.shortOutput ?? plainOutput(execution, this.store.get(storedOutputKey(execution)));
   }
 
   /** Returns a part of the output. */
   outputPart(execution: ExecutionRecord, start: number, end?: number): Uint8Array {
-    if ((execution.shortOutput ?? execution.compressedBytes) !== undefined)
+    if ((execution.shortOutput ?? execution.compressedBytes ?? execution.failedProcessor) !== undefined)
       return this.output(execution).slice(start, end);
     return this.store.read(storedOutputKey(execution), (bytes) => bytes.slice(start, end)) ?? new Uint8Array(0);
   }

@@ -1,6 +1,6 @@
 import type { StringMap } from '../../common/string-map.ts';
 import type { NodeName } from '../../common/units.ts';
-import { clientKinds, processorNames } from '../jobs/executors.ts';
+import { clientKinds, isPluginProcessor } from '../jobs/executors.ts';
 import type { JobDefinition } from '../jobs/records.ts';
 import type { AllowList } from './records.ts';
 
@@ -66,8 +66,7 @@ export function kindOfJob({
 }
 
 /** Processors run on the leader, wherever their job runs. These write to its disk, or are programs there. */
-export const usesServersDisk = (processor: string): boolean =>
-  processor === 'files' || !processorNames.some((name) => name === processor);
+export const usesServersDisk = (processor: string): boolean => processor === 'files' || isPluginProcessor(processor);
 
 /** Whether a node with these tags accepts a job with this demand. A server holds the keys of the cluster. */
 export function accepts(own: StringMap, demand: string): boolean {

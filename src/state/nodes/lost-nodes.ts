@@ -58,8 +58,15 @@ function nodesOf(job: JobDefinition, context: NodeContext) {
   return { selected, accepting, most };
 }
 
-/** `prefix`: that of the jobs which the operator may save. */
-export function describeLostNodes(lost: readonly StringMap[], prefix: string): string {
+/** Returns all nodes that a job selects, and that don't accept it. */
+export function findRefusingNodes(job: JobDefinition, context: NodeContext): readonly StringMap[] {
+  if (job.savedByOperator !== true) return [];
+  const { selected, accepting } = nodesOf(job, context);
+  return [...refusingServers(job, context), ...selected.filter((own) => !accepting.has(own))];
+}
+
+/** `prefix`: that of the jobs which the operator may save. `nodes`: all expected nodes. */
+export function describeLostNodes(lost: readonly StringMap[], prefix: string, nodes: readonly StringMap[]): string {
   const byName = new Map(lost.map((own) => [own[nodeTag] ?? '', own]));
   const groups = new Map<string, string[]>();
   for (const [name, own] of byName)
@@ -67,5 +74,7 @@ export function describeLostNodes(lost: readonly StringMap[], prefix: string): s
   const lists = [...groups].map(
     ([allowed, names]) => `${describeNames(names)} ${names.length === 1 ? 'accepts' : 'accept'} ${allowed}`,
   );
-  return `from others than admins, ${lists.join(', and ')}. Either add a host and select it with tags, or let an admin run: ${allowCommand(byName, prefix)}`;
+  const open = nodes.find((own) => !byName.has(own[nodeTag] ?? '') && accepts(own, demandOf('program', prefix)));
+  const move = open === undefined ? 'add a host and select it' : `only select nodes such as ${open[nodeTag]}`;
+  return `from others than admins, ${lists.join(', and ')}. Either ${move} with tags, or let an admin run: ${allowCommand(byName, prefix)}`;
 }

@@ -2,9 +2,8 @@ import type { PrintedPassword } from '../runs/attempts/execution-result.ts';
 import { HIDDEN } from '../secrets/masked-command.ts';
 
 /*
- * Passwords from an `env_file` stay in the output, but are masked wherever Carillon quotes it. Only the node can read the
- * file, so it reports where each password last occurs. Unlike the passwords, these positions can be stored even if the
- * output is shortened or deleted.
+ * Upgrading from 0.13: its nodes leave the passwords of an `env_file` in the output, and report where each one last
+ * occurs. They are masked wherever Carillon quotes such an output.
  */
 
 const limits = {

@@ -105,6 +105,10 @@ export const causeRows = {
   unaccounted: { kind: 'unaccounted', values: [] },
   /** Agents that were shut down, and haven't returned in time. `node` is the first of the `nodes`. */
   agents_removed: { kind: 'cannot_run', values: ['node', 'nodes'] },
+  /** A processor plugin has failed on the leader, `server`. */
+  failed_processor: { kind: 'risk', values: ['processor', 'server'] },
+  /** Before 0.14, `operator` has saved `job`, which counts as an admin's and runs on `server`. `command` allows that. */
+  operator_on_server: { kind: 'risk', values: ['operator', 'job', 'server', 'command'] },
 } as const satisfies Record<string, CauseRow>;
 
 export type CauseCode = keyof typeof causeRows;

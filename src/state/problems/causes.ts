@@ -32,7 +32,8 @@ export const jobOfCause = (cause: ProblemCause): JobName | undefined =>
  * isn't shared belongs to the team of its job.
  */
 export function isVisibleWithoutJobs(cause: ProblemCause, prefix: string): boolean {
-  if (kindOf(cause) === 'expiry' || cause.code === 'unsaved_key') return prefix === '';
+  if (kindOf(cause) === 'expiry' || (kindOf(cause) === 'risk' && nodeOfCause(cause) === undefined))
+    return prefix === '';
   if (kindOf(cause) !== 'channel' && kindOf(cause) !== 'refusal') return nodeOfCause(cause) !== undefined;
   const { job = '' } = namedValuesOf(cause);
   return job === '' || job.startsWith(prefix);

@@ -239,6 +239,7 @@ const {
   hadNothingToDo,
   ending,
   resultWithinMs: _,
+  failedProcessor,
   ...laterDetails
 } = resultDetails;
 
@@ -318,6 +319,7 @@ export const storedAttempt = record({
   ...laterDetails,
   /** See `Run`. */
   heldUntilMs: later(amount<WallMs>()),
+  failedProcessor,
 });
 
 /** The stored fields that `AttemptState` stands for. */

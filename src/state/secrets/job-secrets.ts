@@ -38,11 +38,11 @@ export const secretKeys: Readonly<Record<'executors' | 'processors', Readonly<Re
   },
 };
 
-/**
- * The secrets of a `shell` job that was imported from a crontab. Before the import, only root and the user of the
- * crontab could read them, so they are hidden, unlike in other `shell` jobs.
- */
-const crontabRow: Row = { command: 'commands', env: 'variables', env_json: 'whole', payload: 'whole' };
+/** The keys that describe a program, whatever its executor is. Whoever may change the job can read them. */
+const programRow: Row = { command: 'commands', entrypoint: 'commands', env: 'variables', env_json: 'jsonVariables' };
+
+/** Before the import, only root and the user of the crontab could read these, so only admins can now. */
+const crontabRow: Row = { ...programRow, env_json: 'whole', payload: 'whole' };
 
 const isFromCrontab = (job: WithSecrets | undefined): boolean =>
   job?.executor === 'shell' && job.metadata?.[crontabKey] !== undefined;
@@ -77,13 +77,19 @@ export class JobSecrets {
     this.#declared = declared;
   }
 
+  /** Hides all secrets of a job. */
   hide<Job extends WithSecrets>(job: Job): Job {
-    const executorConfig = isFromCrontab(job)
-      ? mapValues(job.executorConfig, (value, key) => {
-          const finder = ownValue(crontabRow, key);
-          return finder === undefined ? value : hidden(value, finder);
-        })
-      : this.hideConfig('executors', job.executor, job.executorConfig);
+    return this.#hide(job, programRow);
+  }
+
+  /** For people and programs that may change the job, such as Terraform, which must read back what it has sent. */
+  hideFromEditor<Job extends WithSecrets>(job: Job): Job {
+    return this.#hide(job, nothing);
+  }
+
+  #hide<Job extends WithSecrets>(job: Job, ofProgram: Row): Job {
+    const ofExecutor = this.hideConfig('executors', job.executor, job.executorConfig);
+    const executorConfig = hideRow(ofExecutor, isFromCrontab(job) ? crontabRow : ofProgram);
     const processors = mapValues(job.processors, (config, name) => this.hideConfig('processors', name, config));
     const notify = hideRecipients(job.notify);
     const isSame = executorConfig === job.executorConfig && processors === job.processors && notify === job.notify;
@@ -104,6 +110,7 @@ export class JobSecrets {
     const missing: string[] = [];
     // Clients may send the job back without its metadata.
     const hasCrontabRow = isFromCrontab(job) || (job.executor === 'shell' && isFromCrontab(stored));
+    const ofProgram = hasCrontabRow ? crontabRow : programRow;
     const keepConfig = (
       kind: keyof DeclaredSecrets,
       name: string,
@@ -114,10 +121,8 @@ export class JobSecrets {
       mapValues(config, (value, key) => {
         if (!value.includes(HIDDEN)) return value;
         const finder =
-          kind === 'executors' && hasCrontabRow
-            ? (ownValue(crontabRow, key) ?? null)
-            : this.#finder(kind, name, key, value);
-        if (finder === null) return value;
+          this.#finder(kind, name, key, value) ?? ownValue(kind === 'executors' ? ofProgram : nothing, key);
+        if (finder === undefined) return value;
         const kept = revealed(value, hasOtherHost(config, known) ? undefined : ownValue(known, key), finder);
         if (kept === null) missing.push(`${path}.${key}`);
         return kept ?? value;
@@ -143,6 +148,15 @@ export class JobSecrets {
     return this.keep(job, isFromCrontab(original) ? { ...original, executorConfig: null, metadata: null } : original);
   }
 
+  /** Returns the secrets in the settings of a job's executor, each with the name or option that it follows. */
+  find(executor: string, config: StringMap): readonly LabelledPassword[] {
+    return Object.entries(config).flatMap(([key, value]) => {
+      const finder = this.#finder('executors', executor, key, value) ?? ownValue(programRow, key);
+      const spans = finder === undefined ? [] : finders[finder](value);
+      return spans.map(({ label, start, end }) => ({ label, text: value.slice(start, end) }));
+    });
+  }
+
   /**
    * Returns the name of the function in `finders` that finds the secrets in this value. Null if the value contains
    * none.
@@ -158,6 +172,22 @@ export class JobSecrets {
     return /^[a-z][\w+.-]*:\/\//i.test(value) ? 'addresses' : null;
   }
 }
+
+export interface LabelledPassword {
+  readonly label: string;
+  readonly text: string;
+}
+
+function hideRow(config: StringMap | null, row: Row): StringMap | null {
+  if (row === nothing) return config;
+  return mapValues(config, (value, key) => {
+    const finder = ownValue(row, key);
+    return finder === undefined ? value : hidden(value, finder);
+  });
+}
+
+/** Hides the passwords in `command`, `env` and similar settings. */
+export const hideProgramPasswords = (config: StringMap): StringMap => hideRow(config, programRow) ?? config;
 
 const addressKeys = ['url', 'proxy', 'brokerAddress'];
 
@@ -178,6 +208,20 @@ function hasOtherHost(config: StringMap | null, known: StringMap | null | undefi
     // An address that can only be hidden as a whole shows no host.
     return hostsIn(sent).some((host) => host === HIDDEN || !before.includes(host));
   });
+}
+
+/** Returns the paths of the secrets in those settings of an edited job that name another host than before. */
+export function findMovedSecrets(edited: WithSecrets, stored: WithSecrets): readonly (readonly string[])[] {
+  const secrets = new JobSecrets();
+  const movedKeys = (kind: keyof DeclaredSecrets, name: string, config: StringMap | null, known?: StringMap | null) => {
+    const shown = hasOtherHost(config, known) ? secrets.hideConfig(kind, name, config) : null;
+    return Object.keys(shown ?? {}).filter((key) => shown?.[key] !== config?.[key]);
+  };
+  const ofExecutor = movedKeys('executors', edited.executor, edited.executorConfig, stored.executorConfig);
+  const ofProcessors = Object.entries(edited.processors ?? {}).flatMap(([name, config]) =>
+    movedKeys('processors', name, config, ownValue(stored.processors, name)).map((key) => ['processors', name, key]),
+  );
+  return [...ofExecutor.map((key) => ['executor_config', key]), ...ofProcessors];
 }
 
 export const describeLostSecret = (key: string): string =>
@@ -320,6 +364,17 @@ const inVariables = (value: string): readonly Span[] =>
     },
   );
 
+const jsonMember = /"((?:[^"\\]|\\.)*)"(\s*:\s*")((?:[^"\\]|\\.)*)"/g;
+
+/** Finds the passwords in `env_json`. A value with escapes is hidden as a whole, so that the JSON stays valid. */
+const inJsonVariables = (value: string): readonly Span[] =>
+  [...value.matchAll(jsonMember)].flatMap(({ index, 1: name = '', 2: colon = '', 3: text = '' }) => {
+    const offset = index + `"${name}"${colon}`.length;
+    const places = findPasswordsInVariable(name, text);
+    if (text === HIDDEN || (places.length > 0 && text.includes('\\'))) return [spanAt(offset, text, name)];
+    return places.map(({ start, end }) => spanAt(offset + start, text.slice(start, end), name));
+  });
+
 /**
  * Returns the marks in an edited command that follow the same option as a stored password. If the program was replaced,
  * for example by a script, their positions no longer look like those of passwords.
@@ -336,6 +391,7 @@ const finders = {
   headers: inHeaders,
   commands: inCommand,
   variables: inVariables,
+  jsonVariables: inJsonVariables,
 } as const;
 type Finder = keyof typeof finders;
 

@@ -80,7 +80,9 @@ const places: readonly RegExp[] = [
 
 /** Returns the positions of the passwords in a command, in order. */
 export function findPasswords(command: string): readonly PasswordPlace[] {
+  // Each job passes here, and `matchAll` is much slower than `search`.
   const found = places
+    .filter((place) => command.search(place) >= 0)
     .flatMap((place) => [...command.matchAll(place)])
     .filter(({ groups = {} }) => groups.name === undefined || isPassword(groups.name, groups.secret ?? ''))
     .map(({ indices }) => indices?.groups?.secret ?? ([0, 0] as const))
@@ -94,9 +96,14 @@ export function findPasswords(command: string): readonly PasswordPlace[] {
   return merged;
 }
 
+/** Values as in `AUTH_ENABLED=true`, `REDIS_PASSWORD=null` and `TOKEN=${param.token}`. */
+const harmlessValues = /^(?:true|false|null|none|\$\{[\w.-]+\})$/i;
+
 /** Returns the positions of the passwords in the value of a variable. */
-export const findPasswordsInVariable = (variable: string, value: string): readonly PasswordPlace[] =>
-  isPassword(variable, value) ? [{ start: 0, end: value.length }] : findPasswords(value);
+export function findPasswordsInVariable(variable: string, value: string): readonly PasswordPlace[] {
+  if (harmlessValues.test(value)) return [];
+  return isPassword(variable, value) ? [{ start: 0, end: value.length }] : findPasswords(value);
+}
 
 /** Replaces passwords in a command, so that it can be shown to others. */
 export const maskPasswords = (command: string): string =>

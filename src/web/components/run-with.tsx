@@ -53,10 +53,6 @@ export function RunWith({ job, input, onClose, onStarted }: Props) {
     const path = { job: job.name };
     const body: RunInput = { params: values, ...(mayChange ? Object.fromEntries(changed) : {}) };
     attempt(async () => {
-      // The server runs a changed command as it is, and doesn't restore the passwords that it has hidden.
-      const hasMark = (text: string | undefined): boolean => text?.includes('***') === true;
-      if (job.metadata?.crontab !== undefined && (hasMark(body.command) || hasMark(body.env)))
-        throw new Error('Replace *** with the password, or undo your change');
       if (start === null) {
         if ((await runAfterAsking(job.name, body, job.per_node === true)) === null) return;
       } else {

@@ -23,6 +23,7 @@ import { calendarNotes } from './calendar-notes.ts';
 import { withUndoneDeletions } from './deleted-jobs.ts';
 import { describeDisabledImports } from './disabled-imports.ts';
 import { findFirstRuns } from './first-runs.ts';
+import { withComparablePasswords } from './hidden-passwords.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
 import { refuseLostNodes } from './lost-nodes.ts';
@@ -190,7 +191,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const mayAsk = !yes && !dryRun;
     const placed = await withChosenNodes(zoned, stored, mayAsk, client, host);
     const chosen = await withChosenShells(placed, stored, mayAsk, host);
-    const { files, maybeOutdated } = withStoredIds({ ...zoned, jobs: chosen }, stored);
+    const comparable = await withComparablePasswords(chosen, stored, client);
+    const { files, maybeOutdated } = withStoredIds({ ...zoned, jobs: comparable }, stored);
     const caller = read.sections.size === 0 ? null : await permissionsOfCaller(client);
     const settings = planSettings({
       filed: read.settings,

@@ -34,6 +34,6 @@ export async function refuseLostNodes(plan: Plan, stored: readonly JsonObject[],
     if (nodes.length > 0) refused.push(name);
   }
   if (refused.length === 0) return;
-  const problem = `${describeNames(refused)}: ${describeLostNodes([...lost], caller.jobs)}`;
+  const problem = `${describeNames(refused)}: ${describeLostNodes([...lost], caller.jobs, context.nodes)}`;
   throw new CliError([visible(problem), 'nothing was changed'], exitCodes.refused);
 }

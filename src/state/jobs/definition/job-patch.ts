@@ -1,13 +1,16 @@
 import type { JobName } from '../../../common/units.ts';
 import { isJsonObject } from '../../../encoding/json-object.ts';
+import { findMovedSecrets } from '../../secrets/job-secrets.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
 import type { BulkChange } from '../bulk-changes.ts';
+import { placeholderModeKey } from '../executor-keys.ts';
 import { isSameSetting, withoutResults } from '../job-changes.ts';
 import { definitionFields, keyOf } from '../job-fields.ts';
 import type { JobDefinition, SubmittedJob } from '../records.ts';
 import { decodeJob, draftOfStored, explain, settingsJson, submittedJob } from './job-json.ts';
 import { type RefusalContext, refusalsOfSave } from './job-refusals.ts';
 import { findJobError, type JobError } from './job-rules.ts';
+import { unstatedSecretRefusals } from './placeholder-modes.ts';
 
 /**
  * New values for some settings of a job, as a JSON merge patch (RFC 7396). The keys are those of a job. An object, such
@@ -96,6 +99,15 @@ export function jobPatcher(patch: JobPatch, context: RefusalContext): (job: JobD
     const current: JobPatch = JSON.parse(settingsJson(stored, properties));
     return JSON.stringify(merge(Object.fromEntries(keys.map((key) => [key, current[key]])), patch));
   };
+  const named = merge(null, patch);
+  const statesMode = hasPath(named, ['executor_config', placeholderModeKey]);
+  const findRefusal = (job: SubmittedJob, stored: JobDefinition): string | undefined => {
+    const moved = findMovedSecrets(job, stored).find((path) => !hasPath(named, path));
+    if (moved !== undefined)
+      return `${moved.join('.')} contains a hidden password, which is only kept for the same host. Set it in the same change`;
+    return [...refusalsOfSave(job, () => stored, context), ...unstatedSecretRefusals(job, statesMode, () => stored)][0]
+      ?.text;
+  };
   return (stored) => {
     const settings = read(sameForAll ?? patchedSettings(stored));
     if ('problem' in settings) return settings;
@@ -103,10 +115,13 @@ export function jobPatcher(patch: JobPatch, context: RefusalContext): (job: JobD
     if (properties.every((property) => isSameSetting(stored[property], values[property]))) return null;
     const job: SubmittedJob = Object.assign(withoutResults(stored), values);
     const error = findJobError(draftOfStored(job), context.rules, 'plain');
-    const problem = error?.message ?? refusalsOfSave(job, () => stored, context)[0]?.text;
+    const problem = error?.message ?? findRefusal(job, stored);
     return problem === undefined ? { job } : { problem };
   };
 }
+
+const hasPath = (value: unknown, [key, ...rest]: readonly string[]): boolean =>
+  key === undefined || (isJsonObject(value) && Object.hasOwn(value, key) && hasPath(value[key], rest));
 
 interface Values {
   readonly values: Partial<JobDefinition>;

@@ -4,7 +4,6 @@ import { SECONDS_PER_DAY } from '../../../encoding/calendar.ts';
 import { goDurationMs } from '../../../encoding/go-text.ts';
 import { calendarEndWarning } from '../../../schedule/calendars.ts';
 import { hasDueTimes, hasFixedDueTimes } from '../../../schedule/kinds.ts';
-import { crontabKey } from '../../crontabs/crontab-key.ts';
 import { inboundRemarks } from '../../inbound/job-warnings.ts';
 import { selectorOf } from '../../nodes/node-selector.ts';
 import { spellingHints } from '../../nodes/tag-spellings.ts';
@@ -16,7 +15,6 @@ import { mailAddressesIn, readAddresses, readRecipient } from '../../notificatio
 import { describeRetiredUrl } from '../../notifications/retired-urls.ts';
 import { findUnusedKeys } from '../../runs/entrance/unused-keys.ts';
 import { periodOf } from '../../runs/timing/period.ts';
-import { HIDDEN, hasHiddenPassword } from '../../secrets/masked-command.ts';
 import { findReferencedSecrets } from '../../secrets/stored-secrets.ts';
 import type { UntaggedRule } from '../../settings/records.ts';
 import { configKeys } from '../executor-keys.ts';
@@ -98,7 +96,6 @@ function* settingRemarks(job: JobDefinition): Generator<Remark> {
     );
   if (executor !== 'shell' && executor !== 'container') return;
   yield* remarks('notExpanded', field, isForWindows(job) ? null : expansionWarning(config));
-  yield* remarks('hiddenPassword', field, maskWarnings(job));
 }
 
 function expansionWarning(config: StringMap): string | null {
@@ -107,16 +104,6 @@ function expansionWarning(config: StringMap): string | null {
   if (first === null || (interpreterOf(config) ?? shellWordsOf(config)) !== null || !splitCommand(command).ok)
     return null;
   return `${JSON.stringify(first.slice(0, 60))} is not expanded, because the command runs without a shell. To expand it, set "shell": "true"; if this is intended, set "shell": "false"`;
-}
-
-/** A copy of a job from a crontab has the marks of the hidden passwords, but not the passwords. */
-function* maskWarnings({ executorConfig, metadata }: JobDefinition): Generator<string> {
-  // In the job of the crontab line itself, the server restores them.
-  if (metadata?.[crontabKey] !== undefined) return;
-  const { command = '', env = '', env_json: json = '' } = executorConfig ?? {};
-  if (hasHiddenPassword(command) || [...env.split(','), json].some(hasHiddenPassword)) {
-    yield `executor_config contains ${HIDDEN} in place of a password. If this is a copy of another job, enter the password, or use env_secrets`;
-  }
 }
 
 function* timeRemarks(job: JobDefinition, context: WarningContext): Generator<Remark> {

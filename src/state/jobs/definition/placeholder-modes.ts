@@ -5,6 +5,7 @@ import { hasPlaceholdersOff, placeholderModeKey } from '../executor-keys.ts';
 import { findPlaceholders, hasPlaceholders, type Placeholder } from '../params.ts';
 import type { SubmittedJob } from '../records.ts';
 import { isEnvironmentKey } from './environment-config.ts';
+import type { Refusal } from './refusal.ts';
 
 /*
  * Release 0.6 sent variables, dates and placeholders without a value as they are. Jobs that it has stored must continue
@@ -44,9 +45,46 @@ export function findStrictPlaceholder(job: CheckedJob): string | null {
 export const lacksPlaceholderMode = (job: CheckedJob): boolean =>
   job.executorConfig?.[placeholderModeKey] === undefined && findStrictPlaceholder(job) !== null;
 
+/** Returns the mode that a job must state, or null. `mode`: the one to choose if its results depend on it. */
+export function missingPlaceholderMode(job: CheckedJob, mode: PlaceholderMode): PlaceholderMode | null {
+  if (lacksPlaceholderMode(job)) return mode;
+  return lacksModeForSecrets(job.executor, job.executorConfig ?? {}) ? 'strict' : null;
+}
+
 /** Sets the mode if the job lacks one. */
-export const withPlaceholderMode = <Job extends CheckedJob>(job: Job, mode: PlaceholderMode): Job =>
-  lacksPlaceholderMode(job) ? { ...job, executorConfig: { ...job.executorConfig, [placeholderModeKey]: mode } } : job;
+export function withPlaceholderMode<Job extends CheckedJob>(job: Job, mode: PlaceholderMode): Job {
+  const missing = missingPlaceholderMode(job, mode);
+  return missing === null ? job : { ...job, executorConfig: { ...job.executorConfig, [placeholderModeKey]: missing } };
+}
+
+const secretsOutsideHeaders = (executor: string, config: StringMap): readonly Placeholder[] =>
+  findPlaceholders(config).filter(
+    ({ key, kind }) =>
+      kind === 'secret' && key !== 'headers' && !isEnvironmentKey(key) && hasPlaceholders(executor, key),
+  );
+
+export const lacksModeForSecrets = (executor: string, config: StringMap): boolean =>
+  config[placeholderModeKey] === undefined && secretsOutsideHeaders(executor, config).length > 0;
+
+/**
+ * A program may put a customer's text into a job, and that text must not be able to read a secret. So the program has to
+ * state that it means placeholders, unless the setting is the same as in the stored job.
+ */
+export function unstatedSecretRefusals(
+  { executor, executorConfig }: CheckedJob,
+  statesMode: boolean,
+  readStored: () => CheckedJob | undefined,
+): readonly Refusal[] {
+  const config = executorConfig ?? {};
+  const found = statesMode ? [] : secretsOutsideHeaders(executor, config);
+  const stored = found.length === 0 ? undefined : readStored()?.executorConfig;
+  return found
+    .filter(({ key }) => stored?.[key] !== config[key])
+    .map(({ key, text }) => ({
+      field: `executor_config.${key}`,
+      text: `executor_config.${key} contains ${text}, which could come from somebody else's text. To insert the secret, set "${placeholderModeKey}": "strict" in executor_config. To send the text as it is, set "${placeholderModeKey}": "off"`,
+    }));
+}
 
 /** Returns the mode for a definition that replaces `stored`. Saving a job again doesn't change what its placeholders do. */
 export const inheritedPlaceholderMode = (stored: CheckedJob | undefined): PlaceholderMode =>

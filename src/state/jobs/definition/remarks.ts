@@ -31,7 +31,6 @@ export const remarkTable = {
   unusedKey: note('The key has an effect on other runs of the job, or as soon as the job gets a schedule'),
   blankKey: note('Generated clients send null for each key that is not set, and people write it for the defaults'),
   debugIsOn: warning('In Dkron, any text turns it on. It only adds to the output'),
-  hiddenPassword: warning('Three stars may also be a part of a command. A wrong password fails visibly'),
   bodyWithGet: warning('Some services, such as search engines, expect a body with GET'),
   bodyType: warning('Either the header or the body is wrong, and the receiver may accept both'),
   retiredUrl: note('Only the other service knows the new URL, and the old one works until its end'),

@@ -8,6 +8,7 @@ import type { Ledger } from '../../machine/ledger.ts';
 import { hasNotificationFor, hasRunAlarm } from '../../notifications/notify-policy.ts';
 import { inflated, plainLengthOf, plainOutput } from '../../outputs/compressed-outputs.ts';
 import { quotableOutput } from '../../outputs/printed-passwords.ts';
+import { withheldOutput } from '../../outputs/withheld-output.ts';
 import { withSharedKey } from '../../problems/named-errors.ts';
 import { addSuccess } from '../../reruns/run-series.ts';
 import type { AttemptReport, FinishItem } from '../command-fields.ts';
@@ -185,7 +186,7 @@ function finish(ledger: Ledger, record: ExecutionRecord, item: AttemptReport, no
       ? {
           ownerEmail: job.ownerEmail,
           notify: job.notify,
-          output: quotableOutput(plainOutput(item, item.output), item.printedPasswords),
+          output: quotedOutputOf(item),
           measured: item.measured,
         }
       : null,
@@ -228,6 +229,11 @@ function detach(ledger: Ledger, record: ExecutionRecord, item: FinishItem, out: 
 }
 
 /** The last report of an attempt that runs elsewhere contains its earlier output. */
+const quotedOutputOf = (item: FinishItem): Uint8Array =>
+  item.failedProcessor === undefined
+    ? quotableOutput(plainOutput(item, item.output), item.printedPasswords)
+    : withheldOutput(item.failedProcessor);
+
 const withoutOutput = ({ shortOutput: _, ...record }: ExecutionRecord): ExecutionRecord => record;
 
 /** If an execution couldn't be stopped, and has ended by itself, its own result counts. */

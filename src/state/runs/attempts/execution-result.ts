@@ -10,7 +10,7 @@ import {
   sortedStringMap,
   text,
 } from '../../../encoding/shapes.ts';
-import { oldestLevel } from '../../machine/command-levels.ts';
+import { oldestLevel, release014Level } from '../../machine/command-levels.ts';
 import { ending } from './endings.ts';
 
 /** What a node has measured during an execution. Undefined if it wasn't measured, for example by an older release. */
@@ -73,6 +73,8 @@ export const resultDetails = {
   warning: later(text()),
   /** The passwords in the output that must not be quoted. See `quotableOutput`. */
   printedPasswords: later(listOf(printedPassword)),
+  /** The plugin that hasn't processed the output. It may have had to remove passwords, so only admins get the output. */
+  failedProcessor: later(text()),
 };
 export type ResultDetails = StaticFields<typeof resultDetails>;
 
@@ -91,6 +93,7 @@ const levels: { readonly [Name in keyof ResultDetails]-?: number } = {
   compressedBytes: oldestLevel,
   warning: oldestLevel,
   printedPasswords: oldestLevel,
+  failedProcessor: release014Level,
 };
 const names = Object.keys(levels) as readonly (keyof ResultDetails)[];
 

@@ -4,6 +4,7 @@ import { withFields } from '../../../common/with-fields.ts';
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Overlay, OverlayTable, TableReader } from '../../machine/overlay.ts';
 import { plainOutput } from '../../outputs/compressed-outputs.ts';
+import { withheldOutput } from '../../outputs/withheld-output.ts';
 import { utcZone, type Zone } from '../../schedules/local-time.ts';
 import { DayLedger } from '../days/day-ledger.ts';
 import { noteDeletedAttempt } from '../history/attempt-counts.ts';
@@ -222,6 +223,7 @@ export class RunLedger {
   }
 
   output(record: ExecutionRecord): Uint8Array {
+    if (record.failedProcessor !== undefined) return withheldOutput(record.failedProcessor);
     return record.shortOutput ?? plainOutput(record, this.#outputs.get(outputKey(record)));
   }
 

@@ -141,7 +141,10 @@ export function isNodeExpected(state: StateReads, job: JobRecord, node: NodeName
 }
 
 /** Undefined unless the node is an outbound agent that is expected while it is away. */
-function outboundNodeOf(state: StateReads, node: NodeName): Pick<ExpectedNode, 'tags' | 'taggedMs'> | undefined {
+export function outboundNodeOf(
+  state: Pick<StateReads, 'get'>,
+  node: NodeName,
+): Pick<ExpectedNode, 'tags' | 'taggedMs'> | undefined {
   const agent = state.get('outboundAgents', node);
   if (agent === undefined || agent.isShortLived === true) return undefined;
   const session = state.get('agentSessions', node);

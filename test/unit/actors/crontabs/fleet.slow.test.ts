@@ -540,14 +540,14 @@ FOLDER=/backup
     expect(api.harness.send('GET', '/v1/jobs?secrets=shown', { headers }).status).toBe(403);
   });
 
-  it('a job that is edited keeps its hidden passwords, and a copy gets a warning', async () => {
+  it('a job that is edited keeps its hidden passwords, and a copy is refused', async () => {
     await fleet('switch', 'web1', '--yes');
     const before = configOf('web1-kinit');
     expect(save({ ...read('web1-kinit'), retries: 2 }).status).toBe(201);
     expect(configOf('web1-kinit')).toEqual(before);
     const job = read('web1-mongodump');
     expect(save({ ...job, name: 'copy' }).status).toBe(400);
-    expect(JSON.stringify(save({ ...job, name: 'copy', metadata: null }).headers)).toContain('in place of a password');
+    expect(save({ ...job, name: 'copy', metadata: null }).status).toBe(400);
     save({ ...job, metadata: null, executor_config: { command: '/srv/dump.sh --all -p ***' } });
     expect(configOf('web1-mongodump')?.command).toBe('/srv/dump.sh --all -p Tiger99');
   });

@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { findPluginChanges } from '../../../../actors/api/problems/plugin-watch.ts';
 import { limits, processorActor } from '../../../../actors/processor/actor.ts';
 import { createProcessors } from '../../../../actors/processor/processors.ts';
 import type {
@@ -22,6 +23,8 @@ import {
 } from '../../../../src/common/units.ts';
 import { localRef } from '../../../../src/runtime/types.ts';
 import { outputLimits } from '../../../../src/state/outputs/limits.ts';
+import { pluginFailureGauge, withheldOutput } from '../../../../src/state/outputs/withheld-output.ts';
+import type { Problem } from '../../../../src/state/problems/records.ts';
 import { ActorHarness } from '../../../support/fakes/fake-context.ts';
 import { sendingOptions } from '../../../support/fakes/sending.ts';
 
@@ -137,29 +140,19 @@ describe('the output of a run', () => {
   });
 });
 
-describe('a processor leaves the output unchanged', () => {
-  it('an unknown processor leaves the output unchanged', () => {
-    const harness = startActor({ b: new Appending('B') });
-    harness.deliver(command(1, { a: {}, b: {}, c: {} }));
-    expect(answers(harness)).toEqual([[idOf(1), 'hi\nB']]);
-    expect(harness.lines.map(({ fields }) => fields.processor)).toEqual(['a', 'c']);
-  });
+describe('a processor that fails', () => {
+  const failing: Processor = { process: (_execution, _config, done) => done(null) };
+  const gauge = pluginFailureGauge('redact');
 
-  it('a processor that throws leaves the output unchanged', () => {
-    const harness = startActor({ a: throwing, b: new Appending('B') });
-    harness.deliver(command(1, { a: {}, b: {} }));
-    expect(answers(harness)).toEqual([[idOf(1), 'hi\nB']]);
-  });
-
-  it('a processor that responds late, repeatedly or not at all leaves the output unchanged', () => {
+  it('leaves the output unchanged if it is built in, even if it responds late, repeatedly or not at all', () => {
     let answer: (output: Uint8Array) => void = () => undefined;
     const late: Processor = {
       process: (_execution, _config, done) => {
         answer = done;
       },
     };
-    const harness = startActor({ a: late, b: new Appending('B'), c: silent });
-    harness.deliver(command(1, { a: {}, b: {}, c: {} }));
+    const harness = startActor({ email: late, files: throwing, log: new Appending('B'), slack: silent });
+    harness.deliver(command(1, { email: {}, files: {}, log: {}, slack: {} }));
     expect(answers(harness)).toEqual([]);
     harness.advance(outputLimits.processorMs);
     answer(bytes('too late'));
@@ -167,6 +160,45 @@ describe('a processor leaves the output unchanged', () => {
     harness.advance(outputLimits.processorMs);
     answer(bytes('too late'));
     expect(answers(harness)).toEqual([[idOf(1), 'hi\nB']]);
+    expect(harness.messages<ProcessorEvent>('dispatcher')[0]).not.toHaveProperty('failedProcessor');
+  });
+
+  it.each([
+    ['reports an error', { redact: failing }],
+    ['throws', { redact: throwing }],
+    ['does not respond', { redact: silent }],
+    ['is missing on this server', {}],
+  ])('withholds the output from later processors if it is a plugin that %s', (_, plugins) => {
+    const slack = new Appending('S');
+    const harness = startActor({ log: new Appending('L'), slack, ...plugins });
+    harness.deliver(command(1, { log: {}, redact: {}, slack: {} }));
+    harness.advance(outputLimits.processorMs);
+    expect(answers(harness)).toEqual([[idOf(1), 'hi\nL']]);
+    expect(harness.messages('dispatcher')).toMatchObject([{ failedProcessor: 'redact' }]);
+    expect(slack.calls.map(({ execution }) => text(execution.output))).toEqual([text(withheldOutput('redact'))]);
+  });
+
+  it('is a problem until it works a minute after its failure, or for a day', () => {
+    let isBroken = true;
+    const redact: Processor = { process: ({ output }, _, done) => done(isBroken ? null : output) };
+    const harness = startActor({ redact });
+    harness.deliver(command(1, { redact: {} }));
+    const failedMs = (harness.gauges.get(gauge) ?? 0) * 1_000;
+    const changes = (open: readonly Problem[], laterMs = 0, gauges = harness.gauges) =>
+      findPluginChanges(gauges, open, nodeName('leader'), wallMs(failedMs + laterMs));
+    const [{ cause } = expect.fail('there is no problem')] = changes([]);
+    const open = [{ cause, isReported: true, lastMs: failedMs } as Problem];
+    const ended = [{ cause, isReported: false }];
+    // A new leader has no gauge.
+    for (const gauges of [harness.gauges, new Map()])
+      expect([changes(open, 0, gauges), changes(open, 86_400_000, gauges)]).toEqual([[], ended]);
+
+    isBroken = false;
+    harness.deliver(command(2, { redact: {} }));
+    expect(changes(open)).toEqual([]);
+    harness.advance(limits.minPluginFailureMs);
+    harness.deliver(command(3, { redact: {} }));
+    expect(changes(open)).toEqual(ended);
   });
 });
 

@@ -32,7 +32,9 @@ const execution = (changes: Partial<ProcessedExecution> = {}): ProcessedExecutio
 
 const run = (processor: Processor, config: Record<string, string>, changes: Partial<ProcessedExecution> = {}) =>
   new Promise<string>((resolve) => {
-    processor.process(execution(changes), { ...config, reporting_node: 'n0' }, (output) => resolve(text(output)));
+    processor.process(execution(changes), { ...config, reporting_node: 'n0' }, (output) =>
+      resolve(text(output ?? expect.fail('it has failed'))),
+    );
   });
 
 let harness: ActorHarness<never>;

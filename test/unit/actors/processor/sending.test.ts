@@ -38,7 +38,8 @@ beforeEach(() => {
 
 const run = (name: string, config: Record<string, string>, changes: Partial<ProcessedExecution> = {}) =>
   new Promise<string>((resolve) => {
-    const done = (output: Uint8Array): void => resolve(Buffer.from(output).toString());
+    const done = (output: Uint8Array | null): void =>
+      resolve(Buffer.from(output ?? expect.fail('it has failed')).toString());
     processors.get(name)?.process({ ...failed, ...changes }, { ...config, reporting_node: 'n0' }, done);
   });
 

@@ -1,6 +1,8 @@
 import type { SubmittedJob } from '../../../../../dist/api-types.d.ts';
 import { notForHeartbeats } from '../../../../state/inbound/job-rules.ts';
 import { definedPart } from '../../../../state/jobs/definition/defined-part.ts';
+import { lacksModeForSecrets } from '../../../../state/jobs/definition/placeholder-modes.ts';
+import { placeholderModeKey } from '../../../../state/jobs/executor-keys.ts';
 import { importKeys } from '../../../../state/jobs/import-keys.ts';
 import { keyOf } from '../../../../state/jobs/job-fields.ts';
 import { DEFAULT, NOBODY } from '../../../../state/notifications/job-recipients.ts';
@@ -172,7 +174,15 @@ export function eventsOf(draft: Draft): readonly unknown[] {
 }
 
 /** Returns the draft as a request body. Its values may have wrong types, because the server checks them. */
-export const bodyOf = (draft: Draft): SubmittedJob => ({ name: '', ...draft });
+export const bodyOf = (draft: Draft): SubmittedJob => ({ name: '', ...withStatedSecrets(draft) });
+
+/** Somebody who types `${secret.NAME}` into the form means the secret. */
+function withStatedSecrets(draft: Draft): Draft {
+  const config = isMap(draft.executor_config) ? draft.executor_config : {};
+  const texts = Object.fromEntries(Object.entries(config).map(([key, value]) => [key, String(value)]));
+  if (!lacksModeForSecrets(String(draft.executor), texts)) return draft;
+  return { ...draft, executor_config: { ...config, [placeholderModeKey]: 'strict' } };
+}
 
 const quoted = String.raw`"(?:[^"\\]|\\.)*"`;
 /** A list of texts in JSON, as in the conditions of a webhook. Its commas don't separate pairs. */

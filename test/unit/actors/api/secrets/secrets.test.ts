@@ -66,7 +66,7 @@ describe('secrets', () => {
 
   it("references to secrets are found in job settings, and a secret can't be deleted while it is in use", () => {
     set(VALUE);
-    job({ executor: 'http', executor_config: { url: `http://a/?key=\${secret.prod-db}` } });
+    job({ executor: 'http', executor_config: { url: `http://a/?key=\${secret.prod-db}`, placeholders: 'strict' } });
     expect(send('DELETE', '/v1/secrets/prod-db')).toMatchObject([
       409,
       { code: 'secret_in_use', message: 'job dump uses the secret prod-db: remove it from this job first' },
@@ -218,7 +218,14 @@ describe('the secret of a channel', () => {
   describe.each([
     ['PUT secrets/webhook-ops', { value: 'https://other.example.com/' }],
     ['POST jobs', { ...plain, ...uses }],
-    ['POST jobs', { ...plain, executor: 'http', executor_config: { method: 'GET', url: '${secret.webhook-ops}' } }],
+    [
+      'POST jobs',
+      {
+        ...plain,
+        executor: 'http',
+        executor_config: { method: 'GET', url: '${secret.webhook-ops}', placeholders: 'strict' },
+      },
+    ],
     ['POST jobs/user/run', { command: 'env' }],
     ['POST bulk-changes', { action: 'change', names: ['plain'], settings: uses }],
     ['POST bulk-changes', { action: 'change', selector: { jobs: 'u' }, settings: { retries: 1 } }],

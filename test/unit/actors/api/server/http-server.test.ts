@@ -16,8 +16,10 @@ import { limits } from '../../../../../actors/api/server/request-intake.ts';
 import { loadUws } from '../../../../../actors/api/server/uws-package.ts';
 import { UwsServer } from '../../../../../actors/api/server/uws-server.ts';
 import { openFileLimits } from '../../../../../src/platform/limits.ts';
+import { LocalSockets } from '../../../../../src/platform/local-sockets.ts';
 import { send } from '../../../../support/api/http-client.ts';
 import { RawSocket } from '../../../../support/api/raw-socket.ts';
+import { needsSocketOwners } from '../../../../support/processes/programs.ts';
 import { onlyInFull } from '../../../../support/sample.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
 
@@ -143,6 +145,35 @@ describe.each(engines)('HTTP server on %s', (engine, make) => {
   const alive = async (): Promise<void> => {
     expect((await send(port, { method: 'GET', path: '/alive' })).status).toBe(200);
   };
+
+  it('looks up the caller once for a connection, and not after the first steps', needsSocketOwners, async () => {
+    const sockets = LocalSockets.open() ?? expect.fail('the sockets cannot be read');
+    const lookups = vi.spyOn(sockets, 'isFromOwnUser');
+    let hasFirstSteps = true;
+    server.close();
+    server = make(
+      Object.assign(new EchoHandler(), {
+        localSockets: () => (hasFirstSteps ? sockets : null),
+        handle: (exchange: Exchange) => exchange.answer(text(exchange.isFromOwnUser() ? 200 : 401, 'end')),
+      }),
+    );
+    const outcome = await listen(server);
+    if (!outcome.ok) throw new Error(outcome.error);
+    const statusesOnOneConnection = async (): Promise<readonly string[]> => {
+      const socket = await RawSocket.open(outcome.port);
+      const statuses = (): readonly string[] => socket.received.match(/(?<=HTTP\/1.1 )\d+/g) ?? [];
+      for (const count of [1, 2, 3]) {
+        await socket.write('GET / HTTP/1.1\r\nHost: h\r\n\r\n');
+        await waitUntil(() => statuses().length === count, { what: 'a response' });
+      }
+      socket.destroy();
+      return statuses();
+    };
+    expect(await statusesOnOneConnection()).toEqual(['200', '200', '200']);
+    hasFirstSteps = false;
+    expect(await statusesOnOneConnection()).toEqual(['401', '401', '401']);
+    expect(lookups).toHaveBeenCalledOnce();
+  });
 
   it('closes an inbound request whose body is late, and waits for that of another request', async () => {
     const [inbound, other] = [await RawSocket.open(port), await RawSocket.open(port)];

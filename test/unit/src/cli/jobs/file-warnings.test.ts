@@ -58,10 +58,6 @@ const fileCases: readonly (readonly [Keys, (warning: string) => Keys])[] = [
   [{ ...date, schedule: '@minutely', retention: { age: '240h' } }, () => ({ retention: { age: '120h' } })],
   [{ ...date, latest_only: true, params: [{ name: 'a', default: '1' }] }, () => ({ latest_only: false })],
   [{ command: 'curl http://a/?b=1&c=2' }, () => ({ command: "curl 'http://a/?b=1&c=2'" })],
-  [
-    { command: 'mysqldump -p*** shop', shell: 'false' },
-    () => ({ command: 'mysqldump shop', env_secrets: { MYSQL_PWD: 'db' } }),
-  ],
   [{ ...date, shell: 'yes' }, (warning) => ({ shell: part(warning, /use "(\w+)"/) })],
   [{ executor_config: date }, set],
   [{ command: 'echo %PARAM_A%' }, () => ({ command: 'echo !PARAM_A!', shell: 'cmd /v:on' })],

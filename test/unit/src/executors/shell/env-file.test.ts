@@ -2,7 +2,6 @@ import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readJobEnv } from '../../../../../src/config/job-env.ts';
-import { quotableOutput } from '../../../../../src/state/outputs/printed-passwords.ts';
 import { needsRoot } from '../../../../support/processes/programs.ts';
 import { ShellJobs } from '../../../../support/processes/shell-jobs.ts';
 import { TemporaryFolder } from '../../../../support/temporary-folder.ts';
@@ -60,23 +59,6 @@ it("doesn't read an env_file that the job's user can't read", needsRoot, async (
   chmodSync(join(folder.path, '.env'), 0o600);
   const { success, output } = await run('echo $WORD', { su: 'nobody' });
   expect([success, output]).toEqual([false, expect.stringContaining('may not read it')]);
-});
-
-it.each([
-  ['DB_PASSWORD=sesame\nDB_USER=shop', 'shop:sesame, ä sesame', 'shop:***, ä ***'],
-  ['URL=postgres://shop:se%40me@db/x', 'postgres://shop:se%40me@db/x se@me', 'postgres://shop:***@db/x ***'],
-  ['TOKEN=a/b c', '?t=a%2Fb+c', '?t=***'],
-  [`OPTIONS=--password='open sesame'`, 'open sesame!', '***!'],
-  ['PRIVATE_KEY="first\\nsecond"', '> second', '> ***'],
-  ['PW=abcdef\nTOKEN=defghi', 'abcdefghi.', '***.'],
-  ['AUTH=true\nPW=1\nPASSWORD_FILE=/etc/pw', 'true 1 /etc/pw', 'true 1 /etc/pw'],
-])('with the env_file %j, the output %j is quoted as %j', async (file, printed, quoted) => {
-  folder.write('.env', file);
-  folder.write('printed', printed);
-  const { output, printedPasswords } = await jobs.start({ command: 'cat printed', cwd: folder.path, env_file: '.env' })
-    .ended;
-  expect(Buffer.from(output).toString()).toBe(printed);
-  expect(Buffer.from(quotableOutput(output, printedPasswords)).toString()).toBe(quoted);
 });
 
 it('a $ in a password fails the attempt, and the error names the quotes, but not the password', async () => {

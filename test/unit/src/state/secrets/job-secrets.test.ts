@@ -13,8 +13,11 @@ const job = (executor: string, config: Readonly<Record<string, string>>): WithSe
 });
 
 const shown: readonly (readonly [executor: string, key: string, value: string, shown: string])[] = [
-  ['shell', 'command', 'curl -u ann:pw https://ann:pw@host', 'curl -u ann:pw https://ann:pw@host'],
-  ['shell', 'env', 'TOKEN=x', 'TOKEN=x'],
+  ['shell', 'command', 'curl -u ann:pw https://ann:pw@host', 'curl -u ann:*** https://ann:***@host'],
+  ['container', 'env', `AUTH=true,PW=one,TOKEN=\${param.t}`, `AUTH=true,PW=***,TOKEN=\${param.t}`],
+  ['kubernetes', 'env_json', '{"A":"a,b","DB":"db://u:pw@a,b"}', '{"A":"a,b","DB":"db://u:***@a,b"}'],
+  ['shell', 'env_json', '{"A":"a,b","ARGS":"--token=\\"a,b\\""}', '{"A":"a,b","ARGS":"***"}'],
+  ['shell', 'env', 'TOKEN=x', 'TOKEN=***'],
   ['http', 'url', 'https://ann:pw@host:81/a?b=c&token=t1&d=e#f', 'https://***@host:81/a?b=c&token=***&d=e#f'],
   ['http', 'url', 'https://host/@me?at=a@b', 'https://host/@me?at=a@b'],
   ['http', 'headers', '["Accept: a/b", "Authorization: Bearer 1\\"2"]', '["Accept: a/b", "Authorization: ***"]'],
@@ -120,14 +123,14 @@ describe('job secrets', () => {
   });
 });
 
-it('the command and the variables of a job from a crontab are unchanged after the masked job is sent back', () => {
+it('the command and the variables of a job are unchanged after the masked job is sent back', () => {
   const piece = fc.constantFrom(
     ...'mysql -p|curl -u |https://|PASS=|?key=|--token |a|/|:|@|,|;|$|"|\'|\\| '.split('|'),
   );
   const text = fc.array(piece, { maxLength: 14 }).map((pieces) => pieces.join(''));
   fc.assert(
     fc.property(text, text, (command, env) => {
-      const stored = { ...job('shell', { command, env }), metadata: { crontab: 'web1:root' } };
+      const stored = job('shell', { command, env, env_json: JSON.stringify({ PW: env, ARGS: command }) });
       expect(secrets.keep(secrets.hide(stored), stored)).toMatchObject({ ok: true, job: stored });
     }),
     { numRuns: 500 },
@@ -174,7 +177,7 @@ describe('lists with several equal masks', () => {
 it('a copy of a crontab job does not get its passwords, which would be visible there', () => {
   const original = { ...job('shell', { command: 'mysql -pOne' }), metadata: { crontab: 'db1' } };
   const copy = job('shell', { command: 'mysql -p***' });
-  expect(secrets.keepInCopy(copy, original)).toEqual({ ok: true, job: copy });
+  expect(secrets.keepInCopy(copy, original)).toEqual({ ok: false, key: 'executor_config.command' });
 });
 
 describe('a hidden password is only kept for the same host', () => {
