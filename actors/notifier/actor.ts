@@ -190,6 +190,7 @@ class NotifierActor implements Actor<NotifierCommand> {
       retryNow: () => this.#outbox.retryNow(),
       attempted,
       nowMs: () => this.#nowMs,
+      after: (delayMs: number, work: () => void) => void this.#timers.after(delayMs, work),
       enter: (work: () => void) => context.enter(work),
     };
     this.#deliveries = new Deliveries({ nodeName, reads, webhooks, labelOf, ...sending, ...shell }, settings);

@@ -2,6 +2,7 @@ import { assertNever } from '../../src/common/assert.ts';
 import { executionId, jobName, stamp, type WallMs, wallNsOf } from '../../src/common/units.ts';
 import { deliveryFailureOf } from '../../src/notifications/delivery-failures.ts';
 import { notificationLimits } from '../../src/notifications/limits.ts';
+import { isForPeople, showsEvent } from '../../src/notifications/named-webhooks.ts';
 import type { Notification, NotifiedExecution } from '../../src/notifications/notification.ts';
 import { runNotification } from '../../src/notifications/notifications.ts';
 import { type Delivery, type Message, refuse, SendOutdated } from '../../src/notifications/outbox.ts';
@@ -38,6 +39,7 @@ type DeliveriesOptions = DeliveryContext & {
   readonly retryNow: () => void;
   readonly attempted: (attempt: Attempt) => void;
   readonly nowMs: () => WallMs;
+  readonly after: (delayMs: number, work: () => void) => void;
   /** Runs a callback of the outbox like a message of the actor. */
   readonly enter: (work: () => void) => void;
 };
@@ -136,7 +138,11 @@ export class Deliveries {
       // The user is waiting for the result. With a separate queue, the test message doesn't have to wait for other
       // messages.
       const queue = `test ${to}`;
-      const once = { queue, bytes: sizeOf(''), job, tries: 1, postponedMs: 0, settled: done };
+      const settled = (failure: string | null): void => {
+        if (failure === null && read.ok) this.#options.enter(() => this.#resolveTest(read.recipient, run));
+        done(failure);
+      };
+      const once = { queue, bytes: sizeOf(''), job, tries: 1, postponedMs: 0, settled };
       this.#options.post(this.#watched({ ...message, ...once }, 'test'));
     }
   }
@@ -150,10 +156,24 @@ export class Deliveries {
     if (recipient === null) return [];
     // On-call services only show problems, so the test message is sent as a failure.
     const event = recipient.type === 'namedWebhook' ? 'failure' : 'success';
-    const texts = { summary: testSummary, headline: () => testSummary };
+    return through(channelsOf(recipient), this.#testNotice(recipient, event, run));
+  }
+
+  #testNotice(recipient: Recipient, event: Notification['event'], run: NotifiedExecution): readonly Message[] {
+    const texts = { summary: testSummary, headline: () => testSummary, knownAs: testIncident };
     const notification: Notification = { ...runNotification('success', run), ...texts, event, isTest: true };
     const context = { ...this.#options, labelOf: () => ({ title: 'This', times: null }) };
-    return through(channelsOf(recipient), createMessages(recipient, notification, this.#settings, context));
+    return createMessages(recipient, notification, this.#settings, context);
+  }
+
+  /** Resolves the incident that a test has opened at an on-call service. */
+  #resolveTest(recipient: Recipient, run: NotifiedExecution): void {
+    const webhook = recipient.type === 'namedWebhook' ? this.#options.webhooks.find(recipient.name) : undefined;
+    if (webhook === undefined || isForPeople(webhook) || !showsEvent(webhook)) return;
+    this.#options.after(TEST_INCIDENT_MS, () => {
+      for (const message of this.#testNotice(recipient, 'recovery', run))
+        this.#options.post({ ...message, bytes: sizeOf(''), job: run.job });
+    });
   }
 
   /** Makes one attempt to send a message for another server. Calls `done` with null if it was delivered. */
@@ -259,4 +279,8 @@ const noChannels: NotificationSettings = {
   slackTeams: {},
 };
 
+/** The service needs this time to page somebody. */
+const TEST_INCIDENT_MS = 10_000;
+/** No job can have this name, so a test resolves no real incident. */
+const testIncident = jobName('test:alerts');
 const testSummary = 'is a test of alerts. No action is required';

@@ -20,6 +20,7 @@ for (const commit of from.split(',')) {
     'test/simulation/previous-release.test.ts',
     'test/cluster/upgrade.test.ts',
     'test/cluster/upgraded-defaults.test.ts',
+    'test/cluster/upgraded-pipeline.test.ts',
     'test/cluster/absent-hosts.rotation.test.ts',
     'test/cluster/npm-installations.rotation.test.ts',
   ];

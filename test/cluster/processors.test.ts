@@ -94,7 +94,7 @@ it('if a plugin that removes passwords fails, there is a problem, and only admin
         headers: { 'x-dkron-token': token },
       });
       expect([status, text], target).toEqual([200, expect.not.stringContaining('hunter2')]);
-      if (outputs.includes(target)) expect(text).toContain('only admins can read this output');
+      if (target.startsWith('jobs/report')) expect(text).toContain('only admins can read this output');
     }
   });
 });

@@ -97,7 +97,7 @@ describe('the value of a secret', () => {
     });
     const url = `${receivers.url}/called?key=\${secret.token}`;
     const headers = `["Authorization: Bearer \${secret.token}"]`;
-    const http = { method: 'GET', url, headers: '[]', debug: 'true', timeout: '5' };
+    const http = { method: 'GET', url, headers: '[]', debug: 'true', timeout: '5', placeholders: 'strict' };
     await dkron.create({ name: 'calls', executor: 'http', executor_config: { ...http, headers: '["X-Key: a"]' } });
     await dkron.create({
       name: 'refused',

@@ -1,20 +1,16 @@
-import { execFile } from 'node:child_process';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { Observer } from '../support/observer/observer.ts';
 import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { DkronClient } from './support/dkron-client.ts';
+import { DkronClient, type ShownExecution } from './support/dkron-client.ts';
 import { createTicks, endTicks, ticksBetween } from './support/fleet/jobs.ts';
 import { type Hit, judge } from './support/fleet/judge.ts';
 import { leaderOf } from './support/fleet/leader.ts';
+import { current, earlier, install, runProgram } from './support/installations.ts';
 
-/** The program of an earlier release, which was built by `npm run campaign upgrade`. */
-const earlier = process.env.UPGRADE_FROM ?? '';
-const current = path.resolve(import.meta.dirname, '../../dist/bundle/actors/main.js');
 const perSecond = 2;
 
 /** Returns the distinct timestamps of the lines in the latest output of a job. */
@@ -52,6 +48,44 @@ async function beginWaitingChild(node: NodeProcess): Promise<void> {
   await dkron.run('orders', '?wait');
 }
 
+/** Starts jobs on all nodes whose results show which defaults they have run with. */
+async function beginProbes(node: NodeProcess, { url }: MessageReceivers): Promise<void> {
+  const probes = {
+    dump: { executor_config: { command: 'false | gzip > /dev/null', shell: 'true' } },
+    call: { executor: 'http', executor_config: { method: 'GET', url: `${url}/status/500` } },
+    // It fails if the new meaning of commas applies before the job is converted.
+    kept: { executor_config: { command: 'test "$HOSTS" = a', shell: 'true', env: 'HOSTS=a,b' } },
+  };
+  const job = { schedule: '*/3 * * * * *', tags: { region: 'global' }, retention: { count: 10_000 } };
+  for (const [name, probe] of Object.entries(probes)) await new DkronClient(node).create({ ...job, ...probe, name });
+}
+
+/** An attempt that was sent just before the new defaults began may start this much later on a busy machine. */
+const IN_FLIGHT_MS = 5_000;
+
+/** The new defaults must begin at one time for all jobs and nodes, and only after the last server's upgrade. */
+async function judgeProbes(node: NodeProcess, lastUpgradeMs: number): Promise<void> {
+  const dkron = new DkronClient(node);
+  const isRed = ({ success, output = '' }: ShownExecution): boolean =>
+    !success && /^exit status 1\b|^[^\n]*\b500\b/.test(output);
+  const startOf = ({ started_at: at }: ShownExecution): number => Date.parse(at);
+  const hasBoth = (attempts: readonly ShownExecution[], name: string): boolean => {
+    const own = attempts.filter((attempt) => attempt.node_name === name);
+    return own.some(({ success }) => success) && own.some(isRed);
+  };
+  const untilBoth = (job: string, names: readonly string[]) =>
+    dkron.untilExecutions(job, 'each node has had both defaults', (all) => names.every((name) => hasBoth(all, name)));
+  const upgraded = ['s1', 's2', 's3', 'a2'];
+  const calls = await untilBoth('call', [...upgraded, 'a1']);
+  // The agent a1 keeps the previous release, which may lack pipefail.
+  const dumps = (await untilBoth('dump', upgraded)).filter(({ node_name: name }) => name !== 'a1');
+  const firstRedMs = Math.min(...[...calls, ...dumps].filter(isRed).map(startOf));
+  expect(firstRedMs).toBeGreaterThan(lastUpgradeMs);
+  expect([...calls, ...dumps].filter((one) => one.success && startOf(one) > firstRedMs + IN_FLIGHT_MS)).toEqual([]);
+  const kept = await dkron.executions('kept');
+  expect([kept.filter(isRed), kept.some((one) => one.success && startOf(one) > firstRedMs)]).toEqual([[], true]);
+}
+
 /** Waits until each node has started a job. */
 async function untilAllRun(nodes: readonly NodeProcess[], observer: Observer): Promise<void> {
   const heard = observer.starts.length;
@@ -75,18 +109,17 @@ describe.runIf(earlier !== '')('three servers of an earlier release', () => {
   }, async () => {
     const folder = new TemporaryFolder();
     const observer = new Observer(folder.path);
-    const install = (name: string, program: string): string => {
-      folder.write(`${name}.mjs`, `await import(${JSON.stringify(pathToFileURL(program).href)});\n`);
-      return path.join(folder.path, `${name}.mjs`);
-    };
     const nodes = await NodeProcess.startCluster({
       servers: 3,
       agents: 2,
       flags: [fewThreads],
       servesWithinMs: 180_000,
-      ownOptions: (name) => ({ program: install(name, name === 'a2' ? current : earlier) }),
+      ownOptions: (name) => ({ program: install(folder, name, name === 'a2' ? current : earlier) }),
     });
     const servers = nodes.filter(({ isAgent }) => !isAgent);
+    const receivers = new MessageReceivers();
+    await receivers.start();
+    let lastUpgradeMs = 0;
     const hits: Hit[] = [];
     const hit = async (node: NodeProcess, act: () => void = () => undefined, isKilled = false): Promise<void> => {
       const begun: Hit = { node: node.name, fromMs: Date.now(), toMs: Number.POSITIVE_INFINITY };
@@ -104,12 +137,14 @@ describe.runIf(earlier !== '')('three servers of an earlier release', () => {
         schedule: '@every 2s',
         executor_config: { command: 'echo a; sleep 1.2; echo b', shell: 'true' },
       });
+      await beginProbes(await leaderOf(nodes), receivers);
       await beginBackfill(await leaderOf(nodes));
       await beginWaitingChild(await leaderOf(nodes));
       const fromMs = Math.ceil(Date.now() / 1_000) * 1_000 + 1_000;
       for (const agent of nodes.filter(({ isAgent }) => isAgent)) await hit(agent);
       for (const node of servers) {
-        await hit(node, () => install(node.name, current));
+        lastUpgradeMs = Date.now();
+        await hit(node, () => install(folder, node.name, current));
         // All servers can read the changes of the upgraded one.
         const name = `after-${node.name}`;
         await new DkronClient(node).create({ name, executor_config: { command: 'echo both' } });
@@ -153,10 +188,12 @@ describe.runIf(earlier !== '')('three servers of an earlier release', () => {
         what: 'the child runs with the result from before the upgrade',
         deadlineMs: 30_000,
       });
+      await judgeProbes(asked, lastUpgradeMs);
       await endTicks(asked, ticks);
       expect((await judge(asked, observer, due, hits)).slice(0, 20)).toEqual([]);
     } finally {
       await Promise.all(nodes.map((node) => node.dispose()));
+      await receivers.close();
       observer.close();
       folder.remove();
     }
@@ -168,14 +205,8 @@ describe.runIf(earlier !== '')('a downgrade', () => {
     timeout: 180_000,
   }, async () => {
     const folder = new TemporaryFolder();
-    const install = (program: string): string => {
-      folder.write('program.mjs', `await import(${JSON.stringify(pathToFileURL(program).href)});\n`);
-      return path.join(folder.path, 'program.mjs');
-    };
-    const nodes = [await NodeProcess.start({ flags: [fewThreads], program: install(current) })];
+    const nodes = [await NodeProcess.start({ flags: [fewThreads], program: install(folder, 'n0', current) })];
     const [newer] = nodes as [NodeProcess];
-    const cli = (program: string, node: NodeProcess, ...args: string[]) =>
-      promisify(execFile)(process.execPath, [program, ...args, '--api', node.url]);
     const historyOf = async (node: NodeProcess) =>
       (await new DkronClient(node).executions('twice')).map(({ id, attempt, success, output }) => ({
         id,
@@ -190,13 +221,13 @@ describe.runIf(earlier !== '')('a downgrade', () => {
       const history = await historyOf(newer);
       expect(history).toHaveLength(2);
       const file = path.join(folder.path, 'backup');
-      await cli(current, newer, 'backup', '--previous-format', '-o', file);
+      await runProgram(current, newer, 'backup', '--previous-format', '-o', file);
       await newer.stop();
-      install(earlier);
+      install(folder, 'n0', earlier);
       await expect(newer.boot()).rejects.toThrow(/requires Carillon [\d.]+ or newer/);
       const older = await NodeProcess.start({ flags: [fewThreads], program: earlier });
       nodes.push(older);
-      await cli(earlier, older, 'restore', file);
+      await runProgram(earlier, older, 'restore', file);
       expect(await historyOf(older)).toEqual(history);
     } finally {
       await Promise.all(nodes.map((node) => node.dispose()));

@@ -1,19 +1,14 @@
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { acceptsNodes, fewThreads, NodeProcess } from '../support/processes/node-process.ts';
+import { MessageReceivers } from '../support/services/message-receivers.ts';
 import { TemporaryFolder } from '../support/temporary-folder.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { DkronClient } from './support/dkron-client.ts';
-
-/** The program of the previous release, which was built by `npm run campaign upgrade`. */
-const earlier = process.env.UPGRADE_FROM ?? '';
-const current = path.resolve(import.meta.dirname, '../../dist/bundle/actors/main.js');
+import { current, earlier, install, runProgram } from './support/installations.ts';
 
 /** Each job succeeds in the previous release. */
 interface Row {
@@ -91,23 +86,17 @@ it.runIf(earlier !== '')(
   async () => {
     const folder = new TemporaryFolder();
     onTestFinished(() => folder.remove());
-    const install = (program: string): string => {
-      folder.write('program.mjs', `await import(${JSON.stringify(pathToFileURL(program).href)});\n`);
-      return path.join(folder.path, 'program.mjs');
-    };
-    const cli = (program: string, { url }: NodeProcess, ...args: string[]) =>
-      promisify(execFile)(process.execPath, [program, ...args, '--api', url]);
     const rows = rowsFor(await startApplication());
-    const node = await NodeProcess.start({ flags: [fewThreads], program: install(earlier) });
+    const node = await NodeProcess.start({ flags: [fewThreads], program: install(folder, 'n0', earlier) });
     onTestFinished(() => node.dispose());
     const dkron = new DkronClient(node);
     for (const [name, { job }] of Object.entries(rows)) await dkron.create({ name, ...job });
     expect(await failingJobs(dkron, Object.keys(rows))).toEqual([]);
     const backup = path.join(folder.path, 'backup');
-    await cli(earlier, node, 'backup', '-o', backup);
+    await runProgram(earlier, node, 'backup', '-o', backup);
 
     await node.stop();
-    install(current);
+    install(folder, 'n0', current);
     await node.boot();
     const isConverted = async () => 'latest_only' in (await dkron.job('dated-work'));
     await waitUntil(isConverted, { what: 'the cluster has adopted the new defaults' });
@@ -115,7 +104,112 @@ it.runIf(earlier !== '')(
 
     const restored = await NodeProcess.start({ flags: [fewThreads] });
     onTestFinished(() => restored.dispose());
-    await cli(current, restored, 'restore', backup);
+    await runProgram(current, restored, 'restore', backup);
     await checkConverted(restored, rows);
+  },
+);
+
+async function ask(node: NodeProcess, method: string, target: string, body?: object) {
+  const { status, text } = await node.request({
+    method,
+    path: `/v1/${target}`,
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  expect(status, text).toBeLessThan(300);
+  return JSON.parse(text);
+}
+
+/** In the previous release, each of these keys kept a failure from the default recipients. */
+const silenced = {
+  'with-owner': { owner_email: 'ann@example.com' },
+  'only-successes': { notify: { on: ['success'] } },
+  'with-start': { notify: { to: ['start:webhook:http://127.0.0.1:9/'] } },
+};
+const fails = script('false');
+
+async function checkAlerts(node: NodeProcess, pager: MessageReceivers): Promise<void> {
+  pager.requests.length = 0;
+  const dkron = new DkronClient(node);
+  for (const name of ['opted-out', ...Object.keys(silenced)]) await dkron.run(name, '?wait');
+  for (const name of Object.keys(silenced)) await pager.request('/pager', ({ body }) => JSON.parse(body).job === name);
+  expect(pager.requests.filter(({ body }) => body.includes('opted-out'))).toEqual([]);
+}
+
+async function checkPause(node: NodeProcess): Promise<void> {
+  const dkron = new DkronClient(node);
+  for (const name of ['paused', 'free']) await ask(node, 'PUT', `jobs/${name}/planned-runs/k?create`, { at: '1s' });
+  await dkron.untilEnded('free', 1);
+  expect(await dkron.executions('paused')).toEqual([]);
+  const [{ id }] = await ask(node, 'GET', 'schedule-pauses');
+  await ask(node, 'DELETE', `schedule-pauses/${id}`);
+  await dkron.untilEnded('paused', 1);
+}
+
+async function checkNodes(node: NodeProcess): Promise<void> {
+  const dkron = new DkronClient(node);
+  const notDone = async (): Promise<readonly string[]> =>
+    (await ask(node, 'GET', 'jobs?not_repeated=true&q=on-all')).map(({ name }: { name: string }) => name);
+  // The node that left before the upgrade owes nothing.
+  await dkron.run('on-all', '?wait');
+  expect([(await dkron.job('on-all')).status, await notDone()]).toEqual(['success', []]);
+  await joinAndLeave(node, 'later', current);
+  await dkron.run('on-all');
+  const status = async () => (await runProgram(current, node, 'status', 'on-all').catch((failed) => failed)).stdout;
+  await expect.poll(status, { timeout: 60_000, interval: 2_000 }).toMatch(/NOT DONE.*\n.*missed .*; on later;/);
+}
+
+async function joinAndLeave(server: NodeProcess, name: string, program: string): Promise<void> {
+  const flags = [fewThreads, `--retry-join=${server.gossipAddress}`, '--tag=fleet=db'];
+  const agent = await NodeProcess.start({ name, isAgent: true, flags, program });
+  onTestFinished(() => agent.dispose());
+  const dkron = new DkronClient(server);
+  const hasRun = async (): Promise<boolean> => {
+    await dkron.run('on-all', '?wait');
+    return (await dkron.executions('on-all')).some(({ node_name: node, success }) => node === name && success);
+  };
+  await waitUntil(hasRun, { what: `${name} has run the job`, deadlineMs: 60_000 });
+  await agent.stop();
+}
+
+it.runIf(earlier !== '')(
+  'alerts, pauses, absent nodes and brokers get the new defaults, in an upgrade and in a restore',
+  { timeout: 400_000 },
+  async () => {
+    const folder = new TemporaryFolder();
+    const pager = new MessageReceivers();
+    await pager.start();
+    onTestFinished(() => pager.close().then(() => folder.remove()));
+    const flags = [fewThreads, acceptsNodes, '--tag=fleet=db'];
+    const node = await NodeProcess.start({ flags, program: install(folder, 'n0', earlier) });
+    onTestFinished(() => node.dispose());
+    const dkron = new DkronClient(node);
+    await ask(node, 'PUT', 'settings', { default_recipients: [`webhook:${pager.url}/pager`] });
+    const onServer = { ...script('true'), tags: { node: 'n0' } };
+    for (const [name, keys] of Object.entries({ ...silenced, 'opted-out': { notify: { to: ['none'] } } }))
+      await dkron.create({ ...onServer, ...fails, ...keys, name });
+    for (const name of ['paused', 'free']) await dkron.create({ ...onServer, name });
+    await ask(node, 'POST', 'schedule-pauses', { until: '1h', selector: { names: ['paused'] } });
+    await dkron.create({ ...script('true'), name: 'on-all', tags: { fleet: 'db' } });
+    await joinAndLeave(node, 'former', earlier);
+    const message = { brokerAddress: '127.0.0.1:9', topic: 'orders', key: 'ann' };
+    await dkron.create({ name: 'to-kafka', executor: 'kafka', executor_config: message });
+    const backup = path.join(folder.path, 'backup');
+    await runProgram(earlier, node, 'backup', '-o', backup);
+
+    await node.stop();
+    install(folder, 'n0', current);
+    await node.boot();
+    const restored = await NodeProcess.start({ flags });
+    onTestFinished(() => restored.dispose());
+    await runProgram(current, restored, 'restore', backup);
+    for (const server of [node, restored]) {
+      // The key stays in its partition.
+      await expect
+        .poll(() => new DkronClient(server).job('to-kafka'), { timeout: 60_000 })
+        .toMatchObject({ executor_config: { ...message, partitioner: 'default' } });
+      await checkAlerts(server, pager);
+      await checkPause(server);
+      await checkNodes(server);
+    }
   },
 );

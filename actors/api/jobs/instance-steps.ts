@@ -104,9 +104,12 @@ export class UnfinishedSteps {
     const { cluster, state, writes } = this.#services;
     const nowMs = this.#services.nowMs();
     const firstKeyOf = (table: 'jobsForUndo' | 'expiriesForUndo'): string | undefined => {
-      const keys: string[] = [];
-      state.scan(table, '', (key) => keys.push(key) < 1);
-      return keys[0];
+      let first: string | undefined;
+      state.scan(table, '', (key) => {
+        first = key;
+        return false;
+      });
+      return first;
     };
     const needsSpace = firstKeyOf('jobsForUndo') !== undefined && isShortOfSpace(state.space());
     const expiry = cluster.isLeader() ? firstKeyOf('expiriesForUndo') : undefined;

@@ -81,6 +81,7 @@ const setWebhook = route('PUT /v1/webhooks/:webhook', {
   access: 'admin',
   bodyBytes: 2 * limits.webhookBytes,
   body: objectOf({
+    name: optional({ ...text, description: 'The same as in the path, so that a listed webhook can be sent back.' }),
     url: templates.url,
     headers: optional(templates.headers),
     body: { ...templates.body, default: '' },
@@ -91,10 +92,11 @@ const setWebhook = route('PUT /v1/webhooks/:webhook', {
   answers: { 200: ['The webhook.', schema] },
   errors: ['servers_too_old', ...writeCodes],
   handle(
-    { path, body: { url, headers = [], body, accepted, sign } },
+    { path, body: { name = path.webhook, url, headers = [], body, accepted, sign } },
     services: Pick<Services, 'state' | 'node' | 'writes'>,
   ) {
-    const webhook: NamedWebhook = { name: path.webhook, url, headers, body, accepted, ...(sign ? { sign } : {}) };
+    if (name !== path.webhook) reject('name', `the body has the name ${name}, but the path ${path.webhook}`);
+    const webhook: NamedWebhook = { name, url, headers, body, accepted, ...(sign ? { sign } : {}) };
     if (!isWebhookName(webhook.name))
       reject(
         'name',

@@ -13,7 +13,7 @@ import { ExecutionWatchers } from '../runs/execution-watchers.ts';
 import type { Clock } from '../server/clock.ts';
 import type { EventHub } from '../server/events/event-hub.ts';
 import type { AnswerStream } from '../server/http.ts';
-import { outputFor } from './output-reader.ts';
+import { isWithheld, outputFor } from './output-reader.ts';
 import { OutputSnapshots } from './output-snapshots.ts';
 
 export const limits = {
@@ -369,12 +369,7 @@ export function storedOutput(
   const execution = state.execution(job, id);
   if (execution === undefined || execution.state.result === 'running') return null;
   const { droppedBytes, finishedAtNs } = execution;
-  const times = { marks: marksOf(execution), endedAtMs: wallMsOf(finishedAtNs) };
-  return {
-    execution,
-    output: outputFor(state, caller, execution),
-    droppedBytes,
-    hasErrorLine: !hasSucceeded(execution),
-    ...times,
-  };
+  const shown = { execution, output: outputFor(state, caller, execution), endedAtMs: wallMsOf(finishedAtNs) };
+  if (isWithheld(caller, execution)) return { ...shown, droppedBytes: 0, hasErrorLine: false, marks: [] };
+  return { ...shown, droppedBytes, hasErrorLine: !hasSucceeded(execution), marks: marksOf(execution) };
 }

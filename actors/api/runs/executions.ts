@@ -34,7 +34,7 @@ import { stampOfRunId } from '../../../src/state/runs/runs.ts';
 import { isEarlier } from '../../../src/state/runs/storage/attempt-reads.ts';
 import type { Caller } from '../access/authentication.ts';
 import { jobSchema } from '../jobs/job-schemas.ts';
-import { outputFor } from '../outputs/output-reader.ts';
+import { isWithheld, outputFor } from '../outputs/output-reader.ts';
 import { noteRepetitionsOf } from '../reruns/repetitions.ts';
 import type { Call } from '../server/call.ts';
 import { writeCodes } from '../server/documentation.ts';
@@ -134,7 +134,8 @@ const listExecutions = route('GET /v1/jobs/:job/executions', {
     const items = function* (executions: readonly ExecutionRecord[]) {
       let leftBytes: number = limits.listedOutputBytes;
       for (const execution of executions.slice(skipped)) {
-        const bytes = Math.min(execution.outputBytes, limit, leftBytes);
+        const shownBytes = isWithheld(caller, execution) ? state.output(execution).length : execution.outputBytes;
+        const bytes = Math.min(shownBytes, limit, leftBytes);
         leftBytes -= bytes;
         const output = bytes === 0 ? NO_OUTPUT : outputFor(state, caller, execution);
         // If the client reads slowly, the output may have been deleted in the meantime. Such an execution is left out.

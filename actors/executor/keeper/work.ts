@@ -34,6 +34,7 @@ export function startWork(
     ended: (result) => recorded.ended(withMeaningOfExitCode(result, request.config)),
   };
   const passwords = [
+    ...(executor.passwords ?? []),
     ...passwordsInSettings(name, request.config),
     ...passwordsInVariables(Object.entries(request.variables ?? {})),
   ];

@@ -44,6 +44,8 @@ export interface ChannelUses {
   /** Whether the channel is set up in the cluster or on a server, is a default recipient, or gets a summary. */
   isSetUp(channel: Channel): boolean;
   isUsedBy(job: string, channel: Channel): boolean;
+  /** Whether the default recipients get the failures of this job, beside its own recipients. */
+  notifiesDefaults(job: string): boolean;
   /** Returns a text that changes if somebody edits the channel, or a secret that it uses. */
   settingsOf(channel: Channel): string;
   /** Must be called every second, because the recipients of summaries can change. */
@@ -123,7 +125,11 @@ export class ChannelHealth {
   #failed(channel: Channel, { purpose, job }: Attempt, { reason, response }: DeliveryFailure, nowMs: WallMs): void {
     const last = this.last(channel.key);
     const isTest = purpose === 'test';
-    if (!isTest && last?.failure?.reason === reason && Math.abs(nowMs - last.atMs) < SAME_RESULT_MS) return;
+    // An alert that nobody gets must not be hidden behind the lost copy of another one.
+    const isCopy = this.#isCopy(channel, job);
+    if (isCopy && last?.failure != null && !this.losesOnlyCopies(channel.key)) return;
+    const isWorse = !isCopy && this.losesOnlyCopies(channel.key);
+    if (!isTest && !isWorse && last?.failure?.reason === reason && Math.abs(nowMs - last.atMs) < SAME_RESULT_MS) return;
     const isSetUp = this.#uses.isSetUp(channel);
     if (!isSetUp && last === undefined && this.#known.size >= limits.storedChannels) return;
     const lastJob = isTest ? (last?.job ?? '') : job;
@@ -136,6 +142,17 @@ export class ChannelHealth {
       job: lastJob,
       isTest,
     });
+  }
+
+  /** Whether the problem of a channel costs no alert. Nobody is paged for it then. */
+  losesOnlyCopies(key: string): boolean {
+    const last = this.last(key);
+    return last?.failure != null && this.#isCopy(last, last.job);
+  }
+
+  /** A job from a crontab emails its output, as cron did, even if the cluster has never had a mail server. */
+  #isCopy(channel: Channel, job: string): boolean {
+    return channel.key === mailServerChannel.key && !this.#uses.isSetUp(channel) && this.#uses.notifiesDefaults(job);
   }
 
   #put(state: ChannelState): void {

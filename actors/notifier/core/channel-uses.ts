@@ -9,7 +9,7 @@ import {
   mailServerChannel,
 } from '../../../src/state/notifications/channels.ts';
 import { defaultRecipientsIn } from '../../../src/state/notifications/default-recipients.ts';
-import { type Addressee, recipientsOfJob } from '../../../src/state/notifications/job-recipients.ts';
+import { type Addressee, namesDefault, recipientsOfJob } from '../../../src/state/notifications/job-recipients.ts';
 import { webhookNamesIn } from '../../../src/state/notifications/recipients.ts';
 import type { ChannelUses } from './channel-health.ts';
 import type { GeneralChannel } from './handed-messages.ts';
@@ -63,6 +63,7 @@ export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }:
     if (key.startsWith('slack:')) return hasSlackTeam(key.slice('slack:'.length));
     return webhookNamesIn([key]).some((name) => state.get('webhooks', name) !== undefined);
   };
+  const findJob = (name: string) => (name === '' ? undefined : readJob(currentName(state, jobName(name))));
   return {
     isSetUp: (channel) => exists(channel) || isDefault(channel) || getsSummary(channel),
     settingsOf({ key }) {
@@ -73,8 +74,12 @@ export function channelUses({ state, job: readJob, isConfigured, hasSlackTeam }:
     forget() {
       summaryKeys = null;
     },
+    notifiesDefaults(name) {
+      const job = findJob(name);
+      return job !== undefined && namesDefault(job);
+    },
     isUsedBy(name, channel) {
-      const job = name === '' ? undefined : readJob(currentName(state, jobName(name)));
+      const job = findJob(name);
       if (job === undefined) return false;
       return contains(recipientsOfJob(job, []), channel);
     },

@@ -35,6 +35,7 @@ const isAboutDeadNode = ({ code, event }: Notice): boolean => code === 'node_dow
 type Sources = Pick<NewsSources, 'state' | 'recipients' | 'audiencesOf'> & {
   defaultListeners(): readonly Listener[];
   isBroken(channel: string): boolean;
+  losesOnlyCopies(channel: string): boolean;
 };
 
 /** Reports the problems that affect no run: to the recipients of their job or, if they have none, to the default recipients. */
@@ -101,7 +102,8 @@ export class NoticeMessages {
     if (channels.some(({ key }) => key === cause.key) || this.pending.sending(id, listener.hash) !== undefined)
       return null;
     // Programs hear of dead nodes as incidents.
-    if (code === 'node_down' && !listener.isPerson) return null;
+    const isForPeople = code === 'node_down' || (code === 'undelivered' && this.#sources.losesOnlyCopies(cause.key));
+    if (isForPeople && !listener.isPerson) return null;
     const last = this.#sources.recipients.last(id, recordedHashOf(code, listener));
     // Whoever only knows of a dead node from its jobs must also learn that it was removed or forgotten.
     const known = problem.nodeEnd === null ? last : (last ?? this.#sources.recipients.last(id, listener.hash));

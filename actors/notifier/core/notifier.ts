@@ -208,6 +208,7 @@ export class NotifierCore {
     this.#notices = new NoticeMessages({
       ...sources,
       defaultListeners,
+      losesOnlyCopies: (key) => this.health.losesOnlyCopies(key),
       isBroken: (key) => this.health.last(key)?.failure != null,
     });
   }

@@ -182,6 +182,7 @@ export function createShellExecutor(options: ShellExecutorOptions): Executor {
 }
 
 class ShellExecutor implements Executor {
+  readonly passwords: readonly string[];
   readonly #inherited: ReadonlyMap<string, string>;
   readonly #jobDirectory: string | null;
   readonly #pipes: NamedPipes | null;
@@ -205,6 +206,7 @@ class ShellExecutor implements Executor {
     const { owner = nodeKey, sparesDaemons = false } = options;
     if (owner !== '' && system.hasHelperShells) killLeftoverShells(processTable, owner);
     this.#inherited = inheritedEnvironment(options.environment ?? process.env, options.jobEnv);
+    this.passwords = passwordsInVariables(this.#inherited);
     this.#jobDirectory = options.jobDirectory ?? null;
     if (this.#jobDirectory !== null) createJobDirectory(this.#jobDirectory);
     this.#fileWork = options.files ?? new FileWork(timers);

@@ -38,7 +38,8 @@ const MAX_SKIPPED_MS = 180 * MINUTE_MS;
 /** Returns the replacement for a skipped opening, if it ends after `atMs`, and before the next opening begins. */
 function findSkippedOpening(hours: Hours, zone: Zone, atMs: number, nextOpeningMs: number): Opening | null {
   const sinceMs = atMs - MAX_SKIPPED_MS;
-  const [formerMs, laterMs] = [zone.offsetMs(sinceMs), zone.offsetMs(nextOpeningMs)];
+  const formerMs = zone.offsetMs(sinceMs);
+  const laterMs = zone.offsetMs(nextOpeningMs);
   if (laterMs <= formerMs || laterMs - formerMs > MAX_SKIPPED_MS) return null;
   const changeMs = findClockChange(zone, sinceMs, nextOpeningMs);
   const local = localOpeningAt(hours, changeMs + formerMs);

@@ -129,6 +129,8 @@ export interface ExecutionHandle {
  * Dkron's error message.
  */
 export interface Executor {
+  /** Passwords that all its jobs get from the node, and that are masked in their outputs. */
+  readonly passwords?: readonly string[];
   start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle;
   /**
    * Only for executors that start processes. Kills the remaining processes of an execution that was started before the

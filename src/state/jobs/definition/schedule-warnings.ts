@@ -61,7 +61,10 @@ export function* findUselessDays(
 ): Generator<string> {
   const daysOf = (day: string, weekday: string): string => {
     const days: number[] = [];
-    for (const atMs of dueTimesOf(`0 0 12 ${day} * ${weekday}`)) if (days.push(atMs) === COMPARED_DAYS) break;
+    for (const atMs of dueTimesOf(`0 0 12 ${day} * ${weekday}`)) {
+      days.push(atMs);
+      if (days.length === COMPARED_DAYS) break;
+    }
     return days.join();
   };
   for (const { fields, weeks } of expressionsIn(schedule)) {

@@ -129,7 +129,8 @@ export function findBrokenCondition(script: string): Readonly<Record<'written' |
   for (const [at, { commands, end, isCondition }] of pipelines.entries()) {
     const [first] = commands;
     const readerAt = commands.findIndex(stopsReading);
-    const [before, reader] = [commands[readerAt - 1], commands[readerAt]];
+    const before = commands[readerAt - 1];
+    const reader = commands[readerAt];
     if (first === undefined || before === undefined || reader === undefined || !printsFile(first)) continue;
     const isIgnored = end === '||' && ['true', ':'].includes(pipelines[at + 1]?.commands[0]?.words[0] ?? '');
     if (!isCondition && (isIgnored || !['&&', '||'].includes(end))) continue;

@@ -45,7 +45,8 @@ export function* settingRefusals(job: JobDefinition): Generator<Refusal> {
 /** Suggests the first executor that knows all settings of the job. */
 function describeMissingExecutor(config: StringMap): string {
   const keys = Object.keys(config).filter((key) => key !== placeholderModeKey);
-  const [meant = 'shell'] = [...configKeys].find(([, known]) => keys.every((key) => known.includes(key))) ?? [];
+  const knowsAll = (executor: string): boolean => keys.every((key) => configKeys.get(executor)?.includes(key));
+  const meant = [...configKeys.keys()].find(knowsAll) ?? 'shell';
   const purpose = meant === 'shell' ? 'To run a command' : 'To use its executor_config';
   return `the job has no executor, so every run will fail. ${purpose}, set "executor": "${meant}"`;
 }

@@ -4,6 +4,7 @@ import type { StringMap } from '../../../common/string-map.ts';
 import { parseGoBool } from '../../../encoding/go-text.ts';
 import { readShellTokens } from '../../../encoding/shell-tokens.ts';
 import { readCondition, type TagCondition } from '../../nodes/tag-conditions.ts';
+import { HIDDEN } from '../../secrets/masked-command.ts';
 
 type CommandWords =
   /**
@@ -261,7 +262,8 @@ export function findExpansion(command: string): string | null {
     const [variable] = isVariable || kind === 'open' ? (expansionStart.exec(command.slice(at, at + 200)) ?? []) : [];
     if (variable !== undefined) return variable;
     const isHome = text.startsWith('~') && command.charAt(at - 1).trim() === '';
-    if (kind === 'plain' && !isVariable && (isHome || text.includes('*'))) return text;
+    const isPattern = text.replaceAll(HIDDEN, '').includes('*');
+    if (kind === 'plain' && !isVariable && (isHome || isPattern)) return text;
   }
   return null;
 }

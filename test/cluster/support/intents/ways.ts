@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import type { JsonObject } from '../../../../src/encoding/json-object.ts';
 import { readValue, withScript } from '../../../../src/state/jobs/spelling/edit-job.ts';
 import { actions } from '../../../../src/web/pages/jobs/edit/actions.ts';
-import { type Draft, withValue } from '../../../../src/web/pages/jobs/edit/draft.ts';
+import { bodyOf, type Draft, withValue } from '../../../../src/web/pages/jobs/edit/draft.ts';
 import { newJob } from '../../../../src/web/pages/jobs/edit/new-job.ts';
 import { cli, noTerminal } from '../../../support/cli/cli.ts';
 import { imported } from '../../../support/cli/imports.ts';
@@ -97,7 +97,7 @@ function inCronicle({ command, env, url, method = 'GET', body = '' }: Intent, na
 /** The importer for CronJobs is missing, because its jobs need a Kubernetes cluster, and keep their pod as it is. */
 export const ways = {
   file: (intent, name, node) => apply(node, stringify(inShort(intent, name))),
-  form: (intent, name, node) => post(node, inForm(intent, name)),
+  form: (intent, name, node) => post(node, bodyOf(inForm(intent, name))),
   short: (intent, name, node) => post(node, inShort(intent, name)),
   long: (intent, name, node) => post(node, inLong(intent, name)),
   async crontab({ command, env, keys }, _name, node) {

@@ -64,6 +64,14 @@ it('the passwords in a command and in its variables are masked in the output, bu
   });
 });
 
+it('a password that jobs get from the node with --job-env is masked', async () => {
+  const environment = { PATH: process.env.PATH, DATABASE_URL: 'postgres://app:sesame5@db/shop' };
+  const own = new ShellJobs({ mode: 'spawn', environment, jobEnv: ['DATABASE_URL'] });
+  onTestFinished(() => own.close());
+  const { output } = await run('shell', own.executor, { command: 'printenv DATABASE_URL' });
+  expect(output).toBe('postgres://app:***@db/shop\n');
+});
+
 it('an application that repeats a typed header, or its token, does not reveal it', async () => {
   const application = createServer(({ headers: { authorization = '' } }, response) =>
     response.end(`got ${authorization}, which is ${authorization.split(' ')[1]}.`),

@@ -246,3 +246,39 @@ it("the default recipients learn that a job's owner can't be told of its failure
   const told = [expect.stringContaining('there is no mail server')];
   expect([channelProblems(), world.chats]).toEqual([told, [expect.stringContaining('*a* failed'), ...told]]);
 });
+
+const eventsOfPager = (): readonly string[] =>
+  world.requests
+    .filter(({ url }) => url === 'http://pager/')
+    .map(({ body }) => JSON.parse(body))
+    .map(({ event, job, known_as: incident = job }) => `${event} ${incident.replace(/^channel-.*/, 'channel')}`);
+
+it('a missing mail server only pages if it keeps a failure from everybody', async () => {
+  world.hasMailHost = false;
+  world.killLeader();
+  setDefaults('webhook:http://pager/');
+  create('cron', { notify: { on: ['failure'], to: ['default', 'output:mail:root', 'not_run:mail:root'] } });
+  create('mailed', { notify: { on: ['failure'], to: ['mail:ann@b.c'] } });
+  await world.pass(35);
+  run('cron');
+  await world.pass(70);
+  run('cron', null);
+  await world.pass(70);
+  expect(channelProblems()).toEqual([expect.stringContaining('there is no mail server')]);
+  expect(eventsOfPager()).toEqual(['failure cron', 'recovery cron']);
+
+  for (const name of ['cron', 'mailed', 'cron']) run(name);
+  await world.pass(70);
+  expect(eventsOfPager().filter((event) => !event.endsWith('cron'))).toEqual(['failure channel']);
+});
+
+it('a test opens an incident that no job can have, and resolves it, but a chat only gets one message', async () => {
+  const pager = { name: 'pager', url: 'http://pager/', headers: [], body: '', accepted: '' };
+  state.apply({ type: 'setWebhook', webhook: pager });
+  addChat('ops', SLACK);
+  for (const to of ['webhook:pager', 'webhook:ops']) world.sendTest(to);
+  await world.pass(5);
+  expect(eventsOfPager()).toEqual(['failure test:alerts']);
+  await world.pass(60);
+  expect([eventsOfPager(), textsTo(SLACK).length]).toEqual([['failure test:alerts', 'recovery test:alerts'], 1]);
+});

@@ -67,6 +67,7 @@ function createNotifier(): Notifier {
   const deliveries = new Deliveries(
     {
       ...shared,
+      after: () => undefined,
       webhooks: { find: () => undefined, secretOf: () => '', publicUrl: '' },
       senders,
       ownSenders: senders,

@@ -46,3 +46,12 @@ it('a secret can only be deleted when no webhook uses it any more', () => {
   api.send('DELETE', '/v1/webhooks/ops');
   expect(api.send('DELETE', '/v1/secrets/chat').status).toBe(200);
 });
+
+it('a listed webhook can be sent back with another URL, but not under another name', () => {
+  const api = new ApiHarness();
+  api.send('PUT', '/v1/webhooks/ops', { body: '{"url":"https://old.example/"}' });
+  const [listed] = JSON.parse(textOf(api.send('GET', '/v1/webhooks')));
+  const body = JSON.stringify({ ...listed, url: 'https://new.example/' });
+  expect(['ops', 'other'].map((name) => api.send('PUT', `/v1/webhooks/${name}`, { body }).status)).toEqual([200, 400]);
+  expect(api.state.reader.list('webhooks')).toMatchObject([{ name: 'ops', url: 'https://new.example/' }]);
+});

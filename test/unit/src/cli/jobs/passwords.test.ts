@@ -37,7 +37,7 @@ it.each([[[]], [['--short']]])(
 
     await carillon('jobs', 'export', 'out', ...flags);
     expect(readFileSync(join(folder.path, 'out/dump.yaml'), 'utf8')).not.toContain('hunter');
-    expect(await carillon('jobs', 'check', 'out', '--strict')).toMatchObject({ exitCode: 0 });
+    expect(await carillon('jobs', 'check', 'out', '--strict')).toMatchObject({ exitCode: 0, error: '' });
     expect((await carillon('jobs', 'diff', 'out', '--exit-code')).exitCode).toBe(0);
     await carillon('jobs', 'export', 'out', '--secrets', ...flags);
     expect(readFileSync(join(folder.path, 'out/dump.yaml'), 'utf8').match(/hunter/g)).toHaveLength(3);
