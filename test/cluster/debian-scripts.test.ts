@@ -9,10 +9,7 @@ import { TemporaryFolder } from '../support/temporary-folder.ts';
 const settings = path.resolve(import.meta.dirname, '../../src/packaging/debian');
 const canRun = process.getuid?.() === 0 && spawnSync('dpkg-deb', ['--version']).status === 0;
 
-/**
- * Simulates systemctl for one service, whose state is stored in a file. `stop` fails once for each line in the file
- * `interrupted`.
- */
+/** Simulates systemctl for one service, whose state is stored in a file. */
 const systemctl = `#!/bin/sh
 here=$(dirname "$0")/..
 echo "$*" >>"$here/calls"
@@ -21,14 +18,7 @@ case "$*" in
   *is-enabled*) grep enabled "$here/unit" ;;
   *start*) echo active >"$here/service" ;;
   *disable*) echo disabled >"$here/service" ;;
-  stop*)
-    if [ -s "$here/interrupted" ]; then
-      echo deactivating >"$here/service"
-      sed -i 1d "$here/interrupted"
-      exit 130
-    fi
-    echo inactive >"$here/service"
-    ;;
+  stop*) echo inactive >"$here/service" ;;
 esac
 `;
 
@@ -73,14 +63,6 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
     return { child, loadCode };
   }
 
-  /** Installs a release that must be stopped before an upgrade. */
-  function installOldRelease(): void {
-    expect(dpkg('--purge', 'carillon')).toBe(0);
-    expect(dpkg('--install', build('0.9.1'))).toBe(0);
-    folder.write('service', 'active');
-    folder.write('calls', '');
-  }
-
   const read = (file: string): string => readFileSync(path.join(folder.path, file), 'utf8').trim();
 
   /**
@@ -103,9 +85,7 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
     folder.write(`${source}/usr/lib/carillon/bin/carillon.cjs`, program);
     folder.write(`${source}/usr/lib/carillon/code`, version);
     for (const script of isConffile ? ['prerm', 'postinst'] : ['preinst', 'prerm', 'postinst', 'postrm']) {
-      // The `prerm` of an earlier release stops the node for every upgrade.
-      const text = version.startsWith('0.') ? textOf(script).replace(/dpkg --compare-versions .*/, '') : textOf(script);
-      folder.write(`${source}/DEBIAN/${script}`, text);
+      folder.write(`${source}/DEBIAN/${script}`, textOf(script));
       execFileSync('chmod', ['755', path.join(folder.path, source, 'DEBIAN', script)]);
     }
     const file = path.join(folder.path, `${version}.deb`);
@@ -121,7 +101,6 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
     for (const file of ['status', 'available', 'info/format', 'updates/.keep', 'triggers/Unincorp'])
       folder.write(`root/var/lib/dpkg/${file}`, file === 'info/format' ? '1\n' : '');
     execFileSync('rm', [path.join(folder.path, 'root/var/lib/dpkg/updates/.keep')]);
-    folder.write('interrupted', '');
     folder.write('service', 'inactive');
     folder.write('unit', 'enabled');
     expect(dpkg('--install', build('1'))).toBe(0);
@@ -182,22 +161,6 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
     for (const file of files) expect(read(`root/${file}`)).toBe('# note\none\ntwo');
   });
 
-  it('the package scripts stop a node of 0.9 before an upgrade, and start it again afterwards', () => {
-    installOldRelease();
-    expect(dpkg('--install', build('2'))).toBe(0);
-    expect(read('service')).toBe('active');
-    expect(read('calls')).toMatch(/stop carillon[\s\S]*start carillon.service$/);
-    expect(read('calls')).not.toContain('disable');
-  });
-
-  it('the package scripts also start the service again if it was running without being enabled', () => {
-    installOldRelease();
-    folder.write('unit', 'disabled');
-    expect(dpkg('--install', build('2'))).toBe(0);
-    expect(read('calls')).toContain('stop carillon');
-    expect(read('service')).toBe('active');
-  });
-
   it.each(['enabled', 'disabled'])(
     'the package scripts neither stop nor start a service that is %s if policy-rc.d forbids it',
     (unit) => {
@@ -208,24 +171,6 @@ describe.skipIf(!canRun)('the maintainer scripts of the Debian package', () => {
       expect(read('calls')).not.toMatch(/stop|start|--now/);
     },
   );
-
-  it('the package scripts complete an upgrade even if the first attempt to stop the service was interrupted', () => {
-    installOldRelease();
-    folder.write('interrupted', 'once\n');
-    expect(dpkg('--install', build('2'))).toBe(0);
-    expect(read('service')).toBe('active');
-    expect(read('calls')).not.toContain('disable');
-    expect(read('root/var/lib/dpkg/status')).toContain('Version: 2');
-  });
-
-  it('the package scripts leave the service running and enabled if an upgrade is aborted', () => {
-    installOldRelease();
-    folder.write('interrupted', 'once\ntwice\n');
-    expect(dpkg('--install', build('2'))).not.toBe(0);
-    expect(read('service')).toBe('active');
-    expect(read('calls')).not.toContain('disable');
-    expect(read('root/var/lib/dpkg/status')).toContain('Version: 0.9.1');
-  });
 
   it('the package scripts disable the service when the package is removed', () => {
     expect(dpkg('--remove', 'carillon')).toBe(0);

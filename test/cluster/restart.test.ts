@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -38,26 +38,6 @@ describe('a restarted node', () => {
     await dkron.untilEnded('job1', after.length + 1);
     const { next: laterNext } = await dkron.job('job1');
     expect((epochMs(laterNext) - epochMs(firstNext)) % periodMs).toBe(0);
-  });
-
-  it('after an upgrade, a node logs once which jobs now run in a shell, unlike in the earlier version', {
-    timeout: 90_000,
-  }, async () => {
-    await withNode({ flags: [fewThreads] }, async (node) => {
-      const dkron = new DkronClient(node);
-      await dkron.create({ name: 'piped', executor_config: { command: 'echo a | cat' } });
-      await dkron.create({ name: 'lines', executor_config: { command: 'echo a\necho b' } });
-      await dkron.create({ name: 'whole', executor_config: { command: 'echo a' } });
-      await node.stop();
-      // Earlier versions don't create this file.
-      rmSync(path.join(node.dataDir, 'data', 'shell-lines'));
-      await node.boot();
-      expect(node.log.match(/THESE JOBS NOW RUN IN.*/g)).toEqual([expect.stringContaining('IN A SHELL: lines. ')]);
-      await node.restart();
-      expect(node.log.match(/THESE JOBS NOW RUN IN/g)).toHaveLength(1);
-      await dkron.run('piped', '?wait');
-      expect(await dkron.executions('piped')).toMatchObject([{ success: true, output: 'a\n' }]);
-    });
   });
 
   it('a node restarted after kill -9 has every job whose creation it acknowledged', {

@@ -24,17 +24,6 @@ cp -a 'TREE/.' %{buildroot}
 if ! getent passwd carillon >/dev/null; then
   useradd --system --user-group --home-dir /var/lib/carillon-jobs --shell /sbin/nologin carillon
 fi
-# Releases before 0.10 don't have this file. They can't hand over their jobs, and load code from the files that rpm is
-# about to replace, so they are stopped first.
-if [ "$1" -gt 1 ] && [ -d /run/systemd/system ] && [ ! -e /usr/share/carillon/package-steps ]; then
-  if systemctl --quiet is-active carillon; then
-    touch /run/carillon.upgrade
-  fi
-  # After an interrupted attempt, the service may still be stopping. It is no longer active then, but must end first.
-  if [ -e /run/carillon.upgrade ]; then
-    systemctl stop carillon
-  fi
-fi
 
 %post
 if [ "$1" -eq 1 ]; then
@@ -46,10 +35,6 @@ fi
 %postun
 if [ "$1" -eq 0 ]; then
   rm -f /etc/systemd/system/carillon.service.d/10-job-directory.conf
-fi
-# After a downgrade to a release before 0.10, nothing else would remove the copies.
-if [ ! -e /usr/share/carillon/package-steps ]; then
-  rm -rf /usr/lib/carillon/versions
 fi
 
 %preun
@@ -67,10 +52,7 @@ fi
 sh /usr/share/carillon/package-steps activate || exit
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
-  if [ -e /run/carillon.upgrade ]; then
-    rm /run/carillon.upgrade
-    systemctl start carillon
-  elif systemctl --quiet is-active carillon; then
+  if systemctl --quiet is-active carillon; then
     sh /usr/share/carillon/package-steps restart
   fi
 fi

@@ -14,7 +14,6 @@ import {
 import { pooledText } from '../../encoding/msgpack.ts';
 import type { ZoneSource } from '../../schedule/zone-table.ts';
 import type { Store, StoreWrite } from '../../store/port.ts';
-import type { JobDefinition } from '../jobs/records.ts';
 import { keyText, singleKey } from '../machine/keys.ts';
 import { Overlay } from '../machine/overlay.ts';
 import type { StateMeta } from '../machine/state-meta.ts';
@@ -75,13 +74,6 @@ function convertTables(step: Step, origin: number): ConversionStep {
   for (let name = step.nextJob(table, ''); name !== undefined && !step.isFull; name = step.nextJob(table, name))
     step.convertJob(name);
   return { writes: step.drain(), jobs: 0 };
-}
-
-/** Visits all jobs, whether they have been converted or not. */
-export function visitJobsBeforeConversion(store: Store, visit: (job: JobDefinition) => void): void {
-  const { code, decode } = previousTables.job;
-  store.range({ from: Uint8Array.of(code), to: Uint8Array.of(code + 1) }, (_, value) => void visit(decode(value)));
-  new StateReader(store).eachJob(visit);
 }
 
 class Step {

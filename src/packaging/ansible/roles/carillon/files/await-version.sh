@@ -1,8 +1,7 @@
 #!/bin/sh
 # The package doesn't wait for the restart, so the old node may still be running, and would pass the health check.
 property() { systemctl show --property="$1" --value carillon; }
-# A package before 0.10 has no such link, and waits for the restart itself.
-current=$(readlink /usr/lib/carillon/versions/current) || exit 0
+current=$(readlink /usr/lib/carillon/versions/current)
 while property Job | grep -q '[1-9]'; do sleep 1; done
 for _ in $(seq 60); do
   if grep -qsF "/versions/$current/" "/proc/$(property MainPID)/cmdline"; then exit 0; fi
