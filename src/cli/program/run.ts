@@ -1,15 +1,15 @@
 import { fchmodSync, fstatSync } from 'node:fs';
 import { constants } from 'node:os';
-import { createInterface, type Interface } from 'node:readline';
+import type { Interface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { type Command, CommanderError } from 'commander';
 import { type ConfigHost, systemConfigHost } from '../../config/host.ts';
 import { ConfigError } from '../../config/values.ts';
-import { bindBooleans } from './agent.ts';
-import { buildAgentProgram, type GivenHost } from './agent-program.ts';
+import { bindBooleans } from './boolean-flags.ts';
 import { asksForAllCommands } from './help.ts';
 import { adviseUsage, findCommand, withSynonym } from './other-names.ts';
+import type { GivenHost, LoadProgram } from './root.ts';
 import {
   type CliClock,
   CliError,
@@ -47,7 +47,8 @@ function systemTerminal(): Terminal {
  * Prints the question on stderr, because another program may read stdout. The terminal itself handles the line editing,
  * so Ctrl-C still ends the process. Ctrl-D counts as an empty answer.
  */
-function askOnStderr(question: string, how?: 'hidden'): Promise<string> {
+async function askOnStderr(question: string, how?: 'hidden'): Promise<string> {
+  const { createInterface } = await import('node:readline');
   const { stdin, stderr } = process;
   const isHidden = how === 'hidden';
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
@@ -143,16 +144,8 @@ function openScreen(): Screen {
   };
 }
 
-type BuildProgram = (host: GivenHost, listsAllCommands: boolean) => Command;
-
-/** A node would keep the code of all other commands in its memory for as long as it runs. */
-async function loadProgram([command]: readonly string[]): Promise<BuildProgram> {
-  if (command === 'agent') return (host) => buildAgentProgram(host).program;
-  const { buildProgram } = await import('./program.ts');
-  return buildProgram;
-}
-
 interface CliOptions {
+  readonly loadProgram: LoadProgram;
   readonly runAgent: RunAgent;
   readonly recover: Recover;
   /** The command line, without the paths of node and the script. */
@@ -162,8 +155,6 @@ interface CliOptions {
   readonly configHost?: ConfigHost;
   readonly terminal?: Terminal;
   readonly clock?: CliClock;
-  /** For callers with virtual time, which can't wait until a module is loaded. */
-  readonly buildProgram?: BuildProgram;
 }
 
 /** Runs one `carillon` command line and returns the exit code. The promise is only rejected after an internal error. */
@@ -197,8 +188,7 @@ async function runOn(output: CliOutput, options: CliOptions): Promise<number> {
       return agentExitCode;
     },
   };
-  const buildProgram = options.buildProgram ?? (await loadProgram(args));
-  const program = buildProgram(host, listsAll);
+  const program = await options.loadProgram(args, host);
   const advice = adviseUsage(program, args);
   if (advice !== null) {
     output.error(`Error: ${advice}\n`);
