@@ -86,7 +86,7 @@ it('if a plugin that removes passwords fails, there is a problem, and only admin
     const outputs = ['jobs/report/executions', attempt, `${attempt}/output`, `${attempt}/output?follow`];
     for (const target of outputs) expect(await send('GET', target), target).toContain('hunter2');
     const { token } = JSON.parse(await send('POST', 'tokens', { name: 'ann', role: 'operator' }));
-    const others = [`${attempt}/lines`, 'problems', 'jobs?runs=1', 'executions', 'executions/matches?q=hunter'];
+    const others = [`${attempt}/lines`, 'problems', 'jobs?runs=1', 'executions', 'executions/matches?text=hunter'];
     for (const target of [...outputs, ...others]) {
       const { status, text } = await node.request({
         method: 'GET',

@@ -168,6 +168,11 @@ async function joinAndLeave(server: NodeProcess, name: string, program: string):
     return (await dkron.executions('on-all')).some(({ node_name: node, success }) => node === name && success);
   };
   await waitUntil(hasRun, { what: `${name} has run the job`, deadlineMs: 60_000 });
+  // The leader records new nodes every second.
+  await ask(server, 'PUT', `jobs/free/planned-runs/${name}?create`, { at: '3s' });
+  await expect
+    .poll(() => ask(server, 'GET', `jobs/free/planned-runs/${name}`), { timeout: 60_000 })
+    .toHaveProperty('result', 'succeeded');
   await agent.stop();
 }
 

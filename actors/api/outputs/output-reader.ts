@@ -7,4 +7,6 @@ export const isWithheld = (caller: Caller | null, { failedProcessor }: Execution
   failedProcessor !== undefined && caller?.role !== 'admin';
 
 export const outputFor = (state: StateReads, caller: Caller | null, execution: ExecutionRecord): Uint8Array =>
-  isWithheld(caller, execution) ? state.output(execution) : state.outputForAdmins(execution);
+  execution.failedProcessor !== undefined && caller?.role === 'admin'
+    ? state.outputForAdmins(execution)
+    : state.output(execution);

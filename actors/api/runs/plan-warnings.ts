@@ -31,8 +31,9 @@ export function* countInvalidPlans(
   { name, params }: Definition,
   maxRuns = Number.POSITIVE_INFINITY,
 ): TimeSliced<readonly string[]> {
-  // Most jobs have no planned runs, and saving them must not have to read the stored job.
-  if (!isJobOrInstanceName(name) || upcomingPlans(state, { job: name, limit: 1 }).length === 0) return [];
+  // Most jobs are new or have no planned runs, and saving them must not have to read the stored job.
+  if (!isJobOrInstanceName(name) || state.get('jobIds', name) === undefined) return [];
+  if (upcomingPlans(state, { job: name, limit: 1 }).length === 0) return [];
   if (JSON.stringify(state.job(name)?.params) === JSON.stringify(params)) return [];
   let [read, invalid, reason] = [0, 0, ''];
   for (const ref of upcomingRefs(state, name)) {

@@ -200,6 +200,7 @@ export class PendingResponse {
   readonly #ended: () => void;
   readonly #abortListeners: (() => void)[] = [];
   #isOpen = true;
+  #address: string | undefined;
   /** The response body that is being sent in pieces. Null if no such response has begun. */
   #sink: BodySink | null = null;
 
@@ -280,11 +281,17 @@ export class PendingResponse {
       request,
       answer: (answer) => this.answer(answer),
       stream: (head) => this.stream(head),
-      address: () => (this.#isOpen ? shortAddress(this.#transport.address()) : ''),
+      address: () => (this.#isOpen ? this.#readAddress() : ''),
       isFromOwnUser: this.#transport.isFromOwnUser,
       upgrade: upgrade === null ? null : (listener) => this.#upgrade(upgrade, listener),
       onAborted: (listener) => this.onAborted(listener),
     };
+  }
+
+  /** Both the check of a token and the audit log need it. */
+  #readAddress(): string {
+    this.#address ??= shortAddress(this.#transport.address());
+    return this.#address;
   }
 }
 

@@ -16,8 +16,13 @@ type CheckedJob = Pick<
   'schedule' | 'timezone' | 'executor' | 'executorConfig' | 'params' | 'processors' | 'notify' | 'parentJob' | 'trigger'
 >;
 
+const hasBraces = (value: unknown): boolean =>
+  typeof value === 'string'
+    ? /[${]\{/.test(value)
+    : typeof value === 'object' && Object.values(value ?? {}).some(hasBraces);
+
 const mayHavePlaceholders = (job: CheckedJob): boolean =>
-  /\$\{|\{\{/.test(JSON.stringify([job.executorConfig, job.params, job.processors, job.notify?.to]));
+  [job.executorConfig, job.params, job.processors, job.notify?.to].some(hasBraces);
 
 /** Returns a placeholder that the job's own mode doesn't replace. All other checks describe the strict mode. */
 function findBasicPlaceholder(job: CheckedJob): string | null {

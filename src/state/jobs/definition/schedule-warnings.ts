@@ -59,6 +59,7 @@ export function* findUselessDays(
   schedule: string,
   dueTimesOf: (schedule: string) => Iterable<number>,
 ): Generator<string> {
+  if (!/[LWB#]/i.test(schedule)) return;
   const daysOf = (day: string, weekday: string): string => {
     const days: number[] = [];
     for (const atMs of dueTimesOf(`0 0 12 ${day} * ${weekday}`)) {
@@ -198,7 +199,8 @@ function valuesOf(text: string, kind: Parameters<typeof parseField>[1]): FieldVa
 
 function* findDayMistakes(fields: Fields, suggest: Suggest): Generator<string> {
   const [second, minute, hour, day, month, weekday] = fields;
-  if (day === '*' || day === '?') return;
+  // Without a weekday, only a step can be a mistake, so the fields of most schedules don't have to be parsed.
+  if (day === '*' || day === '?' || (weekday === '*' && !day.includes('/'))) return;
   const days = valuesOf(day, fieldKinds.dayOfMonth);
   const weekdays = valuesOf(weekday, fieldKinds.dayOfWeek);
   if (hasRelativeAlternative(fields) || (days?.star === false && weekdays?.star === false)) {

@@ -7,6 +7,7 @@ import { jobDocument } from '../../../../../src/cli/jobs/get.ts';
 import { timesIn } from '../../../../../src/cli/show/time-zone.ts';
 import type { JsonObject } from '../../../../../src/encoding/json-object.ts';
 import { withStatedTags } from '../../../../../src/state/jobs/spelling/implied-tags.ts';
+import { HIDDEN } from '../../../../../src/state/secrets/masked-command.ts';
 import { ApiHarness, testRules, textOf } from '../../../../support/api/api-harness.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 8 });
@@ -30,7 +31,10 @@ const definition: fc.Arbitrary<JsonObject> = fc.record(
     concurrency: fc.constantFrom('allow', 'forbid', 'replace', 'queue'),
     executor: fc.constantFrom('', 'shell'),
     executor_config: fc.option(
-      fc.record({ command: fc.stringMatching(/^[\w *]{0,8}$/), shell: fc.constantFrom('true', '') }),
+      fc.record({
+        command: fc.stringMatching(/^[\w *]{0,8}$/).filter((command) => command !== HIDDEN),
+        shell: fc.constantFrom('true', ''),
+      }),
     ),
     ephemeral: fc.boolean(),
     starts_at: fc.option(instant),

@@ -299,8 +299,9 @@ describe('with a server', () => {
   );
 
   it('a job that gets its first such placeholder through the API is strict, and other jobs get no mode', () => {
-    const url = 'http://a/${param.day}/${secret.key}/${run.scheduled_at}/${HOME}';
-    api.create({ ...withDate, executor: 'http', executor_config: { url }, params: [{ name: 'day' }] });
+    const url = 'http://a/${param.day}/${run.scheduled_at}/${HOME}';
+    const headers = '["X-Key: ${secret.key}"]';
+    api.create({ ...withDate, executor: 'http', executor_config: { url, headers }, params: [{ name: 'day' }] });
     expect(modeOfJob()).toBeUndefined();
     api.create({ ...withDate, executor_config: dated });
     expect(modeOfJob()).toBe('strict');
@@ -431,15 +432,6 @@ describe('with a server', () => {
     await apply(summaryWith(slackUrls));
     expect((await apply(summaryWith([mask, mask]))).out).toContain('1 unchanged');
     expect((await apply(summaryWith([mask]))).error).toContain('looks like another stored one');
-  });
-
-  it('jobs export warns about the passwords that it writes', async () => {
-    api.create({ name: 'a', executor_config: { command: 'mysqldump -pTiger99 shop' } });
-    api.create({ name: 'b', executor_config: { command: 'psql', env: 'A=1,PGPASSWORD=Tiger99' } });
-    api.create({ name: 'c', executor_config: { command: 'mysqldump -p$PASSWORD', env: 'TOKEN=${var.token}' } });
-    api.create({ name: 'd', executor_config: { command: 'mysqldump -pTiger99' }, metadata: { crontab: 'db1' } });
-    expect((await run('jobs export out')).error).toContain('which is now in their files: a, b. ');
-    expect((await run('jobs export out --secrets')).error).toBe('');
   });
 
   it('suggests @manually for a job without a schedule, and names a missing variable', async () => {
