@@ -5,7 +5,7 @@ import { HttpClients } from '../http/client.ts';
 import { throughProxy } from '../http/proxy.ts';
 import { FileWork } from '../platform/file-work.ts';
 import { systemTimers } from '../platform/timers.ts';
-import { type S3Request, type SigningKeys, signRequest } from './s3.ts';
+import type { S3Request, SigningKeys } from './s3.ts';
 import { type CredentialsRequest, MachineCredentials } from './s3-credentials.ts';
 import type { S3Account } from './settings.ts';
 
@@ -69,6 +69,7 @@ export async function sendToS3(
 ): Promise<Answer & { readonly keys: SigningKeys }> {
   const keys = { ...(credentials ?? (await machineCredentials.get(region))), region };
   const checksum = file === undefined ? {} : { 'content-md5': await checksumOf(file) };
+  const { signRequest } = await import('./s3-signatures.ts');
   const signed = signRequest({ method, url, headers: { ...headers, ...checksum } }, keys, Date.now());
   const length = file === undefined ? {} : { 'content-length': String(file.bytes) };
   const body = file === undefined ? null : contentOf(file);

@@ -1,5 +1,5 @@
 import type { StringMap } from '../../../src/common/string-map.ts';
-import { createReadUrl, findS3Account, outputUrl, unknownS3Account } from '../../../src/notifications/s3.ts';
+import { findS3Account, outputUrl, unknownS3Account } from '../../../src/notifications/s3.ts';
 import type { sendToS3 } from '../../../src/notifications/s3-requests.ts';
 import type { S3Account } from '../../../src/notifications/settings.ts';
 
@@ -26,6 +26,7 @@ export const createOutputFinder =
     const url = outputUrl(account, job, execution);
     try {
       const { status, keys } = await send({ method: 'HEAD', url, headers: {} }, account, { timeoutMs: REQUEST_MS });
+      const { createReadUrl } = await import('../../../src/notifications/s3-signatures.ts');
       if (status === 200) return { url: createReadUrl(url, keys, Date.now(), LINK_SECONDS) };
       if (status === 404)
         return { problem: "Not uploaded yet. The node uploads it when the run has ended, and logs why if it can't" };

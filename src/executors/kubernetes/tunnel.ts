@@ -3,8 +3,8 @@ import { Agent, type AgentOptions, request as httpsRequest, type RequestOptions 
 import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect } from 'node:tls';
+import { SocksClient, type SocksRemoteHost } from 'socks';
 import { kubernetesLimits } from './limits.ts';
-import { connectThroughSocks } from './socks.ts';
 
 /** Connects to HTTPS servers through a SOCKS5 proxy, or through an HTTP proxy with the method CONNECT. */
 export class TunnelAgent extends Agent {
@@ -24,7 +24,9 @@ export class TunnelAgent extends Agent {
       fail?.(new Error(`the proxy ${protocol}//${this.#proxy.host}: ${message}`));
     const secure = (socket: Duplex): void => done?.(null, connect({ ...(options as ConnectionOptions), socket }));
     if (protocol === 'socks5:') {
-      connectThroughSocks(this.#proxy, host, Number(options.port)).then(secure).catch(failWith);
+      connectThroughSocks(this.#proxy, { host, port: Number(options.port) })
+        .then(secure)
+        .catch(failWith);
       return;
     }
     const target = `${isIP(host) === 6 ? `[${host}]` : host}:${options.port}`;
@@ -48,4 +50,20 @@ export class TunnelAgent extends Agent {
     });
     request.end();
   }
+}
+
+/** As in kubectl, the proxy resolves the name. */
+async function connectThroughSocks(
+  { hostname, port, username, password }: URL,
+  destination: SocksRemoteHost,
+): Promise<Duplex> {
+  const address = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 1080) };
+  const login = { userId: decodeURIComponent(username), password: decodeURIComponent(password) };
+  const { socket } = await SocksClient.createConnection({
+    command: 'connect',
+    proxy: { type: 5, ...address, ...login },
+    destination,
+    timeout: kubernetesLimits.kubernetesCallMs,
+  });
+  return socket;
 }

@@ -8,8 +8,8 @@ import type { OutputArchiveOptions } from '../../../../actors/executor/output-ar
 import { OutputFiles } from '../../../../actors/executor/output-files.ts';
 import { type ExecutionId, jobName } from '../../../../src/common/units.ts';
 import { recordOutput } from '../../../../src/executors/output-recorder.ts';
-import { signRequest } from '../../../../src/notifications/s3.ts';
 import { sendToS3 } from '../../../../src/notifications/s3-requests.ts';
+import { signRequest } from '../../../../src/notifications/s3-signatures.ts';
 import type { S3Account } from '../../../../src/notifications/settings.ts';
 import { systemTimers } from '../../../../src/platform/timers.ts';
 import type { ExecutionResult } from '../../../../src/state/jobs/executors.ts';

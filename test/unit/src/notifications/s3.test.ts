@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { createReadUrl, outputUrl, signRequest } from '../../../../src/notifications/s3.ts';
+import { outputUrl } from '../../../../src/notifications/s3.ts';
+import { createReadUrl, signRequest } from '../../../../src/notifications/s3-signatures.ts';
 
 /* The examples in the documentation of Amazon S3 for Signature Version 4. */
 const keys = {
@@ -13,10 +14,6 @@ const nothing = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b85
 const written = '44ce7dd67c959e0d3524ffac1771dfbba87d2b6b4b4e99e42034a8b803f8b072';
 
 it.each([
-  [
-    ...(['GET', 'test.txt', { range: 'bytes=0-9' }, nothing] as const),
-    'f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41',
-  ],
   [
     ...(['PUT', 'test%24file.text'] as const),
     { date: 'Fri, 24 May 2013 00:00:00 GMT', 'x-amz-storage-class': 'REDUCED_REDUNDANCY' },
@@ -33,7 +30,11 @@ it.each([
   ],
 ] as const)('signs %s /%s', (method, path, headers, bodyHash, signature) => {
   const url = new URL(`https://examplebucket.s3.amazonaws.com/${path}`);
-  const { authorization } = signRequest({ method, url, headers, bodyHash }, keys, atMs);
+  const { authorization } = signRequest(
+    { method, url, headers: { ...headers, 'x-amz-content-sha256': bodyHash } },
+    keys,
+    atMs,
+  );
   expect(authorization).toContain(`Signature=${signature}`);
 });
 

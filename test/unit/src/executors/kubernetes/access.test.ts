@@ -161,11 +161,13 @@ it('connects through a SOCKS5 proxy, which resolves the name, and still verifies
   const ann = 'ann:p%40ss@';
   expect(await send(ann)).toMatchObject({ authorization: ['Bearer t'] });
   await expect(send(ann, { server: 'https://other.test' })).rejects.toThrow(/certificate/);
-  await expect(send(ann, { server: 'https://forbidden.test:6443' })).rejects.toThrow('SOCKS5 reply 2');
+  await expect(send(ann, { server: 'https://forbidden.test:6443' })).rejects.toThrow(
+    'rejected connection - NotAllowed',
+  );
   expect(targets).toEqual([`127.0.0.1:${port}`, 'other.test:443', 'forbidden.test:6443']);
-  await expect(send('')).rejects.toThrow('it requires a login');
-  await expect(send('ann:wrong@')).rejects.toThrow(`socks5://${address}: it has rejected the user or the password`);
-  await expect(send('ann:cut@')).rejects.toThrow('it has closed the connection');
+  await expect(send('')).rejects.toThrow('no accepted authentication type');
+  await expect(send('ann:wrong@')).rejects.toThrow(`socks5://${address}: Socks5 Authentication failed`);
+  await expect(send('ann:cut@')).rejects.toThrow('Socket closed');
 });
 
 it('skips missing files in a list of kubeconfig files, unless all are missing', async () => {
