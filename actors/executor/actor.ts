@@ -505,7 +505,7 @@ class ExecutorActor implements Actor<ExecutorCommand> {
     });
   }
 
-  #eventsOf(id: ExecutionId, isGuarded = true): Required<ExecutionEvents> {
+  #eventsOf(id: ExecutionId, isGuarded = true): Required<Omit<ExecutionEvents, 'foundPasswords'>> {
     return {
       started: (process) => this.#enter({ type: 'processStarted', id, process }),
       progress: (progress) => this.#enter({ type: 'progress', id, progress }),

@@ -94,6 +94,8 @@ export interface ExecutionEvents {
   started?(process: ProcessIdentity | null): void;
   /** For executions that run outside of the nodes, and calls that wait for a connection. Called with each change. */
   progress?(progress: OutsideProgress): void;
+  /** Called before the first output, with the passwords that only the executor knows, such as those in `env_file`. */
+  foundPasswords?(passwords: readonly string[]): void;
   output(chunk: Uint8Array): void;
   ended(result: ExecutionResult): void;
 }
@@ -127,6 +129,8 @@ export interface ExecutionHandle {
  * Dkron's error message.
  */
 export interface Executor {
+  /** Passwords that all its jobs get from the node, and that are masked in their outputs. */
+  readonly passwords?: readonly string[];
   start(request: ExecutionRequest, events: ExecutionEvents): ExecutionHandle;
   /**
    * Only for executors that start processes. Kills the remaining processes of an execution that was started before the
@@ -190,3 +194,5 @@ export const processorNames = [
 ] as const;
 
 export type ProcessorName = (typeof processorNames)[number];
+
+export const isPluginProcessor = (name: string): boolean => !processorNames.some((builtIn) => builtIn === name);

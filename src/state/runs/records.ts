@@ -255,6 +255,7 @@ const {
   hadNothingToDo,
   ending,
   resultWithinMs: _,
+  failedProcessor,
   ...laterDetails
 } = resultDetails;
 
@@ -334,6 +335,7 @@ export const storedAttempt = record({
   ...laterDetails,
   /** See `Run`. */
   heldUntilMs: later(amount<WallMs>()),
+  failedProcessor,
 });
 
 /** The stored fields that `AttemptState` stands for. */

@@ -18,6 +18,7 @@ import { calendarNotes } from './calendar-notes.ts';
 import { checkPlan, checkPlanWithoutServer } from './check-plan.ts';
 import { withUndoneDeletions } from './deleted-jobs.ts';
 import { describeDisabledImports } from './disabled-imports.ts';
+import { withComparablePasswords } from './hidden-passwords.ts';
 import { type FileContents, type JobFiles, readJobs, standardInput } from './job-files.ts';
 import { withoutKeptOffsets } from './kept-offsets.ts';
 import { nameMistakes, nameMistakesOffline, outsideParents } from './name-mistakes.ts';
@@ -177,7 +178,8 @@ async function applyFiles(paths: readonly string[], options: ApplyOptions, host:
     const mayAsk = !yes && !dryRun;
     const placed = await withChosenNodes(zoned, stored, mayAsk, client, host);
     const chosen = await withChosenShells(placed, stored, mayAsk, host);
-    const { files, maybeOutdated } = withStoredIds({ ...zoned, jobs: chosen }, stored);
+    const comparable = await withComparablePasswords(chosen, stored, client);
+    const { files, maybeOutdated } = withStoredIds({ ...zoned, jobs: comparable }, stored);
     const caller = read.sections.size === 0 ? null : await permissionsOfCaller(client);
     const settings = planSettings({
       filed: read.settings,
