@@ -10,18 +10,6 @@ async function notesOn(...jobs: readonly object[]): Promise<string> {
   return error;
 }
 
-it('a value that skips a step gets a note, until that step passes it on', async () => {
-  const chain = (command: string) =>
-    notesOn(
-      { name: 'a', schedule: '@daily', command: 'echo file=x >> "$CARILLON_VALUES"' },
-      { name: 'b', after: 'a', command },
-      { name: 'c', after: 'b', command: 'upload "$VALUE_FILE"' },
-    );
-  const [, advice = ''] = /Note: job c: it reads the value file of a.*: (.*)/.exec(await chain('work')) ?? [];
-  expect(advice).toContain('$VALUE_FILE');
-  expect(await chain(advice)).toBe('');
-});
-
 it('a pair that flips with the clocks gets a note, until it has an offset', async () => {
   const join = (offsets?: object) =>
     notesOn(

@@ -26,7 +26,7 @@ it('jobs done shows its plan, and only continues the chain with --run', async ()
   expect((await cli(...words)).out).toBe('b will be marked as done for 2027-03-01 23:00:00, with rows=7\nc starts\n');
   expect(world.pass(5)).toEqual([]);
   await cli(...words, '--run');
-  expect(world.pass(5)).toEqual(['c 03-01 23:00 rows=7']);
+  expect(world.pass(5)).toEqual(['c 03-01 23:00 a=03-01 23:00 rows=7']);
   expect((await cli('runs', '--attempts', 'b')).out).toContain('marked as done');
 });
 
@@ -44,7 +44,7 @@ it('a manual run names the commands for the night that is not done, and the step
   world.resume(pause.id);
   world.pass(180);
   await cli('rerun', '--job', 'b', '--for', '2027-03-01 23:00:00', '--run');
-  expect(world.pass(5)).toEqual(['b 03-01 23:00 a=03-01 23:00', 'c 03-01 23:00 b=03-01 23:00']);
+  expect(world.pass(5)).toEqual(['b 03-01 23:00 a=03-01 23:00', 'c 03-01 23:00 a=03-01 23:00 b=03-01 23:00']);
 });
 
 it('a manual run names the active run of a job whose runs must not overlap', async () => {
