@@ -24,7 +24,7 @@ import { ScheduleRules } from '../../src/state/jobs/definition/schedule-rules.ts
 import { jobSchedule } from '../../src/state/jobs/job-schedule.ts';
 import type { JobRecord } from '../../src/state/jobs/records.ts';
 import type { Change } from '../../src/state/machine/changes.ts';
-import { commandLevel } from '../../src/state/machine/command-levels.ts';
+import { commandLevel, isUpgradingFrom013 } from '../../src/state/machine/command-levels.ts';
 import type { MaintenanceCommand } from '../../src/state/machine/commands.ts';
 import { levelOf } from '../../src/state/machine/proposed-entries.ts';
 import { StateReader } from '../../src/state/machine/state-reader.ts';
@@ -34,6 +34,7 @@ import { DuePlanSearch } from '../../src/state/runs/planned/due-plans.ts';
 import { SweepSteps } from '../../src/state/runs/planned/sweep-steps.ts';
 import { isSeenAhead, mayBeDueAgain } from '../../src/state/schedules/clock-ahead.ts';
 import type { RewindItem } from '../../src/state/schedules/command-fields.ts';
+import { isLongRewind } from '../../src/state/schedules/long-rewinds.ts';
 import { type PlannerEffect, type PlannerInput, plannerInput } from '../../src/state/schedules/schedule-changes.ts';
 import { StoredCalendars, storedZones } from '../../src/state/schedules/schedule-sources.ts';
 import type { StorePort } from '../../src/store/port.ts';
@@ -424,9 +425,10 @@ class SchedulerActor implements Actor<SchedulerCommand> {
     const items: RewindItem[] = [];
     for (const name of this.#rewinds.takeDue(atMs)) {
       const job = this.#reader.job(name);
-      if (job === undefined || !isSeenAhead(job, nowMs) || !mayBeDueAgain(job, this.#reader.notes(name), nowMs))
-        continue;
-      items.push({ job: name, next: this.#nextRun(job, nowMs) });
+      if (job === undefined || !isSeenAhead(job, nowMs)) continue;
+      const doubtsRuns = isLongRewind(job, nowMs) && !isUpgradingFrom013(this.#reader);
+      if (doubtsRuns || mayBeDueAgain(job, this.#reader.notes(name), nowMs))
+        items.push({ job: name, next: this.#nextRun(job, nowMs), ...(doubtsRuns && { doubtsRuns }) });
     }
     if (items.length === 0) return;
     if (this.#rewinds.requested()) {

@@ -18,8 +18,8 @@ import { limits as changeLimits } from '../../../src/state/machine/changes.ts';
 import type { StateReads } from '../../../src/state/machine/state-reader.ts';
 import { isAwayAsPlanned } from '../../../src/state/nodes/absence.ts';
 import { restartingAmongAll } from '../../../src/state/nodes/handovers.ts';
-import { explainMissingNode, hasNode, type LiveTags, liveTags } from '../../../src/state/nodes/live-tags.ts';
-import { causeOf, causeOfMissingNode, causeOfObstacle } from '../../../src/state/problems/causes.ts';
+import { hasNode, type LiveTags, liveTags } from '../../../src/state/nodes/live-tags.ts';
+import { causeOf, causeOfObstacle } from '../../../src/state/problems/causes.ts';
 import { problemLimits } from '../../../src/state/problems/limits.ts';
 import type { JobCondition, ProblemCause } from '../../../src/state/problems/records.ts';
 import { workingSinceMs } from '../../../src/state/runs/attempts/outside-progress.ts';
@@ -39,6 +39,7 @@ import type { ActiveWork } from '../runs/running.ts';
 import type { Clock } from '../server/clock.ts';
 import { findBlockedRuns } from './blocked-runs.ts';
 import type { FullDisk } from './full-disk.ts';
+import { MissingNodes } from './missing-nodes.ts';
 import type { ProblemWithJobs } from './open-problems.ts';
 
 /** A run counts as slow if it takes at least this many times as long as usual, and at least this much longer. */
@@ -110,6 +111,7 @@ class ConditionSearch {
   readonly found = new Map<JobName, Found>();
   readonly #services: ConditionSources;
   readonly #live: LiveTags;
+  readonly #missingNodes: MissingNodes;
 
   constructor(services: ConditionSources) {
     this.#services = services;
@@ -119,6 +121,7 @@ class ConditionSearch {
     this.#live = liveTags(
       cluster.regionMembers().map((one) => (isRestarting(one) ? { ...one, status: 'alive' } : one)),
     );
+    this.#missingNodes = new MissingNodes(cluster, this.#live);
   }
 
   /** Adds jobs that are due but haven't started. */
@@ -130,14 +133,13 @@ class ConditionSearch {
       const job = nowMs() - dueAtMs > changeLimits.lateNotificationThresholdMs ? state.job(name) : undefined;
       if (job === undefined) continue;
       if (isInstanceName(name) && isAwayAsPlanned(state, nodeOfInstance(name), nowMs())) continue;
-      const noNode = explainMissingNode(job, this.#live);
+      const noNode = this.#missingNodes.explain(job);
       if (noNode !== null && hasProblemOfAbsence(state, name)) continue;
       const awaitsItsTurn = awaitsNode !== true && dueAtMs <= launchedUntilMs && nowMs() - dueAtMs < BURST_MS;
       if (noNode === null && awaitsItsTurn) continue;
       const isUnexplained = noNode === null && awaitsNode !== true;
       const explanation = (isUnexplained ? disk.explainDelay(dueAtMs) : undefined) ?? reason;
-      const cause =
-        noNode === null ? causeOf('not_started', { explanation }, '') : causeOfMissingNode(job, noNode.title);
+      const cause = noNode?.cause ?? causeOf('not_started', { explanation }, '');
       this.#add(job, cause, { state: 'late', sinceMs: dueAtMs, explanation, ...(awaitsNode && { awaitsNode }) });
     }
   }
@@ -272,12 +274,11 @@ class ConditionSearch {
       if (job === undefined) continue;
       // In a burst, the job may have started or ended since the lists were read.
       if (lacks === 'dueTime' && (open.has(name) || job.openRuns > 0 || job.status !== '')) continue;
-      const reason = lacks === 'node' && !followsParentNodes(job) ? explainMissingNode(job, this.#live) : null;
+      const reason = lacks === 'node' && !followsParentNodes(job) ? this.#missingNodes.explain(job) : null;
       const noTime = hasExpired(job, nowMs())
         ? 'it expired before its first run'
         : 'its schedule has no future due times';
-      if (reason !== null)
-        this.#add(job, causeOfMissingNode(job, reason.title), { state: 'never_runs', explanation: reason.text });
+      if (reason !== null) this.#add(job, reason.cause, { state: 'never_runs', explanation: reason.text });
       else if (lacks === 'dueTime') {
         // An application with a slow queue can save hundreds of one-time jobs too late.
         const cause = causeOf('no_next_run', { job: name }, /^@(at|after) /.test(job.schedule) ? '@at' : name);

@@ -14,7 +14,7 @@ import { isSeenAhead } from '../../../src/state/schedules/clock-ahead.ts';
 import { checksumOfJob } from '../../../src/state/schedules/job-checksum.ts';
 import { scheduleLimits } from '../../../src/state/schedules/limits.ts';
 import type { DueLaunch, PlannerEffect, PlannerInput } from '../../../src/state/schedules/schedule-changes.ts';
-import type { TimeRange } from '../../../src/state/schedules/time-range.ts';
+import type { RecordedRange } from '../../../src/state/schedules/time-range.ts';
 import type { CatchupWindow } from '../../../src/state/settings/records.ts';
 import { type DefaultTimezone, zoneSinceMs } from '../../../src/state/settings/records.ts';
 import {
@@ -40,14 +40,17 @@ export const limits = {
 /**
  * Returns the period in which to search for the job's next due time. Some future due times may already be recorded, for
  * example because the clock was ahead. The result is the first period before or between these recorded ranges that
- * contains a due time. If there is none, it is the period after the last range.
+ * contains a due time. If there is none, it is the period after the last range. A range whose work is still owed is
+ * a period of its own, because the state must learn when its due times are reached.
  */
-function boundsBeside(of: AnchoredSchedule, bounds: DueBounds, recorded: readonly TimeRange[]): DueBounds {
+function boundsBeside(of: AnchoredSchedule, bounds: DueBounds, recorded: readonly RecordedRange[]): DueBounds {
   let { floorMs } = bounds;
-  for (const { fromMs, toMs } of recorded) {
+  for (const { fromMs, toMs, isOwed } of recorded) {
     if (toMs <= floorMs) continue;
     const before: DueBounds = { ...bounds, floorMs, beforeMs: fromMs };
     if (firstDueMs(of, before) !== null) return before;
+    const within: DueBounds = { ...bounds, floorMs, beforeMs: wallMs(toMs + 1) };
+    if (isOwed && firstDueMs(of, within) !== null) return within;
     floorMs = toMs;
   }
   return floorMs === bounds.floorMs ? bounds : { ...bounds, floorMs };

@@ -20,7 +20,7 @@ import type { NotifyPolicy } from '../notifications/notify-policy.ts';
 import { type endedStatuses, parentEnd } from '../runs/records.ts';
 import { unrepeatedSummary } from '../runs/unrepeated/records.ts';
 import { decision } from '../runs/verdict/records.ts';
-import { timeRange } from '../schedules/time-range.ts';
+import { recordedRange } from '../schedules/time-range.ts';
 import { formerZones } from '../settings/former-zones.ts';
 
 /**
@@ -314,7 +314,7 @@ export const progressFields = {
    * Ranges of due times after `highWaterMs` that were already launched or skipped while the clock was ahead. They are
    * in chronological order. There are almost always none.
    */
-  recordedAhead: listOf(timeRange),
+  recordedAhead: listOf(recordedRange),
   /** Only in the data of releases before 0.8: finished runs of its parents that haven't triggered a run yet. */
   parentEnds: listOf(parentEnd),
   /** Whether a user has skipped the next due time, whichever time that is when the schedule changes. */

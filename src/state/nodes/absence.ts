@@ -1,4 +1,6 @@
 import type { NodeName, WallMs } from '../../common/units.ts';
+import { isUpgradingFrom013 } from '../machine/command-levels.ts';
+import type { Ledger } from '../machine/ledger.ts';
 import type { TableReader } from '../machine/overlay.ts';
 import type { AgentSession, OutboundAgent } from './records.ts';
 import { isShortLivedNode } from './targets.ts';
@@ -28,4 +30,22 @@ export function isAwayAsPlanned(reads: Reads, node: NodeName, nowMs: WallMs): bo
   const session = reads.get('agentSessions', node);
   const { tags = null } = session?.report ?? reads.get('expectedNodes', node) ?? {};
   return isShortLivedNode(tags) || reads.get('outboundAgents', node)?.isShortLived === true;
+}
+
+/** Why a node has left out its part of a run. `unknown`: a job names it, but the cluster has no such node. */
+export type NodeAbsence = 'away' | 'cordoned' | 'unknown';
+
+export function absenceOf(ledger: Ledger, node: NodeName | undefined): NodeAbsence {
+  const { reads, overlay } = ledger;
+  if (isUpgradingFrom013(ledger)) return 'away';
+  if (node === undefined || awaySinceMsOf(reads, node) !== undefined) return 'away';
+  if (reads.get('cordons', node) !== undefined) return 'cordoned';
+  if ((reads.get('expectedNodes', node) ?? reads.get('outboundAgents', node)) !== undefined) return 'away';
+  let hasRecords = false;
+  overlay.table('expectedNodes').visit('', () => {
+    hasRecords = true;
+    return false;
+  });
+  // The leader may not have recorded any nodes yet.
+  return hasRecords ? 'unknown' : 'away';
 }

@@ -62,14 +62,18 @@ export const noNodeReason = (job: PlacedJob, live: LiveTags): string | null =>
   explainMissingNode(job, live)?.text ?? null;
 
 /** Like `noNodeReason`. `title` is the shorter text for the title of a problem. */
-export function explainMissingNode(job: PlacedJob, live: LiveTags): { text: string; title: string } | null {
+export function explainMissingNode(
+  job: PlacedJob,
+  live: LiveTags,
+): { text: string; title: string; cordoned?: NodeName } | null {
   const needed = neededTags(job);
   if (hasNode(needed, live)) return null;
   const wanted = selectorOf(needed);
   const plain = (text: string) => ({ text, title: text });
   if (wanted.count <= 0) return plain('the tags of the job request 0 nodes');
   const cordoned = live.cordoned.find((node) => wanted.matches(node.tags));
-  if (cordoned !== undefined) return { text: cordonText(cordoned), title: cordonEffect(cordoned.node) };
+  if (cordoned !== undefined)
+    return { text: cordonText(cordoned), title: cordonEffect(cordoned.node), cordoned: cordoned.node };
   const problem = kubernetesProblem(wanted, live.all);
   if (problem !== null) return plain(problem);
   const refusing = live.all.find((own) => wanted.selects(own));

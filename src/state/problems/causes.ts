@@ -1,5 +1,7 @@
 import type { JobName } from '../../common/units.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
+import type { NodeAbsence } from '../nodes/absence.ts';
+import { cordonEffect } from '../nodes/live-tags.ts';
 import { selectorOf } from '../nodes/node-selector.ts';
 import type { PlacedJob } from '../nodes/targets.ts';
 import { bindingTag, neededTags, nodeTag } from '../nodes/targets.ts';
@@ -88,6 +90,13 @@ export function causeOfMissingNode(job: PlacedJob, explanation?: string): Proble
     ({ key, text }) => `${key === bindingTag ? nodeTag : key}=${text}`,
   );
   return causeOf('no_node', { tags: tags.join(' and '), explanation });
+}
+
+/** A host has one problem, whichever tags its jobs select it by. */
+export function causeOfHost(node: string, absence: NodeAbsence): ProblemCause {
+  if (absence === 'away') return causeOf('node_down', { node });
+  const explanation = absence === 'cordoned' ? cordonEffect(node) : undefined;
+  return causeOf('no_node', { tags: `${nodeTag}=${node}`, explanation });
 }
 
 export const causeOfReason = (code: 'obstacle' | 'incomplete', reason: Reason, key: string): ProblemCause => ({

@@ -3,13 +3,13 @@ import { noNode } from '../inbound/records.ts';
 import { isInstanceName, jobOfInstance, nodeOfInstance } from '../jobs/instances/names.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Ledger } from '../machine/ledger.ts';
-import { isAwayAsPlanned } from '../nodes/absence.ts';
+import { absenceOf, isAwayAsPlanned } from '../nodes/absence.ts';
 import { hasDefaultRecipientFor } from '../notifications/default-recipients.ts';
 import { hasNotificationFor } from '../notifications/notify-policy.ts';
 import { emptyTotals } from '../runs/node-rows/records.ts';
 import { countingAbsences } from '../runs/node-rows/spread.ts';
 import { because } from '../runs/reasons/reasons.ts';
-import { causeOf, causeOfReason } from './causes.ts';
+import { causeOf, causeOfHost, causeOfReason } from './causes.ts';
 import { isWorthAlert } from './instance-problems.ts';
 import { mayJoinProblemOfHost } from './many-hosts.ts';
 import type { AbsenceKind, ProblemCause } from './records.ts';
@@ -46,8 +46,7 @@ function missOfSharedRun(ledger: Ledger, miss: Trouble, nodes: readonly NodeName
   const named = [...new Set([...unplanned, ...nodes])].slice(0, NAMED_NODES);
   const absent = { counting: unplanned.length, named, group: null };
   const [node = noNode] = named;
-  const isCordoned = ledger.reads.get('cordons', node) !== undefined && !isDown(ledger, node);
-  const cause = isCordoned ? causeOfAway(nodes.length, node) : causeOf('node_down', { node });
+  const cause = causeOfHost(node, isDown(ledger, node) ? 'away' : absenceOf(ledger, node));
   return { ...miss, cause, evidence: { ...miss.evidence, absent } };
 }
 
@@ -73,6 +72,9 @@ function missOfInstance(ledger: Ledger, instance: JobRecord, miss: Trouble, nowM
   const evidence = { ...miss.evidence, absent };
   const ofHost = problems.latest(causeOf('node_down', { node }));
   if (kind === 'down' && mayJoinProblemOfHost(problems, name, ofHost)) return { ...miss, evidence };
+  const shared = problems.latest(causeOfHost(node, absenceOf(ledger, node)));
+  if (shared?.resolvedMs === null && mayJoinProblemOfHost(problems, name, shared))
+    return { ...miss, cause: shared.cause, evidence };
   // The title of the problem goes on naming a node that counts.
   const own = causeOfAway(Math.max(1, counting), node, kind);
   const cause = (isBystander && counting > 0 ? problems.latest(own)?.cause : undefined) ?? own;

@@ -3,7 +3,6 @@ import { executionId, type JobName, nodeName, stamp, type WallMs, wallMsOf, wall
 import { noNode } from '../inbound/records.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import { limits as changeLimits } from '../machine/changes.ts';
-import { cordonEffect } from '../nodes/live-tags.ts';
 import { firstResultOf } from '../runs/attempts/attempt-state.ts';
 import type { Ending } from '../runs/attempts/endings.ts';
 import { plainEnding } from '../runs/attempts/endings.ts';
@@ -20,6 +19,7 @@ import { releasedMsOf } from '../runs/timing/held-work.ts';
 import {
   causeOf,
   causeOfFailure,
+  causeOfHost,
   causeOfMissingNode,
   causeOfObstacle,
   causeOfReason,
@@ -145,10 +145,9 @@ function causeOfMiss(job: JobRecord, reason: Reason): ProblemCause {
     case 'no_server':
       return causeOf(problem, { effect: 'missed' }, '');
     case 'no_node':
-      return causeOfMissingNode(
-        job,
-        reason.code === 'node_cordoned' ? cordonEffect(reason.values[0] ?? '') : undefined,
-      );
+      return reason.code === 'node_cordoned'
+        ? causeOfHost(reason.values[0] ?? '', 'cordoned')
+        : causeOfMissingNode(job);
     case 'absent_node':
       return causeOf('node_down', { node: reason.values[1] });
     case 'quarantine':

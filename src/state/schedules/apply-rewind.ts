@@ -1,9 +1,10 @@
-import { type Instant, type LogIndex, type WallMs, wallMs, wallMsOfInstant, ZERO_INSTANT } from '../../common/units.ts';
+import { type LogIndex, type WallMs, wallMs, wallMsOfInstant, ZERO_INSTANT } from '../../common/units.ts';
 import { putAndNotify } from '../jobs/apply-job.ts';
 import type { JobRecord } from '../jobs/records.ts';
 import type { Change } from '../machine/changes.ts';
 import { type CommandResult, DONE } from '../machine/command-results.ts';
 import type { Ledger } from '../machine/ledger.ts';
+import { kindOf } from '../problems/causes.ts';
 import { childrenOf } from '../runs/chains/after.ts';
 import type { OutcomeRange } from '../runs/history/history-records.ts';
 import { addRun } from '../runs/history/outcome-ranges.ts';
@@ -13,10 +14,10 @@ import { visitExecutions } from '../runs/storage/attempt-reads.ts';
 import { dropUnrepeated } from '../runs/unrepeated/unrepeated-ledger.ts';
 import { shortLists } from '../runs/unrepeated/unrepeated-reads.ts';
 import { isIntervalAhead, isMissedAhead, lacksNotes } from './clock-ahead.ts';
-import type { RewindClock } from './command-fields.ts';
+import type { RewindClock, RewindItem } from './command-fields.ts';
 import { restartInterval } from './interval-after-end.ts';
 import { isLongRewind, rememberRewind } from './long-rewinds.ts';
-import type { TimeRange } from './time-range.ts';
+import type { RecordedRange, TimeRange } from './time-range.ts';
 
 /**
  * Corrects a job after the clock was ahead and was set back to `nowMs`. Due times in the future that were recorded as
@@ -29,11 +30,11 @@ export function applyRewind(
   out: Change[],
   index: LogIndex,
 ): CommandResult {
-  for (const { job: name, next } of items) {
+  for (const { job: name, ...item } of items) {
     const stored = ledger.job(name);
     if (stored === undefined) continue;
     if (isIntervalAhead(stored, nowMs)) rewindInterval(ledger, { ...stored, scheduleRevision: index }, nowMs, out);
-    else rewindSchedule(ledger, stored, { nowMs, next, index }, out);
+    else rewindSchedule(ledger, stored, { ...item, nowMs, index }, out);
   }
   return DONE;
 }
@@ -41,7 +42,7 @@ export function applyRewind(
 function rewindSchedule(
   ledger: Ledger,
   stored: JobRecord,
-  { nowMs, next, index }: { readonly nowMs: WallMs; readonly next: Instant | null; readonly index: LogIndex },
+  { nowMs, next, index, doubtsRuns }: Omit<RewindItem, 'job'> & { readonly nowMs: WallMs; readonly index: LogIndex },
   out: Change[],
 ): void {
   const { name } = stored;
@@ -54,7 +55,7 @@ function rewindSchedule(
   const ahead = keepsMisses ? { ...found, missed: [], firstMs: Math.min(found.firstMs, firstMissOf(found)) } : found;
   const again = dueAgain(stored, ahead, nowMs);
   const isSettled = stored.effectiveFromMs <= nowMs && (stored.highWaterMs <= nowMs || !lacksNotes(stored));
-  if (again.length === 0 && isSettled) return;
+  if (again.length === 0 && isSettled && doubtsRuns === undefined) return;
   let dropped = 0;
   ledger.runs.visitAbsences(name, (run) => {
     if (keepsMisses || !isMissedAhead(noteOf(run), nowMs)) return true;
@@ -76,7 +77,7 @@ function rewindSchedule(
     scheduleRevision: index,
     effectiveFromMs: wallMs(Math.min(stored.effectiveFromMs, nowMs)),
     highWaterMs: wallMs(Math.min(stored.highWaterMs, nowMs, ...again.map(({ fromMs }) => fromMs - 1))),
-    recordedAhead: recordedBeside(again, stored, ahead, nowMs),
+    recordedAhead: recordedBeside(again, stored, ahead, nowMs, doubtsRuns),
     notesKept: stored.notesKept - dropped,
     excusedUntilMs: nowMs,
     returnedMs: wallMs(0),
@@ -109,6 +110,9 @@ const mayBeRealMisses = (ahead: Ahead, nextMs: WallMs): boolean => firstMissOf(a
 function forgetMissesAhead(ledger: Ledger, first: JobRecord, nowMs: WallMs): void {
   const jobs = new Map([[first.name, first]]);
   for (const job of jobs.values()) {
+    for (const { problem, affected } of ledger.problems.ofJob(job.name))
+      if (kindOf(problem.cause) === 'outage' && affected.sinceMs > nowMs)
+        ledger.problems.discard(problem.id, job.name, nowMs);
     dropUnrepeated(
       ledger,
       job.name,
@@ -178,7 +182,8 @@ function recordedBeside(
   job: JobRecord,
   ahead: Ahead,
   nowMs: WallMs,
-): readonly TimeRange[] {
+  isOwed: true | undefined,
+): readonly RecordedRange[] {
   const fromMs = wallMs(ahead.isCut ? nowMs + 1 : Math.min(ahead.firstMs, job.highWaterMs + 1));
   let recorded: readonly TimeRange[] = [{ fromMs, toMs: job.highWaterMs }];
   for (const gap of again) {
@@ -188,12 +193,15 @@ function recordedBeside(
     ]);
     recorded = recorded.filter((range) => range.fromMs <= range.toMs);
   }
-  return [...recorded, ...dropPassedRanges(job.recordedAhead, nowMs)]
+  return [
+    ...recorded.map((range) => (isOwed ? { ...range, isOwed } : range)),
+    ...dropPassedRanges(job.recordedAhead, nowMs),
+  ]
     .filter((range) => range.fromMs <= range.toMs)
     .sort((a, b) => a.fromMs - b.fromMs)
     .slice(0, runLimits.notesPerJob);
 }
 
 /** Removes ranges that are in the past. */
-export const dropPassedRanges = (recorded: readonly TimeRange[], atMs: WallMs): readonly TimeRange[] =>
+export const dropPassedRanges = (recorded: readonly RecordedRange[], atMs: WallMs): readonly RecordedRange[] =>
   recorded.length === 0 ? recorded : recorded.filter(({ toMs }) => toMs > atMs);

@@ -154,6 +154,8 @@ export class Books {
     const isRival = (run: StartedRun, atMs: number): boolean => {
       if (run === own || run.first.startMs > atMs + SLACK_MS) return false;
       if (job.pool !== undefined && run.job.pool !== undefined) return true;
+      const takesTurns = origin === 'manual' ? isInLine : origin !== 'plan' && (isRepair || isHeld(atMs));
+      if (takesTurns && run.job !== job) return timeline.areInOneChain(run.job, job);
       const waitsForOthers =
         (isInLine && (job.concurrency !== 'forbid' || isRepair || origin === 'manual')) ||
         (origin !== 'manual' && isHeld(atMs) && (isInLine || canBeHeld(request)));

@@ -107,7 +107,7 @@ export class Client {
   look(): Omit<View, 'atMs'> | undefined {
     type JobJson = { readonly name: string; readonly status: string; readonly paused_after_failures?: number };
     const shown = this.send<readonly JobJson[]>('GET', '/v1/jobs');
-    const { problems, nodes = [] } = this.send<ProblemsJson>('GET', '/v1/problems') ?? {};
+    const { problems, causes = [], nodes = [] } = this.send<ProblemsJson>('GET', '/v1/problems') ?? {};
     // Work moves through these three lists in this order, so it can't slip between two requests.
     const waiting = this.send<readonly AttemptJson[]>('GET', '/v1/executions?state=waiting&_end=1000');
     const running = this.send<readonly AttemptJson[]>('GET', '/v1/executions?state=running&_end=1000');
@@ -132,7 +132,8 @@ export class Client {
         ),
       });
     }
-    return { jobs, channelProblems: nodes.flatMap(({ kind, title }) => (kind === 'channel' ? title : [])) };
+    const channelProblems = nodes.flatMap(({ kind, title }) => (kind === 'channel' ? title : []));
+    return { jobs, channelProblems, openProblems: [...causes, ...nodes].map(({ id }) => id) };
   }
 
   /** Returns the IDs of all open and resolved problems. */

@@ -34,9 +34,9 @@ function withCopyOf(history: History, run: readonly Process[]): History {
 /** Changes what the API says about a job, at all times or only at one. */
 const withView = (history: History, job: string, change: (view: JobView) => JobView, onlyMs?: number): History => ({
   ...history,
-  views: history.views.map(({ atMs, jobs, channelProblems }) => {
+  views: history.views.map(({ atMs, jobs, ...rest }) => {
     const view = atMs === (onlyMs ?? atMs) ? jobs.get(job) : undefined;
-    return { atMs, channelProblems, jobs: view === undefined ? jobs : new Map(jobs).set(job, change(view)) };
+    return { ...rest, atMs, jobs: view === undefined ? jobs : new Map(jobs).set(job, change(view)) };
   }),
 });
 

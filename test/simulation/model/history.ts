@@ -90,6 +90,7 @@ export interface View {
   readonly jobs: ReadonlyMap<string, JobView>;
   /** The titles of the open problems about channels. */
   readonly channelProblems: readonly string[];
+  readonly openProblems: readonly string[];
 }
 
 /** A response to the team of a job. */

@@ -4,6 +4,7 @@ import { checkChannels } from './channel-rules.ts';
 import { checkHealth } from './health-rules.ts';
 import type { Contradiction, History } from './history.ts';
 import { checkIncidents } from './incident-rules.ts';
+import { withoutInheritedOrders } from './inherited-orders.ts';
 import { jobOfInstance, withInstances } from './instances.ts';
 import { checkLists } from './list-rules.ts';
 import { checkNotes } from './note-rules.ts';
@@ -30,7 +31,7 @@ function withoutEditedJoins(history: History): History {
 
 /** Yields everything in a history that contradicts the model. */
 export function* contradictionsIn(played: History): Generator<Contradiction> {
-  const history = withInstances(played);
+  const history = withInstances(withoutInheritedOrders(played));
   if (history.scenario.isPeriodic === true) yield* checkSum(history);
   const books = new Books(withoutEditedJoins(history));
   yield* books.contradictions;

@@ -54,6 +54,14 @@ export class Timeline {
     return [...new Set([job, ...this.parentsOf(job).flatMap((parent) => this.lineOf(parent))])];
   }
 
+  /** Whether one of the jobs runs after the other, or both lead to the same step or follow the same job. */
+  areInOneChain(a: Job, b: Job): boolean {
+    const hasBoth = (line: readonly Job[]): boolean => line.includes(a) && line.includes(b);
+    return (
+      this.lineOf(a).some((one) => this.lineOf(b).includes(one)) || this.jobs.some((last) => hasBoth(this.lineOf(last)))
+    );
+  }
+
   /** Returns the jobs without parents from which the runs of this one follow. */
   rootsOf(job: Job): readonly Job[] {
     return this.lineOf(job).filter((one) => parentsOf(one).length === 0);

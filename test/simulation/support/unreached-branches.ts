@@ -31,6 +31,8 @@ export const unreachedBranches: Readonly<Record<string, string>> = {
     'A server decides whether it proposes `noteFiledJobs`, which the previous release lacks.',
   "actors/api/nodes/lost-nodes.ts: caller === null || caller.role === 'admin' || isUpgradingFrom013(state) ? {} : { isOperator: true };":
     'A server decides whether a command says that an operator has requested it.',
+  'actors/scheduler/actor.ts: const doubtsRuns = isLongRewind(job, nowMs) && !isUpgradingFrom013(this.#reader);':
+    'The leader decides whether a rewind has a field that the previous release lacks.',
   'actors/scheduler/bulk-changes.ts: return !isUpgradingFrom013(this.#reader)':
     'The leader proposes an error for a job of a bulk change, instead of a definition with newer keys.',
   'actors/state/actor.ts: const isUpgrading = this.#ledger.hasRules(oldestLevel) && isUpgradingFrom013(this.#ledger);':

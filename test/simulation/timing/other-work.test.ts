@@ -100,8 +100,8 @@ describe('a node on which a job has failed counts for nothing', () => {
     expect(await notDone()).toEqual(['work partially_failed']);
     await cluster.must(words, JSON.stringify(file));
     await cluster.runTo(at('00:04'));
-    const { exitCode, text } = await cluster.cli('status');
-    expect([await notDone(), exitCode], text).toEqual([[], 0]);
+    expect(await notDone()).toEqual([]);
+    expect((await cluster.cli('status')).text).not.toContain('Problems');
     expect(await cluster.ask('GET', '/v1/jobs/work')).toMatchObject({ status: 'success' });
   });
 });
@@ -116,4 +116,63 @@ it('commands say what is true, and list by default', slow, async () => {
   expect((await cluster.cli('rerun no-such-job --run')).exitCode).toBe(2);
   for (const group of ['jobs', 'pools', 'tokens'])
     expect((await cluster.must(group)).text).toBe((await cluster.must(`${group} list`)).text);
+});
+
+describe('a host that is unavailable has one problem, with its true cause', () => {
+  const jobsOf = (node: string) => {
+    const job = { schedule: '1 0 * * *', command: 'true', catchup: { window: '30s' } };
+    const named = [
+      { ...job, name: 'named', node },
+      { ...job, name: 'both', node: ['o1', node] },
+    ];
+    const tagged = [
+      { ...job, name: 'tagged', tags: { db: 'yes' } },
+      { ...job, name: 'all', tags: { kind: 'agent' } },
+      { ...job, name: 'each', tags: { kind: 'agent' }, per_node: true, latest_only: false },
+    ];
+    return node === 'o2' ? [...named, ...tagged] : named;
+  };
+
+  it.each([
+    ['o2', 'away', 'Node o2 went down'],
+    ['o2', 'cordoned', 'The node o2 starts no new jobs'],
+    ['c', 'unknown', 'No node matches node=c'],
+  ])('%s is %s', full, async (node, absence, title) => {
+    const { cluster } = await scene(2);
+    await cluster.must('nodes tag o2 kind=agent db=yes');
+    await cluster.apply(jobsOf(node));
+    if (absence === 'away') cluster.stopHost(node);
+    if (absence === 'cordoned') await cluster.must(`nodes cordon ${node}`);
+    await cluster.runTo(at('00:04'));
+    const { text } = await cluster.cli('status');
+    expect(text.match(/^ {2}[\da-f]{8} .*/gm), text).toEqual([expect.stringContaining(title)]);
+    expect((await cluster.cli('runs both')).text).toContain(`which was ${absence}`);
+  });
+});
+
+it.each([1, 2])('a night that has started %d days early is listed, and is no success', full, async (days) => {
+  const { cluster, save, jumpTo, starts, notDone, alerts } = await scene();
+  await save({ schedule: '0 2 * * *', params: [{ name: 'from', default: '${run.last_success}' }] });
+  await jumpTo(at('02:01'));
+  cluster.server.node.jumpWallClock(at('00:00', days));
+  await cluster.runFor(12_000);
+  cluster.server.node.jumpWallClock(-at('00:00', days));
+  await cluster.runFor(120_000);
+  expect([starts().length, alerts()]).toEqual([2, []]);
+  for (let day = 1; day <= days; day += 1) await jumpTo(at('02:01', day));
+  expect([starts().length, await notDone()]).toEqual([1 + days, ['work missed']]);
+  expect(alerts()).toEqual([expect.stringContaining('while the clock was ahead')]);
+  expect((await cluster.cli('status work')).text).toContain('work: missed');
+  await jumpTo(at('02:01', days + 1));
+  expect(msOfTime(cluster.starts.at(-1)?.params.from ?? '')).toBe(at('02:00', days - 1));
+});
+
+it('runs that only seemed to be missed while the clock was ahead leave no outage', slow, async () => {
+  const { cluster, save, alerts } = await scene();
+  await save({ schedule: '0 12 * * *' });
+  cluster.server.node.jumpWallClock(at('03:00', 2));
+  await cluster.runFor(12_000);
+  cluster.server.node.jumpWallClock(-at('03:00', 2));
+  await cluster.runFor(120_000);
+  expect([(await cluster.cli('status')).text, alerts()]).toEqual([expect.not.stringContaining('Problems'), []]);
 });

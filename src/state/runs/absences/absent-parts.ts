@@ -2,6 +2,7 @@ import { type JobName, type NodeName, type WallMs, type WallNs, wallMsOf } from 
 import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { absenceOf } from '../../nodes/absence.ts';
 import { ignoresPauses } from '../../pauses/pause-rules.ts';
 import { type Opening, openUnplacedWork } from '../attempts/open-attempt.ts';
 import type { AssignItem } from '../command-fields.ts';
@@ -76,7 +77,11 @@ export function recordAbsentNodes(ledger: Ledger, run: EndedRun, out: Change[]):
   if (absentNodes.every((node) => later?.hasStartedOn(node))) return;
   recordAbsence(
     ledger,
-    { ...skippedAt(job, scheduledAtMs, reasonOfAbsence(absentNodes), cause), isDue: false, absentNodes },
+    {
+      ...skippedAt(job, scheduledAtMs, reasonOfAbsence(absentNodes, absenceOf(ledger, absentNodes[0])), cause),
+      isDue: false,
+      absentNodes,
+    },
     out,
   );
 }

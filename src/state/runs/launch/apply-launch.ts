@@ -18,12 +18,16 @@ import { type Ledger, raiseHighWater } from '../../machine/ledger.ts';
 import { dropPassedRanges } from '../../schedules/apply-rewind.ts';
 import { missedReason, windowOfRun, withDefaultWindow } from '../../schedules/catchup.ts';
 import { isBeforeInterval } from '../../schedules/interval-after-end.ts';
+import { scheduleLimits } from '../../schedules/limits.ts';
 import { undoRewind } from '../../schedules/long-rewinds.ts';
 import { currentSchedule } from '../../schedules/past-schedules.ts';
+import { findRange } from '../../schedules/time-range.ts';
 import { type Launch, type LaunchItem, type Missed, type MissedItem, rolledBackMark } from '../command-fields.ts';
 import { enterRun } from '../entrance/enter-run.ts';
+import { turnAway } from '../entrance/turn-away.ts';
 import { because } from '../reasons/reasons.ts';
 import type { LateStartCause, RunPurpose } from '../records.ts';
+import { withdrawEarlySuccesses } from '../results/last-success.ts';
 import { excuseWork } from '../verdict/decisions.ts';
 import { countActiveRuns } from '../waiting/hold-work.ts';
 import { isExclusive, isStartedLate } from './launch-rules.ts';
@@ -48,9 +52,12 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     recordedAhead: dropPassedRanges(stored.recordedAhead, scheduledAtMs),
     skipsNext: stored.skipsNext && scheduledAtMs <= stored.movedUntilMs,
   });
-  if (hasEarlyPing(ledger, job, scheduledAtMs)) {
-    excuseWork(ledger, name, scheduledAtMs);
-    out.push({ type: 'duePassed', job: name });
+  const ranEarly = findRange(stored.recordedAhead, scheduledAtMs) !== undefined;
+  // A clock that jumps past this time again was probably behind, so the run wasn't early after all.
+  const hasClockReturned =
+    ranEarly && !item.isBehindOthers && wallMsOf(nowNs) - scheduledAtMs > scheduleLimits.punctualMs;
+  if (hasClockReturned || hasEarlyPing(ledger, job, scheduledAtMs)) {
+    passDueTime(ledger, job, scheduledAtMs, out);
     return;
   }
   const gapMs = item.next === null ? Number.POSITIVE_INFINITY : wallMsOfInstant(item.next) - scheduledAtMs;
@@ -67,8 +74,18 @@ function launchOne(ledger: Ledger, item: LaunchItem, nowNs: WallNs, out: Change[
     awaits: item.isOutsideHours && 'hours',
     isReleasedLate: item.isReleasedLate,
   } as const;
-  enterRun(ledger, { origin: { type: 'schedule', launch: item, isSkipped: stored.skipsNext }, run }, out);
+  const request = { origin: { type: 'schedule', launch: item, isSkipped: stored.skipsNext }, run } as const;
+  if (ranEarly) {
+    withdrawEarlySuccesses(ledger, job, scheduledAtMs);
+    turnAway(ledger, request, because('ran_early'), out);
+  } else enterRun(ledger, request, out);
   if (stored.skipsNext) putAndNotify(ledger, ledger.job(name) ?? job, 'updated', out);
+}
+
+/** The work of this due time was done before it. */
+function passDueTime(ledger: Ledger, { name }: JobRecord, atMs: WallMs, out: Change[]): void {
+  excuseWork(ledger, name, atMs);
+  out.push({ type: 'duePassed', job: name });
 }
 
 /** Handles due times that no leader has launched in time. */
@@ -90,9 +107,8 @@ function missOne(ledger: Ledger, item: MissedItem, nowNs: WallNs, out: Change[])
   const due = withoutEarlyPing(ledger, stored, { fromMs, toMs, count, gapsMs, schedule });
   const highWaterMs = raiseHighWater(stored, toMs);
   const job = ledger.changeProgress(stored, { highWaterMs, next: next ?? ZERO_INSTANT, skipsNext: false });
-  if (due === null) {
-    excuseWork(ledger, name, toMs);
-    out.push({ type: 'duePassed', job: name });
+  if (due === null || findRange(stored.recordedAhead, fromMs) !== undefined) {
+    passDueTime(ledger, job, toMs, out);
     return;
   }
   const nextMs = nextDueMsOf(job, item);
@@ -136,7 +152,8 @@ function plannedJob(ledger: Ledger, item: LaunchItem | MissedItem, atMs: WallMs)
   const job = ledger.job(item.name);
   if (job === undefined || job.scheduleRevision !== item.scheduleRevision || job.parentJob !== '') return null;
   if (isBeforeInterval(job, atMs)) return null;
-  if (job.recordedAhead.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs)) return null;
+  const recorded = findRange(job.recordedAhead, atMs);
+  if (recorded !== undefined && recorded.isOwed !== true) return null;
   return atMs <= job.highWaterMs || atMs <= job.effectiveFromMs ? null : job;
 }
 

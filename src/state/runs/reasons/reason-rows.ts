@@ -51,6 +51,13 @@ interface ReasonRow {
 const notStartedOn = (nodes = ''): string => `not started on ${nodes} more ${nodes === '1' ? 'node' : 'nodes'}`;
 const byUser = (who = ''): string => (who === '' ? '' : ` by ${who}`);
 
+function describeAbsence(count = '', first = '', absence = 'away'): string {
+  if (count === '1') return `not started on ${first}, which was ${absence}`;
+  return absence === 'away'
+    ? `not started on ${count} nodes that were away, such as ${first}`
+    : `not started on ${count} nodes, such as ${first}, which was ${absence}`;
+}
+
 function describeOverload(cause = '', name = ''): string {
   switch (cause) {
     case 'connection':
@@ -483,10 +490,8 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     problem: 'absent_node',
     notification: 'not_run',
     subject: 'nodes',
-    text: (count, first) =>
-      count === '1'
-        ? `not started on ${first}, which was away`
-        : `not started on ${count} nodes that were away, such as ${first}`,
+    text: (count, first) => describeAbsence(count, first),
+    explanation: describeAbsence,
   },
   retry_may_be_ignored: {
     class: 'remark',
@@ -618,6 +623,13 @@ export const reasonRows: Readonly<Record<ReasonCode, ReasonRow>> = {
     notification: 'not_run',
     subject: 'period',
     text: 'its time had already passed when the schedule or a calendar was saved',
+  },
+  ran_early: {
+    class: 'obstacle',
+    problem: 'obstacle',
+    notification: 'not_run',
+    subject: 'leader',
+    text: 'its run was started or skipped too early, while the clock was ahead, and no run starts twice',
   },
   queue_expired: {
     class: 'obstacle',

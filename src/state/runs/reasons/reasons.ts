@@ -86,7 +86,7 @@ export const reasonCodes = [
   'dismissed',
   /** The work was unfinished when the backup was made. */
   'open_in_backup',
-  /** The number of matching nodes that were away, and the first of them. */
+  /** The number of matching nodes that were away, the first of them, and its `NodeAbsence` if it wasn't simply away. */
   'nodes_away',
   /** The application has reported a failure, and then answered the retry without 202. */
   'retry_may_be_ignored',
@@ -124,6 +124,7 @@ export const reasonCodes = [
   'time_passed',
   /** The local time at which the hours have ended. */
   'stopped_by_hours',
+  'ran_early',
 ] as const;
 export type ReasonCode = (typeof reasonCodes)[number];
 
@@ -183,8 +184,8 @@ export const explainsResult = (reason: Reason | undefined): boolean =>
 export const isBlocked = (reason: Reason | undefined): boolean =>
   reason?.code === 'blocked' || reason?.code === 'results_expired' || reason?.code === 'parents_apart';
 
-export const reasonOfAbsence = (nodes: readonly string[]): Reason =>
-  because('nodes_away', nodes.length, nodes[0] ?? '');
+export const reasonOfAbsence = (nodes: readonly string[], absence = 'away'): Reason =>
+  because('nodes_away', nodes.length, nodes[0] ?? '', ...(absence === 'away' ? [] : [absence]));
 
 /** Whether the work is missing because a newer run has replaced its run, which had started. */
 export const isReplacement = (reason: Reason | undefined): boolean =>

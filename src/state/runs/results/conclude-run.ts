@@ -4,6 +4,7 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { Change } from '../../machine/changes.ts';
 import { isUpgradingFrom013 } from '../../machine/command-levels.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { absenceOf } from '../../nodes/absence.ts';
 import { cancelRunAfterPause } from '../../pauses/run-after-pause.ts';
 import { isWholeRollout } from '../../reruns/run-series.ts';
 import { scheduleLimits } from '../../schedules/limits.ts';
@@ -329,7 +330,7 @@ function listAbsentParts(ledger: Ledger, { job, run, purpose, nowMs }: Ended): v
   const later = laterWorkIn(ledger, job, purpose, nowMs);
   const nodes = run.absentNodes.filter((node) => !later.hasSucceededOn(node));
   if (nodes.length === 0) return;
-  const reason = reasonOfParts(run, nodes);
+  const reason = reasonOfParts(run, nodes, absenceOf(ledger, nodes[0]));
   addUnrepeated(
     ledger,
     withParentParts(ledger, { ...unrepeatedOf(run, purpose, nowMs), reason, nodes, wasDone: true }),

@@ -1,5 +1,6 @@
 import type { WallMs } from '../../../common/units.ts';
 import type { Ledger } from '../../machine/ledger.ts';
+import { absenceOf } from '../../nodes/absence.ts';
 import { planEnded } from '../planned/plan-events.ts';
 import { repetitionEnded } from '../planned/plan-repetitions.ts';
 import { withTries } from '../planned/plan-tries.ts';
@@ -9,7 +10,7 @@ import { hasSucceeded, lastAttempts, reasonOfParts, withResult } from './run-res
 /** Stores the result of a run, or corrects it after the `late` report of an attempt. */
 export function endRun(ledger: Ledger, open: Run, atMs: WallMs, late?: ExecutionRecord): EndedRun {
   const { runs } = ledger;
-  const counted = withFailedNodes(ledger, withAbsentNodes(withMissedNodes(open)), late);
+  const counted = withFailedNodes(ledger, withAbsentNodes(ledger, withMissedNodes(open)), late);
   const run = withTries(ledger, withResult(counted, atMs));
   planEnded(ledger.runs, run);
   repetitionEnded(ledger, run);
@@ -27,11 +28,12 @@ function withMissedNodes(run: Run): Run {
 }
 
 /** If a run has started on no node, its reason already says why. */
-function withAbsentNodes(run: Run): Run {
+function withAbsentNodes(ledger: Ledger, run: Run): Run {
   if (run.absentNodes === undefined) return run;
   const { absentNodes, ...rest } = run;
   const own = run.reason?.code === 'nodes_long_away' ? undefined : run.reason;
-  return run.succeeded + run.failed === 0 ? rest : { ...run, reason: own ?? reasonOfParts(run, absentNodes) };
+  if (run.succeeded + run.failed === 0) return rest;
+  return { ...run, reason: own ?? reasonOfParts(run, absentNodes, absenceOf(ledger, absentNodes[0])) };
 }
 
 /** While a run is open, `failedNodes` only has the nodes that it has left out. */

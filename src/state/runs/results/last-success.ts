@@ -42,6 +42,13 @@ export function withdrawSuccess(ledger: Ledger, { job: name, scheduledAtMs, last
     storeLastSuccess(ledger, job, lastSuccessMs);
 }
 
+/** Called when a due time is reached whose run took place while the clock was ahead. */
+export function withdrawEarlySuccesses(ledger: Ledger, job: JobRecord, dueMs: WallMs): void {
+  if (job.lastDone === null || job.lastDone.forMs < dueMs) return;
+  const forMs = findSuccessBefore(ledger, job, dueMs);
+  ledger.changeProgress(job, { lastDone: forMs === 0 ? null : { forMs, atMs: forMs, realForMs: forMs } });
+}
+
 function storeLastSuccess(ledger: Ledger, job: JobRecord, atMs: WallMs): void {
   if (job.lastDone === null || lastSuccessMsOf(job) === atMs) return;
   const { wholeMs: _, ...lastDone } = job.lastDone;
@@ -53,6 +60,10 @@ export function findLastSuccessMs(ledger: Ledger, job: JobRecord, { scheduledAtM
   const latestMs = lastSuccessMsOf(job);
   // A request can arrive in the millisecond of a due time. Its period is then empty.
   if (latestMs < ownMs || (latestMs === ownMs && !isBelated(purpose))) return latestMs;
+  return findSuccessBefore(ledger, job, ownMs);
+}
+
+function findSuccessBefore(ledger: Ledger, job: JobRecord, ownMs: WallMs): WallMs {
   let foundMs = wallMs(0);
   ledger.runs.visit(job.name, (run) => {
     const times = [run.lastSuccessMs ?? 0, isWholeSuccess(ledger, job, run) ? run.scheduledAtMs : 0];

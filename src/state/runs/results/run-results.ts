@@ -99,10 +99,10 @@ export function newlyAbsentNodes({ absentNodes = [], deadNodes }: Run): readonly
 }
 
 /** Returns why these of the run's nodes lack their parts. */
-export const reasonOfParts = (run: Run, nodes: readonly NodeName[]): Reason =>
+export const reasonOfParts = (run: Run, nodes: readonly NodeName[], absence?: string): Reason =>
   newlyAbsentNodes(run).length === 0 && run.deadNodes !== undefined
     ? because('nodes_long_away', nodes.length, nodes[0] ?? '')
-    : reasonOfAbsence(nodes);
+    : reasonOfAbsence(nodes, absence);
 
 export const hadNothingToDo = ({ reason }: Pick<Run, 'reason'>): boolean => reason?.code === 'nothing_to_do';
 

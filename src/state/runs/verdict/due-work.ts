@@ -11,6 +11,7 @@ import { selectorOf } from '../../nodes/node-selector.ts';
 import type { ExpectedNode } from '../../nodes/records.ts';
 import { isShortLivedNode, neededTags, outboundTag, tagsWithName } from '../../nodes/targets.ts';
 import { lateLaunches, withDefaultWindow } from '../../schedules/catchup.ts';
+import { findRange } from '../../schedules/time-range.ts';
 import { zoneSinceMs } from '../../settings/records.ts';
 import { awaitsAll, parentsOf, startsChild } from '../chains/after.ts';
 import { readCycles } from '../chains/cycle-reads.ts';
@@ -76,7 +77,7 @@ export function firstUnlaunchedTime(
   const firstAfter = (atMs: number): WallMs | undefined => {
     const [dueMs] = rules.dueTimes(job, job.anchorMs, wallMs(atMs));
     if (dueMs === undefined || dueMs > nowMs || findPeriodReason(job, dueMs) !== null) return undefined;
-    const recorded = job.recordedAhead.find(({ fromMs, toMs }) => fromMs <= dueMs && dueMs <= toMs);
+    const recorded = findRange(job.recordedAhead, dueMs);
     if (recorded !== undefined) return firstAfter(recorded.toMs);
     const sinceMs = zoneSinceMs(state.meta().timezone, job.timezone === '');
     return dueMs <= sinceMs ? firstAfter(sinceMs) : dueMs;

@@ -6,6 +6,7 @@ import type { JobRecord } from '../../jobs/records.ts';
 import type { StateReads } from '../../machine/state-reader.ts';
 import { describeFullDisk, findFullDisk } from '../../nodes/full-disks.ts';
 import { type LiveTags, liveTags, noNodeReason, type TaggedNode } from '../../nodes/live-tags.ts';
+import { findRange } from '../../schedules/time-range.ts';
 import { awaitsNode } from '../launch/launch-rules.ts';
 import { runLimits } from '../limits.ts';
 import type { UnplacedWork } from '../records.ts';
@@ -105,7 +106,7 @@ function firstDueTime(job: JobRecord, rules: OverdueSources['rules']): WallMs | 
   const due = rules.next({ ...job, startsAt: null }, anchorMs, afterMs);
   if (due === null || hasExpired(job, wallMsOfInstant(due))) return null;
   const dueAtMs = wallMsOfInstant(due);
-  return recordedAhead.some(({ fromMs, toMs }) => fromMs <= dueAtMs && dueAtMs <= toMs) ? null : dueAtMs;
+  return findRange(recordedAhead, dueAtMs) === undefined ? dueAtMs : null;
 }
 
 function reasonOf(job: JobRecord, overdueMs: number, cluster: ClusterSituation, live: LiveTags): string {
