@@ -86,8 +86,10 @@ export class CycleRules {
   }
 
   *#faultsOfBrakes({ name }: Definition, start: Start): Generator<string> {
+    // A brake can't stop an attempt that is on its way, but its end lets one start at once.
+    const untilMs = ({ line }: Act): number => start.startMs - (/^(pause|jobs disable) /.test(line) ? DELAY_MS : 0);
     const meanwhile = this.#acts.filter(
-      (act) => isAbout(act, [name]) && act.atMs > openedMsOf(start) && act.atMs < start.startMs - DELAY_MS,
+      (act) => isAbout(act, [name]) && act.atMs > openedMsOf(start) && act.atMs < untilMs(act),
     );
     const pause = meanwhile.findLast(({ line }) => /^(pause|resume) /.test(line));
     if (pause !== undefined && start.startMs < endOfPause(pause) && !this.#wasRestoredSince(pause))
